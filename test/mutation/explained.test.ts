@@ -10,8 +10,8 @@ interface Explanation {
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 const TABLE: readonly Explanation[] = JSON.parse(read('./explained.json'));
 
-describe('mutants that no test has to notice', () => {
-  it.each(TABLE)('$file: $from is still there, just once', ({ file, from, to, why }) => {
+describe('explained surviving mutants', () => {
+  it.each(TABLE)('$file: $from occurs exactly once', ({ file, from, to, why }) => {
     const times = read(`../../src/controller/plan/${file}.ts`).split(from).length - 1;
     expect(times, `${from} in ${file}.ts: change explained.json with it`).toBe(1);
     expect(to.length).toBeGreaterThan(0);

@@ -13,7 +13,7 @@ const MINUTE = 60_000;
  */
 describe('docker-archive/for-aws #153', () => {
   it.each(['freeze', 'cutOff'] as const)(
-    'terminated all managers together when a health check failed for all: here none is taken away (%s)',
+    'removes no manager when a health check fails for all of them (%s)',
     async (how) => {
       const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
       const before = await namesOf(keeper);
@@ -28,7 +28,7 @@ describe('docker-archive/for-aws #153', () => {
     },
   );
 
-  it('and of workers that all look bad together none is, under the brake', async () => {
+  it('removes no worker when all of them look unhealthy, because the circuit breaker trips', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 5 } });
     const before = await namesOf(keeper, 'web');
     for (const id of before) await keeper.acts.cutOff(keeper.cluster, id);
@@ -43,7 +43,7 @@ describe('docker-archive/for-aws #153', () => {
  * All managers were terminated, nobody ever began a swarm again, and scaling hung.
  */
 describe('docker-archive/for-aws #39', () => {
-  it('never began a swarm again after all managers were terminated, and scaling hung: here it is said at once, and a person can agree to begin anew', async () => {
+  it('reports the loss of all managers immediately, and lets an operator approve a new swarm', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
     const workers = await namesOf(keeper, 'web');
     const { swarmId } = await recordOf(keeper);
@@ -69,7 +69,7 @@ describe('docker-archive/for-aws #39', () => {
  * Three managers were replaced in a row, and there was a second swarm beside the first.
  */
 describe('docker-archive/for-aws #30', () => {
-  it('began a second swarm after three managers were replaced in a row: here it is the same one with its tasks', async () => {
+  it('preserves the swarm and its tasks when three managers are replaced in a row', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
     const [before, { swarmId }] = [await namesOf(keeper, 'managers'), await recordOf(keeper)];
     await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 4 });
@@ -84,7 +84,7 @@ describe('docker-archive/for-aws #30', () => {
   });
 
   it.each([2_000, 12_000])(
-    'and when they go %i ms after each other, too fast to be replaced, still no second one is begun',
+    'initializes no second swarm when the managers are lost %i ms apart, too fast to be replaced',
     async (ms) => {
       const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
       const { swarmId } = await recordOf(keeper);
@@ -98,7 +98,7 @@ describe('docker-archive/for-aws #30', () => {
     },
   );
 
-  it('nor is one begun on the empty machine that was to replace the first, when the other two go', async () => {
+  it('initializes no swarm on the empty replacement for the first manager when the other two are lost', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
     const [old, { swarmId }] = [await namesOf(keeper, 'managers'), await recordOf(keeper)];
     await keeper.acts.removeMachine(keeper.cluster, old[0] as MachineId);
@@ -120,7 +120,7 @@ describe('docker-archive/for-aws #30', () => {
  * After a restart of all three managers, some with other addresses, no leader was ever elected.
  */
 describe('moby #33769', () => {
-  it('never elected a leader after a restart of all three managers gave them other addresses: here all start with those they had, and it is the same swarm', async () => {
+  it('restarts all three managers with their previous addresses, and preserves the swarm', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
     const { swarmId } = await recordOf(keeper);
     const placesOf = () => keeper.worlds.read(keeper.cluster)?.machines.map(({ id, address }) => [id, address]);

@@ -29,7 +29,7 @@ const leaderOf = (keeper: Keeper): MachineId => {
  * quorum was gone.
  */
 describe('docker-archive/for-aws #81', () => {
-  it('lost the quorum of five near the fourth replacement, the terminated ones still in raft: here each is out of raft before its machine goes', async () => {
+  it('retains the quorum of five managers by removing each from Raft before its machine is terminated', async () => {
     const keeper = await aCluster({ managers: 5 });
     const before = await namesOf(keeper);
     keeper.declare({ managers: 5, spec: NEWER });
@@ -45,7 +45,7 @@ describe('docker-archive/for-aws #81', () => {
  * A replacement joined while the dead manager still counted, 4 with one dead, and the next loss took the quorum.
  */
 describe('moby #30847', () => {
-  it('let a replacement join while the dead manager was in raft, four with one dead: here the dead one leaves raft first', async () => {
+  it('removes a dead manager from Raft before its replacement joins', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 1 } });
     for (let i = 0; i < 3; i++) {
       await keeper.acts.removeMachine(keeper.cluster, leaderOf(keeper));
@@ -62,7 +62,7 @@ describe('moby #30847', () => {
  * A rolling update of 3 managers and 3 workers stopped when the leader was recreated; two nodes were new.
  */
 describe('docker-archive/deploykit #401 (InfraKit)', () => {
-  it('stopped updating 3+3 nodes when the leader was recreated: here the leader is the last manager to go, and all six are new', async () => {
+  it('replaces all three managers and three workers, with the leader as the last manager', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 3 } });
     const before = await namesOf(keeper);
     const leader = leaderOf(keeper);
@@ -77,7 +77,7 @@ describe('docker-archive/deploykit #401 (InfraKit)', () => {
     expect(old.findLast((ids) => ids.length > 0)).toEqual([leader]);
   });
 
-  it('and when the leader dies in the middle of it, whoever leads next, the rollout goes on to its end', async () => {
+  it('completes the rollout when the leader dies midway, whichever manager is elected next', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 3 } });
     const before = await namesOf(keeper);
     keeper.declare({ managers: 3, workers: { web: 3 }, spec: NEWER });
@@ -100,7 +100,7 @@ describe('docker-archive/deploykit #401 (InfraKit)', () => {
  * was gone for good.
  */
 describe('kubernetes-sigs/cluster-api #11772', () => {
-  it('broke etcd when a single control plane was rolled forward and quickly back: here the way back is as safe at any moment', async () => {
+  it('safely reverts the rollout of a single manager at any point', async () => {
     const ends = new Set<number>();
     for (let moment = 1; moment <= 24; moment += 2) {
       const keeper = await aCluster({ managers: 1 });

@@ -43,7 +43,7 @@ const drainedIn = (world: World): readonly string[] =>
  * service.
  */
 describe('docker-archive/for-aws #165', () => {
-  it('killed workers before their tasks ran elsewhere: here a machine goes when all of them do, and the next drain waits for that', async () => {
+  it('removes a worker and starts the next drain only after all its tasks run elsewhere', async () => {
     const { seen } = await replaced({});
     const went = pairs(seen).flatMap(([before, after]) =>
       before.machines
@@ -62,7 +62,7 @@ describe('docker-archive/for-aws #165', () => {
     expect(Math.min(...seen.map((world) => runningIn(world, 'shop')))).toBeGreaterThanOrEqual(3);
   });
 
-  it('and a service labelled skep.drain=surge never runs fewer tasks than it should', async () => {
+  it('never runs a service labeled skep.drain=surge below its replica count', async () => {
     const { seen } = await replaced({ 'skep.drain': 'surge' });
     expect(Math.min(...seen.map((world) => runningIn(world, 'shop')))).toBe(6);
   });
@@ -73,7 +73,7 @@ describe('docker-archive/for-aws #165', () => {
  * A rollout began while no machine was available, and went on although the new ones never came.
  */
 describe('kubernetes-sigs/cluster-api #13020', () => {
-  it('took old workers away while none was available and the new ones never came: here not one goes, in either case', async () => {
+  it('removes no old worker while none is available or the new ones never join', async () => {
     const keeper = await aCluster({ managers: 1, workers: WORKERS });
     const old = await namesOf(keeper);
     /** Machines that are made from now on never boot. */

@@ -33,11 +33,11 @@ const learnt = (at: Situation, ms?: number) =>
   batchOf(at, ms).flatMap((s) => (s.kind === 'write-record' ? [s.next.durations] : []))[0] ?? {};
 const removed = (at: Situation) => batchOf(at).flatMap((s) => (s.kind === 'remove-machine' ? [s.machine] : []));
 
-describe('how long a startup takes', () => {
+describe('the startup duration', () => {
   const joined = withMember(whole, W2, JOINING);
   const five = { startup: { ms: 5 * SECOND, count: 1 } };
 
-  it('is noted with the step that admits the node, of no other one', () => {
+  it('is recorded by the step that admits the node, and for no other node', () => {
     expect(learnt(joined)).toEqual(five);
     const earlier = withMachine(withMember(joined, W1, { ...JOINING, state: 'unknown' }), W1, { createdAt: START - 1 });
     expect(learnt(earlier)).toEqual(five);
@@ -45,7 +45,7 @@ describe('how long a startup takes', () => {
     expect(learnt(both)).toEqual({ startup: { ms: 5 * SECOND, count: 2 } });
   });
 
-  it('is noted of a manager with its promotion, not once more when it is admitted', () => {
+  it('is recorded for a manager at promotion, and not again at admission', () => {
     expect(learnt(withMember(whole, M3, { ...JOINING, role: 'worker', manager: null }))).toEqual(five);
     expect(learnt(withMember(whole, M3, JOINING))).toEqual({});
   });
@@ -54,15 +54,15 @@ describe('how long a startup takes', () => {
     [0, {}],
     [5 * MINUTE, { startup: { ms: 5 * MINUTE, count: 1 } }],
     [5 * MINUTE + 1, {}],
-  ])('is, after %i ms, noted as %j: none takes no time, and one that takes too long was labelled anew', (ms, noted) => {
+  ])('after %i ms is recorded as %j, ignoring zero and the long durations of relabeled nodes', (ms, noted) => {
     expect(learnt(joined, ms)).toEqual(noted);
   });
 
-  it('is not noted while the cluster is made: all boot at once', () => {
+  it('is not recorded during cluster creation, when all machines boot at once', () => {
     expect(learnt(withRecord(joined, { firstReadyAt: null }))).toEqual({});
   });
 
-  it('is not noted with the acceptance of a document, before which nothing else is done', () => {
+  it('is not recorded with the acceptance of a spec, which precedes all other steps', () => {
     const desired = aDesired({ managers: 3, workers: { web: 3 } });
     expect(learnt({ ...joined, declared: { kind: 'document', desired } })).toEqual({});
   });
@@ -71,27 +71,27 @@ describe('how long a startup takes', () => {
     ['well', 40 * SECOND - 1, {}],
     ['well', 40 * SECOND, five],
     ['dipped', 0, five],
-  ])('is, where a rollout was %s for %i ms when the machine was made, noted as %j', (state, ms, noted) => {
+  ])('with a rollout %s for %i ms at machine creation is recorded as %j', (state, ms, noted) => {
     const rollout = { startedAt: START, state, since: START - ms, weak: [] };
     expect(learnt(withRecord(joined, { rollout }))).toEqual(noted);
   });
 });
 
-describe('how long a drain takes', () => {
+describe('the drain duration', () => {
   const fewer = aSituation({ managers: 3, web: 4 }, { managers: 3, workers: { web: 2 } });
   const drained = withMember(fewer, W1, draining('web', 7 * SECOND));
 
-  it('is noted with the step that takes the machine away', () => {
+  it('is recorded by the step that removes the machine', () => {
     expect(learnt(drained)).toEqual({ drain: { ms: 12 * SECOND, count: 1 } });
   });
 
-  it('is not noted of a node that is not empty yet, whoever else goes', () => {
+  it('is not recorded for a node that still has tasks, even if another node is removed', () => {
     const both = withMember(drained, W2, draining('web', 60 * SECOND));
     const swarm = { ...both.swarm, services: [aService('shop')], tasks: [aTask('shop', `n-${W2}`)] };
     expect(learnt({ ...both, swarm })).toEqual({ drain: { ms: 12 * SECOND, count: 1 } });
   });
 
-  it('is not noted of a node that went down while it was paused, before its drain', () => {
+  it('is not recorded for a node that went down while paused, before its drain', () => {
     const paused = withMember(whole, W1, { ...draining('web'), availability: 'pause', state: 'down' });
     const bad = { kind: 'bad', machine: W1 as MachineId, pool: 'web', at: START - 9 * MINUTE } as const;
     const dead = withRecord(paused, { health: [bad] });
@@ -99,13 +99,13 @@ describe('how long a drain takes', () => {
     expect(learnt(dead)).toEqual({});
   });
 
-  it('is not noted where the machine is started again: its node is to stay after all', () => {
+  it('is not recorded when the machine is restarted because its node stays', () => {
     const stopped = withMachine(withMember(whole, W1, draining('web')), W1, { state: 'stopped', engine: null });
     expect(batchOf(stopped)).toContainEqual(expect.objectContaining({ kind: 'start-machine', machine: W1 }));
     expect(learnt(stopped)).toEqual({});
   });
 
-  it.each(['', 'yesterday'])('is not noted when somebody spoilt the label that says since when: "%s"', (since) => {
+  it.each(['', 'yesterday'])('is not recorded when the start time label is invalid: "%s"', (since) => {
     const { availability, labels } = draining('web');
     const spoilt = withMember(fewer, W1, { availability, labels: { ...labels, 'skep.since': since } });
     expect(removed(spoilt)).toEqual([W1]);

@@ -21,8 +21,8 @@ const decide = (at: Situation, over: Parameters<typeof seen>[1] = {}) =>
   planCluster(at.declared, seen(at, over), FACTS);
 const NO_LEADER = { ok: false, problem: { kind: 'no-leader', detail: 'no quorum' } } as const;
 
-describe('what the search found', () => {
-  it('a demoted manager that went down keeps its local data', () => {
+describe('regressions found by the fault search', () => {
+  it('a demoted manager that went down retains its local data', () => {
     const base = aSituation({ managers: 4 }, { managers: 3 });
     const demoted = withMember(
       withMachine(base, 'demo-managers-0004', { state: 'stopped', engine: null }),
@@ -42,7 +42,7 @@ describe('what the search found', () => {
     expect(plan.holds.map(({ reason }) => reason)).toContain('LocalDataHeld');
   });
 
-  it('a sick node that is alone in its zone keeps the machine that is made for it', () => {
+  it('the replacement machine is retained for an unhealthy node that is alone in its zone', () => {
     const base = aSituation({ managers: 1, web: 3 }, { workers: { web: 2 } });
     const down = withMember(withMachine(base, 'demo-web-0001', { zone: 'b' }), 'demo-web-0001', { state: 'down' });
     const coming = withMachine(down, 'demo-web-0003', { zone: 'b', state: 'booting', engine: null, createdAt: START });
@@ -55,7 +55,7 @@ describe('what the search found', () => {
     expect(plan.batch.flatMap((s) => (s.kind === 'remove-machine' ? [s.machine] : []))).not.toContain('demo-web-0003');
   });
 
-  describe('an outdated worker whose engine falls silent while another is made for it', () => {
+  describe('an outdated worker whose engine becomes unreachable while its replacement is created', () => {
     const rolling = { rollout: { startedAt: START, state: 'moving', since: START, weak: [] } } as const;
     const declared = { managers: 1, workers: { web: 1 } } as const;
     const base = aSituation(
@@ -68,19 +68,19 @@ describe('what the search found', () => {
     const newer = withMachine(base, 'demo-managers-0001', hashOf('managers'));
     const silent = withMachine(withMachine(newer, 'demo-web-0002', hashOf('web')), 'demo-web-0001', { engine: null });
 
-    it('serves until the other does', () => {
+    it('stays in service until the replacement is available', () => {
       const booting = withMachine(silent, 'demo-web-0002', { state: 'booting', engine: null });
       const { batch } = decide(booting);
       expect(batch.flatMap((s) => (s.kind === 'set-node' ? [s.hostname] : []))).toEqual([]);
     });
 
-    it('goes once the other serves', () => {
+    it('is removed once the replacement is available', () => {
       const { batch } = decide(silent);
       expect(batch.flatMap((s) => (s.kind === 'set-node' ? [s.hostname] : []))).toEqual(['demo-web-0001']);
     });
   });
 
-  it('a machine whose join never ends goes with its pool, after as long as a startup may take', () => {
+  it('a machine that never finishes joining is removed with its pool after the startup timeout', () => {
     const base = aSituation({ managers: 1, old: 1 }, { managers: 1 });
     const machine = base.machines.find(({ pool }) => pool === 'old') as Machine;
     const engine = engineOf(machine, { swarm: 'pending', nodeId: null });
@@ -93,11 +93,11 @@ describe('what the search found', () => {
     expect(removedAfter(HOUR / 6)).toEqual([machine.id]);
   });
 
-  describe('managers that are too many while no window is open', () => {
+  describe('surplus managers outside a maintenance window', () => {
     const maintenance = { timeZone: 'UTC', windows: [{ start: '0 0 29 2 *', duration: '1m' }] };
     const at = aSituation({ managers: 3 }, { managers: 1, spec: { maintenance } });
 
-    it('are held for the data on them as well: with all of them held for data it looked as declared', () => {
+    it('are also held for their local data, so that the cluster does not appear converged', () => {
       const services = [aService('db', { replicas: 3, localData: ['data'] })];
       const tasks = [1, 2, 3].map((n) => aTask('db', aNode('managers', n).member.id));
       const plan = decide({ ...at, swarm: { ...at.swarm, services, tasks } });
@@ -105,7 +105,7 @@ describe('what the search found', () => {
       expect(plan.asDeclared).toBe(false);
     });
 
-    it('are waited for while nobody knows all members', () => {
+    it('are awaited while some members are unknown', () => {
       const plan = decide(withMember(at, 'demo-managers-0002', { state: 'unknown' }));
       expect(plan.asDeclared).toBe(false);
       expect(plan.batch.length + plan.holds.length).toBe(0);
@@ -122,19 +122,19 @@ describe('what the search found', () => {
   }
   const reasons = (at: Situation) => decide(at, { swarm: NO_LEADER }).holds.map(({ reason }) => reason);
 
-  it('one that was put out of raft and does not know it is no vote for a leader', () => {
+  it('a manager that is unaware of its removal from Raft does not count as a vote', () => {
     // 1 knows itself and one that is gone; 2 was demoted while nobody reached it, and still counts itself.
     expect(reasons(leaderless([1, 9], [1, 2, 9]))).toEqual(['QuorumLost']);
     expect(reasons(leaderless([1, 2, 9], [1, 2, 9]))).toEqual([]);
   });
 
-  it('a survivor that scaled down to one and whose raft still has three is no majority', () => {
+  it('a survivor that scaled down to one manager has no quorum while its Raft state still lists three', () => {
     const at = leaderless([1, 8, 9]);
     const { declared } = aSituation({}, { managers: 1 });
     expect(reasons({ ...at, declared })).toContain('QuorumLost');
   });
 
-  it('an engine that never answers again, and no other in the swarm, is held, not waited for', () => {
+  it('a swarm whose only engine never responds again causes a hold, not a wait', () => {
     const made = { createdAt: START - HOUR };
     const at = withMachine(aSituation({ managers: 1 }, { managers: 1 }), 'demo-managers-0001', {
       ...made,
@@ -147,7 +147,7 @@ describe('what the search found', () => {
     expect(decide(young, { swarm: { ok: true, value: null } }).holds).toEqual([]);
   });
 
-  it('of two machines that look bad and are too many both are noted, the second beside the first: no circle of writes', () => {
+  it('two unhealthy surplus machines are both recorded, without a loop of record writes', () => {
     const base = aSituation({ managers: 1 }, { managers: 1, workers: { web: 0 } }, { firstReadyAt: START - HOUR });
     const overdue = [1, 2].map((n) => {
       const { machine } = aNode('web', n);
@@ -166,7 +166,7 @@ describe('what the search found', () => {
     expect(next && written(next)).toBeUndefined();
   });
 
-  it('a swarm whose managers are all gone is lost, whatever its stopped workers might say', () => {
+  it('a swarm is lost when all its managers are gone, regardless of its stopped workers', () => {
     const base = aSituation({ web: 2 }, { managers: 1 }, { firstReadyAt: START - HOUR });
     const machines = base.machines.map((m) => ({ ...m, state: 'stopped' as const, engine: null }));
     const { holds } = decide({ ...base, machines }, { swarm: { ok: true, value: null } });

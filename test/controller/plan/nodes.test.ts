@@ -22,26 +22,26 @@ describe('a member', () => {
   const ours = (hostname: string, over: Partial<Member> = {}, spec = aSpec()) =>
     isManagedMember(aMember('x', { hostname, availability: 'pause', ...over }), spec);
   it.each<[string, () => boolean, boolean]>([
-    ['that bears our pool', () => ours('laptop', { labels: ADMITTED('web') }), true],
-    ['that we drain', () => ours('laptop', { labels: { 'skep.intent': 'remove:1' } }), true],
-    ['that joins under a name of our making', () => ours('demo-web-x1y2'), true],
+    ['with a skep pool label', () => ours('laptop', { labels: ADMITTED('web') }), true],
+    ['that skep is draining', () => ours('laptop', { labels: { 'skep.intent': 'remove:1' } }), true],
+    ['that joins under a name that skep generated', () => ours('demo-web-x1y2'), true],
     ['of a pool with a longer name', () => ours('demo-web-front-x1y2'), true],
-    ['that joins as an instance', () => ours('i-0123456789abcdef0', {}, anAwsSpec()), true],
-  ])('%s is ours', (_, found, expected) => expect(found()).toBe(expected));
+    ['that joins under an instance name', () => ours('i-0123456789abcdef0', {}, anAwsSpec()), true],
+  ])('%s is managed', (_, found, expected) => expect(found()).toBe(expected));
 
   it.each<[string, () => boolean]>([
-    ['that works under such a name', () => ours('demo-web-x1y2', { availability: 'active' })],
+    ['that is in service under a generated name', () => ours('demo-web-x1y2', { availability: 'active' })],
     ['of another cluster', () => ours('other-web-x1y2')],
-    ['of one whose name is longer', () => ours('my-demo-web-x1y2')],
-    ['with too long an end', () => ours('demo-web-x1y2z')],
-    ['with more behind it', () => ours('demo-web-x1y2.local')],
-    ['with other letters', () => ours('demo-Web-x1y2')],
+    ['of a cluster with a longer name', () => ours('my-demo-web-x1y2')],
+    ['whose name suffix is too long', () => ours('demo-web-x1y2z')],
+    ['with extra text after the name suffix', () => ours('demo-web-x1y2.local')],
+    ['with other characters in the name suffix', () => ours('demo-Web-x1y2')],
     ['without a pool', () => ours('demo-x1y2')],
-    ['that is nearly an instance', () => ours('my-i-0123456789abcdef0', {}, anAwsSpec())],
-    ['that is called like one, and longer', () => ours('i-0123456789abcdef0.local', {}, anAwsSpec())],
-    ['that is called like one where there are none', () => ours('i-0123456789abcdef0')],
-    ['called otherwise', () => ours('laptop')],
-  ])('%s is a stranger', (_, found) => expect(found()).toBe(false));
+    ['whose name is almost an instance name', () => ours('my-i-0123456789abcdef0', {}, anAwsSpec())],
+    ['whose name extends an instance name', () => ours('i-0123456789abcdef0.local', {}, anAwsSpec())],
+    ['with an instance name on a provider without instances', () => ours('i-0123456789abcdef0')],
+    ['with an unrelated name', () => ours('laptop')],
+  ])('%s is unmanaged', (_, found) => expect(found()).toBe(false));
 });
 
 describe('machines and members', () => {
@@ -53,7 +53,7 @@ describe('machines and members', () => {
     expect(nodesOf(turned, base.swarm).map((n) => n.machine.id)).toEqual(base.machines.map((m) => m.id).sort());
   });
 
-  it('belong together by name while an engine is silent, unless that is another machine', () => {
+  it('are matched by name while an engine is unreachable, unless the member belongs to another machine', () => {
     expect(memberOf(silent)).toBe(`n-${W1}`);
     expect(memberOf(engineOf(silent, M2, { nodeId: `n-${W1}` as never }))).toBeNull();
     expect(memberOf(withMore(silent, aMember('twin', { hostname: W1 })))).toBeNull();
@@ -62,7 +62,7 @@ describe('machines and members', () => {
     expect(memberOf(engineOf(base, W1, { nodeId: null, swarm: 'pending' }))).toBe(`n-${W1}`);
   });
 
-  it('are missed only where no machine of that name may be silent', () => {
+  it('are reported missing only when no machine of that name may be unreachable', () => {
     const missed = (at: Situation) => membersWithoutMachine(nodesIn(at), at.swarm).map((m) => m.id);
     const twin = (at: Situation) => withMore(at, aMember('twin', { hostname: W1 }));
     expect([missed(twin(base)), missed(twin(silent))]).toEqual([['twin'], []]);
@@ -72,20 +72,20 @@ describe('machines and members', () => {
 describe('the labels of a node', () => {
   const pool = (spec = {}) => aDesired({ workers: { web: { count: 1, nodeLabels: { tier: 'db' } } }, spec }).pools;
   const machine = base.machines.find((m) => m.id === W1) as Machine;
-  it('are the declared ones over those that others put there; what is declared no more goes, and skep.hold stays', () => {
+  it('merge declared labels over those of others, drop labels that are no longer declared, and preserve skep.hold', () => {
     const labels = { tier: 'x', mine: 'yes', old: '1', 'skep.intent': 'remove:1', 'skep.hold': 'why' };
     expect(labelsFor(pool()[1] as never, machine, aMember('x', { labels }), ['old'])).toEqual({
       ...{ ...ADMITTED('web'), tier: 'db', mine: 'yes', 'skep.hold': 'why' },
     });
     expect(labelsFor(pool()[1] as never, machine, aMember('x'))).toStrictEqual({ ...ADMITTED('web'), tier: 'db' });
   });
-  it('say of a manager that it is drained as declared', () => {
+  it('mark a manager as drained by its spec', () => {
     const [managers] = pool({ managers: { count: 1, availability: 'Drain' } });
     expect(labelsFor(managers, machine, aMember('x'))).toHaveProperty(['skep.availability'], 'drain');
   });
 });
 
-describe('the stage of a node is the first that fits', () => {
+describe('the stage of a node is the first that matches', () => {
   const M1 = 'demo-managers-0001';
   const at = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } });
   const stageIn = (world: Situation, id = W1) => nodesIn(world).find((n) => n.machine.id === id)?.stage;

@@ -5,7 +5,7 @@ import type { Step } from '../../../src/model/step.ts';
 
 const member = (node: string) => ({ node: node as NodeId, version: 1, hostname: node, why: 'test' });
 
-it('the first part that changes a member wins, and constraints are no change of a member', () => {
+it('the first partial plan that changes a member wins, and service constraints do not count as member changes', () => {
   const demote: Step = { kind: 'demote', ...member('a') };
   const drain: Step = { kind: 'set-node', ...member('a'), availability: 'drain', labels: {} };
   const other: Step = { kind: 'set-node', ...member('b'), availability: 'drain', labels: {} };

@@ -26,12 +26,12 @@ const planned = (at: Situation, look: Partial<Observed> = {}): Plan => planClust
 const written = ({ batch }: Plan) => batch.flatMap((s) => (s.kind === 'write-record' ? [s.next] : []))[0];
 
 describe('a cluster', () => {
-  it('is as declared with as many machines in the swarm, and is noted as Ready then', () => {
+  it('matches its spec when the declared number of machines are in the swarm, and is then recorded as Ready', () => {
     expect(planned(steady)).toMatchObject({ asDeclared: true, batch: [], waits: [] });
     expect(written(planned(withRecord(steady, { firstReadyAt: null })))?.firstReadyAt).toBe(START);
   });
 
-  it('is not as declared with other machines than are declared, though nothing else says so', () => {
+  it('does not match its spec when the machines differ, even without another reason', () => {
     const moved = { ...steady.machines[2], pool: 'web' } as (typeof steady.machines)[number];
     const at = { ...steady, machines: [...steady.machines.slice(0, 2), moved] };
     const plan = planned(withRecord(at, { firstReadyAt: null }));
@@ -40,11 +40,11 @@ describe('a cluster', () => {
   });
 
   it.each<[string, Situation]>([
-    ['joined, and is down before it got its labels', withMember(steady, W1, { ...JOINING, state: 'down' })],
+    ['joined, and went down before it was labeled', withMember(steady, W1, { ...JOINING, state: 'down' })],
     ['is in a swarm that the record does not name yet', withRecord(steady, { swarmId: null, firstReadyAt: null })],
-    ['is one too many', aSituation({ managers: 1, web: 2, db: 1 }, SPEC)],
-    ['is of a pool that is declared no more', aSituation({ managers: 1, web: 1, db: 1, api: 1 }, SPEC)],
-  ])('is not as declared, and says at least that, while a machine %s and nothing may go', (_, at) => {
+    ['is surplus', aSituation({ managers: 1, web: 2, db: 1 }, SPEC)],
+    ['is in a pool that is no longer declared', aSituation({ managers: 1, web: 1, db: 1, api: 1 }, SPEC)],
+  ])('does not match its spec, and reports that, while a machine %s and removals are not allowed', (_, at) => {
     const absence = { firstMissedAt: START, settled: false, settlesAt: null, suspicion: null };
     const { waits, batch } = planCluster({ kind: 'absent', absence }, seen(at), FACTS);
     expect(waits.slice(1)).toEqual([
@@ -55,7 +55,7 @@ describe('a cluster', () => {
     );
   });
 
-  it('has another founder on its record before anything else is done', () => {
+  it('records a new founder before any other step', () => {
     const out = { swarm: 'inactive', nodeId: null, isManager: false, missingImages: ['x'] } as const;
     const machines = steady.machines.map((m) => ({ ...m, engine: m.engine && { ...m.engine, ...out } }));
     const steps = (founder: string) => {
@@ -66,7 +66,7 @@ describe('a cluster', () => {
     expect(steps('demo-managers-0001')).toEqual(['load-image', 'load-image', 'load-image', 'init-swarm']);
   });
 
-  it('tells what was wrong with what carries it, once that was applied', () => {
+  it('reports what was wrong with its infrastructure once the fix is applied', () => {
     const shared = { ...anInfrastructure([]).shared, state: 'partial', differences: ['no network'] } as const;
     const broken = { infrastructure: { ok: true, value: anInfrastructure(steady.machines, { shared }) } } as const;
     expect(planned(steady, broken).drift).toMatchObject([
@@ -79,7 +79,7 @@ describe('a cluster', () => {
     expect(written(planned(before))?.applied.specHash).toBe(steady.record.specHash);
   });
 
-  it('is applied when its nodes are as declared, though one is missing still', () => {
+  it('counts as applied when its nodes match the spec, even if one is still missing', () => {
     const before = withRecord(steady, { applied: { ...steady.record.applied, specHash: null } });
     const less = { ...before, machines: before.machines.filter((m) => m.id !== W1) };
     expect(written(planned(less))?.applied.specHash).toBe(steady.record.specHash);
@@ -88,38 +88,38 @@ describe('a cluster', () => {
     expect(written(planned(wrong))?.applied.specHash ?? null).toBeNull();
   });
 
-  it('has a changed document accepted before anything else is done', () => {
+  it('accepts a changed spec before any other step', () => {
     const wrong = withMember(steady, W1, { labels: { ...ADMITTED('web'), 'skep.zone': 'x' } });
     expect(planned(wrong).batch.map((s) => s.kind)).toEqual(['write-record', 'set-node']);
     const changed = withRecord(wrong, { specHash: 'another' });
     expect(planned(changed).batch.map((s) => s.kind)).toEqual(['write-record']);
   });
 
-  it('says once of each node what is held', () => {
+  it('reports each hold once per node', () => {
     const unlabelled = { labels: { 'skep.hold': 'mine' } };
     const { holds } = planned(withMember(withMember(steady, W1, unlabelled), 'demo-db-0001', unlabelled));
     expect(holds.map(({ what }) => what)).toEqual(['change demo-db-0001', `change ${W1}`]);
   });
 
-  it('says once what is held', () => {
+  it('reports each hold once', () => {
     const data = { ...steady, swarm: { ...steady.swarm, rootRotationInProgress: true } };
     expect(planned(data).holds.map((h) => h.reason)).toEqual(['MembershipUnsettled']);
   });
 
   it.each([
     ['joins', { ...JOINING, labels: { 'skep.hold': 'mine' } }],
-    ['was to be drained', { ...draining('web'), labels: { ...draining('web').labels, 'skep.hold': 'mine' } }],
-  ])('leaves a node alone that %s with skep.hold', (_, member) => {
+    ['was due to be drained', { ...draining('web'), labels: { ...draining('web').labels, 'skep.hold': 'mine' } }],
+  ])('leaves a node with skep.hold alone when it %s', (_, member) => {
     expect(planned(withMember(steady, W1, member)).holds).toMatchObject([{ reason: 'Paused', what: `change ${W1}` }]);
   });
 
-  it('has nothing held for a node that works with skep.hold', () => {
+  it('has no hold for a healthy node with skep.hold', () => {
     const kept = withMember(steady, W1, { labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } });
     expect(planned(kept).holds).toEqual([]);
   });
 });
 
-describe('services that are to be spread anew', () => {
+describe('services that are due for rebalancing', () => {
   const even = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 }, spec: { rollout: { rebalance: true } } });
   const uneven: Situation = {
     ...withRecord(even, { rebalance: { services: [{ id: 'service-hello', forceUpdate: 0 }], begunAt: null } }),
@@ -132,24 +132,27 @@ describe('services that are to be spread anew', () => {
   const steps = (at: Situation, declared = at.declared) =>
     planCluster(declared, seen(at), FACTS).batch.map((s) => s.kind);
 
-  it('are, when nothing else is to be done', () => {
+  it('are rebalanced when there is nothing else to do', () => {
     expect(steps(uneven)).toEqual(['write-record', 'rebalance-service']);
   });
 
   const W2 = 'demo-web-0002';
   const absence = { firstMissedAt: START, settled: false, settlesAt: null, suspicion: null };
   it.each<[string, () => readonly string[]]>([
-    ['a node is put right', () => steps(withMember(uneven, W2, { labels: { ...ADMITTED('web'), 'skep.zone': 'x' } }))],
-    ['one is held', () => steps(withMember(uneven, W2, { ...JOINING, labels: { 'skep.hold': 'mine' } }))],
-    ['one is waited for', () => steps(withMember(uneven, W2, { state: 'unknown' }))],
-    ['one joined and is down', () => steps(withMember(uneven, W2, { ...JOINING, state: 'down' }))],
-    ['its document is missing', () => steps(uneven, { kind: 'absent', absence })],
+    [
+      'a node is being corrected',
+      () => steps(withMember(uneven, W2, { labels: { ...ADMITTED('web'), 'skep.zone': 'x' } })),
+    ],
+    ['a node is held', () => steps(withMember(uneven, W2, { ...JOINING, labels: { 'skep.hold': 'mine' } }))],
+    ['a node is awaited', () => steps(withMember(uneven, W2, { state: 'unknown' }))],
+    ['a node joined and is down', () => steps(withMember(uneven, W2, { ...JOINING, state: 'down' }))],
+    ['the spec is missing', () => steps(uneven, { kind: 'absent', absence })],
   ])('are left alone while %s', (_, found) => expect(found()).not.toContain('rebalance-service'));
 });
 
-describe('what was seen', () => {
+describe('the observed state', () => {
   const ids = (items: readonly { readonly id: string }[] = []) => items.map(({ id }) => id);
-  it('is put in order by id, and left as it is when it was', () => {
+  it('is sorted by ID, and returned unchanged when already sorted', () => {
     const services = ['c', 'a', 'b'].map((name) => aService(name));
     const members = [aMember('2'), aMember('3'), aMember('1')];
     const at = { ...steady, machines: [...steady.machines].reverse(), swarm: { ...steady.swarm, services, members } };
@@ -162,7 +165,7 @@ describe('what was seen', () => {
     expect(again.ok && infrastructure.ok && again.value.machines === infrastructure.value.machines).toBe(true);
   });
 
-  it('may be nothing', () => {
+  it('may be empty', () => {
     expect(sortObserved(seen(steady, silent)).swarm).toBe(silent.swarm);
   });
 });

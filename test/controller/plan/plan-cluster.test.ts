@@ -38,52 +38,56 @@ const born = (declared: Declared, look: Partial<Observed> = {}) => told(planClus
 
 describe('a cluster with a record', () => {
   it.each<[string, () => readonly string[], readonly (string | RegExp)[]]>([
-    ['is as declared', () => planned(steady), ['', '', '']],
+    ['matches its spec', () => planned(steady), ['', '', '']],
     [
-      'waits while that cannot be asked for',
+      'waits while the record cannot be fetched',
       () => planned(more, undefined, { record: problem('unreachable') }),
       ['', '', /^cannot read the cluster record/],
     ],
     [
-      'is held when nobody can read it',
+      'is held when the record is unreadable',
       () => planned(more, undefined, { record: problem('unreadable') }),
       ['', /./, ''],
     ],
     [
-      'waits while its machines cannot be seen',
+      'waits while its machines cannot be observed',
       () => planned(more, undefined, unseen),
       ['', '', /^cannot observe the machines/],
     ],
     [
-      'waits then though it is to be deleted',
+      'waits while its machines cannot be observed, even if it is due for deletion',
       () => planned(marked(steady), undefined, unseen),
       ['', '', /^cannot observe/],
     ],
     [
-      'goes once that is marked, whatever is declared',
+      'is deleted once it is marked, regardless of the spec',
       () => planned(marked(steady)),
       ['remove-machine remove-machine', '', ''],
     ],
     [
-      'keeps what was confirmed meanwhile',
+      'retains confirmations during the deletion',
       () => planned(withRecord(marked(steady), { intents: [confirm] })),
       [/^remove-machine/, '', ''],
     ],
-    ['is left alone while two documents claim it', () => planned(more, conflict), ['', 'NameConflict', '']],
-    ['is marked when it is to go', () => planned(policy('Delete'), absent()), ['write-record', '', '']],
-    ['is left alone when it is to stay, whatever it lacks', () => planned(policy('Retain'), absent()), ['', '', '']],
+    ['is left alone while two specs claim it', () => planned(more, conflict), ['', 'NameConflict', '']],
+    ['is marked when it is due for deletion', () => planned(policy('Delete'), absent()), ['write-record', '', '']],
+    [
+      'is left alone when it is retained, even if nodes are missing',
+      () => planned(policy('Retain'), absent()),
+      ['', '', ''],
+    ],
     [
       'grows while its deletion is held',
       () => planned(more, absent({ suspicion: { why: 'all are gone', cure: 'bring them back' } })),
       ['grow-pool', 'DeletionHeld', ''],
     ],
     [
-      'grows while that is waited for',
+      'grows while its deletion is pending',
       () => planned(more, absent({ settled: false })),
       ['grow-pool', '', /^its file is missing/],
     ],
     [
-      'keeps the intent about its deletion while it waits',
+      'retains the deletion confirmation while it waits',
       () => planned(withRecord(steady, { intents: [confirm] }), absent({ settled: false })),
       ['', '', /missing/],
     ],
@@ -91,13 +95,13 @@ describe('a cluster with a record', () => {
     expect(found()).toEqual(expected.map((text) => (typeof text === 'string' ? text : expect.stringMatching(text))));
   });
 
-  it('is marked with why and since when', () => {
+  it('is marked for deletion with a reason and a time', () => {
     const { batch } = planCluster(absent(), seen(policy('Delete')), FACTS);
     const deletion = { markedAt: START, because: 'spec removed; deletionPolicy is Delete' };
     expect(batch).toMatchObject([{ next: { deletion }, why: deletion.because }]);
   });
 
-  it('keeps the intent about its deletion while it is paused, as long as its document is missing', () => {
+  it('retains the deletion confirmation while it is paused and its spec is missing', () => {
     const paused = aSituation({ managers: 1 }, { spec: { paused: true } });
     const said = withRecord(paused, { intents: [confirm] });
     expect(planned(said, absent())).toEqual(['', 'Paused', '']);
@@ -108,7 +112,7 @@ describe('a cluster with a record', () => {
     expect(changed.batch).toMatchObject([{ why: 'the cluster spec was accepted', next: { intents: [] } }]);
   });
 
-  it('warns whoever would only resume it that its document is missing', () => {
+  it('warns an operator who might resume it that its spec is missing', () => {
     const pause: Intent = { ...confirm, id: 'p', kind: 'pause' };
     const facts = { ...FACTS, announced: { graceMs: 30_000, deletesAt: null } };
     const heldIn = (at: Situation, declared = at.declared) =>
@@ -130,14 +134,14 @@ describe('a cluster with a record', () => {
     expect(heldIn(policy('Confirm'), absent())).not.toHaveProperty('beginsDeletion');
   });
 
-  it('is named in the commands that end a hold: they are pasted as they are', () => {
+  it('is named in the commands that clear a hold, so that they run as printed', () => {
     const members = [...steady.swarm.members, aMember('gone', { state: 'down' })];
     const rotating = { ...steady, swarm: { ...steady.swarm, members, rootRotationInProgress: true } };
     const [hold] = planCluster(steady.declared, seen(rotating), FACTS).holds;
     expect(hold?.release).toContain('skep docker demo -- node rm --force gone');
   });
 
-  it('has that intent taken off its record while other things are done, too', () => {
+  it('has the deletion confirmation removed from its record even while other steps run', () => {
     const [survivor, swarmId] = [steady.swarm.through, steady.swarm.id];
     const recovery = { how: 'survivor', survivor, swarmId, removes: [] } as const;
     const recover: Intent = { ...confirm, id: 'r', kind: 'recover', recovery };
@@ -157,21 +161,21 @@ describe('a cluster without a record', () => {
   it.each<[string, () => readonly string[], readonly string[]]>([
     ['is accepted', () => born(document()), ['write-record', '', '']],
     ['is held while it is paused', () => born(document({ paused: true })), ['', 'Paused', '']],
-    ['is held while two claim its name', () => born(conflict), ['', 'NameConflict', '']],
+    ['is held while two specs claim its name', () => born(conflict), ['', 'NameConflict', '']],
     ['is held while its file has errors', () => born(broken), ['', 'SpecInvalid', '']],
-    ['is nothing without a document', () => born(absent()), ['', '', '']],
+    ['needs no steps without a spec', () => born(absent()), ['', '', '']],
   ])('%s', (_, found, expected) => expect(found()).toEqual(expected));
 
-  it('waits while nobody can see whether there are machines', () => {
+  it('waits while it is unknown whether machines exist', () => {
     expect(born(document(), unseen)).toEqual(['', '', expect.stringMatching(/^cannot observe the machines/)]);
   });
 
-  it('is told where the documents are that claim its name', () => {
+  it('reports the locations of the specs that claim its name', () => {
     expect(planCluster(conflict, anObserved(), FACTS).holds[0]?.why).toMatch(/demo\.yaml:1, demo\.yaml:9$/);
   });
 });
 
-it('a failed look is repeated after two seconds', () => {
+it('a failed observation is retried after two seconds', () => {
   expect(planCluster(more.declared, seen(more, { ...silent, ...unseen }), FACTS).waits).toMatchObject([
     { recheckMs: 2_000 },
   ]);

@@ -15,8 +15,8 @@ const planned = (at: Situation, look?: Partial<Observed>) => planCluster(at.decl
 const of = <K extends Step['kind']>(steps: readonly Step[], kind: K) =>
   steps.filter((s): s is Extract<Step, { kind: K }> => s.kind === kind);
 
-describe('a plan for any world', () => {
-  it('is as declared with no machine more or less than is declared', () => {
+describe('a plan for any observed state', () => {
+  it('reports convergence only with exactly the declared number of machines', () => {
     fc.assert(
       fc.property(situations(), (at) => {
         const { asDeclared } = planned(at);
@@ -29,7 +29,7 @@ describe('a plan for any world', () => {
     );
   });
 
-  it('never begins a membership change against section 2', () => {
+  it('never starts a membership change that violates the quorum rules', () => {
     fc.assert(
       fc.property(situations(), (at) => {
         const { batch } = planned(at);
@@ -97,7 +97,7 @@ describe('a plan for any world', () => {
     );
   });
 
-  it('never removes anything when a look failed', () => {
+  it('never removes anything when an observation failed', () => {
     const problem = { kind: 'unreachable', what: 'it', detail: 'no answer' } as const;
     fc.assert(
       fc.property(situations(), fc.constantFrom('record', 'infrastructure', 'swarm'), (at, part) => {
@@ -109,7 +109,7 @@ describe('a plan for any world', () => {
     );
   });
 
-  it('never begins a swarm where there is, was or may be one', () => {
+  it('never initializes a swarm where one exists, existed or may exist', () => {
     fc.assert(
       fc.property(situations(), (at) => {
         if (of(planned(at, { swarm: { ok: true, value: null } }).batch, 'init-swarm').length === 0) return;
@@ -121,7 +121,7 @@ describe('a plan for any world', () => {
     );
   });
 
-  it('does not do two things with one node at once, images apart', () => {
+  it('has at most one step per node, except for images', () => {
     fc.assert(
       fc.property(situations(), (at) => {
         // The member that a machine has now; one that it had under the same name may go while it joins anew.
@@ -142,7 +142,7 @@ describe('a plan for any world', () => {
     );
   });
 
-  it('does not depend on the order of what was listed', () => {
+  it('does not depend on list order', () => {
     fc.assert(
       fc.property(situations(), (at) => {
         const swarm = { ...at.swarm, members: at.swarm.members.toReversed(), tasks: at.swarm.tasks.toReversed() };
@@ -153,7 +153,7 @@ describe('a plan for any world', () => {
     );
   });
 
-  it('has a step, a hold or a wait whenever it is not as declared, and every hold says why and what releases it', () => {
+  it('has a step, a hold or a wait unless converged, and every hold has a reason and a remedy', () => {
     fc.assert(
       fc.property(
         situations(),
@@ -172,7 +172,7 @@ describe('a plan for any world', () => {
 });
 
 describe('a forecast', () => {
-  it('ends from any world, and has the same digest each time', () => {
+  it('terminates from any state, and has the same digest each time', () => {
     fc.assert(
       fc.property(situations(), (at) => {
         const forecast = makeForecast(at.declared, seen(at), FACTS);
@@ -183,7 +183,7 @@ describe('a forecast', () => {
     );
   });
 
-  it('ends where an old manager without labels leaves raft: once out, its engine calls itself none', () => {
+  it('terminates when an unlabeled old manager leaves Raft and its engine stops reporting the manager role', () => {
     const spec = { engine: { config: { debug: true } } };
     const rollout = { startedAt: 1, state: 'fresh', since: 1, weak: [] } as const;
     const old = aSituation({ managers: 2 }, { managers: 1, spec }, { rollout, firstReadyAt: null });
@@ -192,7 +192,7 @@ describe('a forecast', () => {
     expect(makeForecast(at.declared, seen(at), FACTS).batches.length).toBeLessThan(60);
   });
 
-  it('leads from nothing to what is declared, and from there to anything else', () => {
+  it('converges from nothing to one spec, and from there to any other', () => {
     const counts = fc.record({ web: fc.nat(3), api: fc.nat(3) });
     fc.assert(
       fc.property(fc.constantFrom(1 as const, 3 as const, 5 as const), counts, counts, (managers, first, then) => {

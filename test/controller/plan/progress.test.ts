@@ -18,7 +18,7 @@ const M1 = 'demo-managers-0001';
 const M2 = 'demo-managers-0002';
 const base = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 } });
 
-describe('what is on its way', () => {
+describe('the progress report', () => {
   const waits = (at: Situation, now = START, swarm: Situation['swarm'] | null = at.swarm) => {
     const found = progressOf(plannersView(at, { now, ...(swarm === null && { swarm }) }));
     return found.map(({ what, recheckMs }) => `${what} (${recheckMs})`);
@@ -33,69 +33,69 @@ describe('what is on its way', () => {
   it.each<[string, () => readonly string[], readonly string[]]>([
     ['nothing', () => waits(base), []],
     [
-      'a look that failed',
+      'a failed observation',
       () => waits(withMachine(base, W1, { state: 'unknown', engine: null })),
       [`${W1} could not be looked at (1000)`],
     ],
     [
-      'an engine that is silent',
+      'an unreachable engine',
       () => waits(withMachine(base, W1, { engine: null })),
       [`the engine of ${W1} does not answer (1000)`],
     ],
     [
-      'one that somebody paused, with what ends it',
+      'a paused machine, with the command that resumes it',
       () => waits(withMachine(base, W1, { engine: null, isPaused: true })),
       [`${W1} is paused; to resume it: docker unpause ${W1} (1000)`],
     ],
     [
-      'only that, whatever the swarm says of it',
+      'only the state of the machine, regardless of what the swarm reports',
       () => waits(withMachine(withMember(base, W1, { state: 'unknown' }), W1, { engine: null })),
       [`the engine of ${W1} does not answer (1000)`],
     ],
     [
-      'only that a machine boots, whatever the swarm says of it',
+      'only that a machine is booting, regardless of what the swarm reports',
       () => waits(withMachine(withMember(base, W1, { state: 'unknown' }), W1, { state: 'booting' })),
       [`${W1} boots (400)`],
     ],
-    ['nothing of one that is stopped', () => waits(withMachine(base, W1, { state: 'stopped', engine: null })), []],
+    ['nothing for a stopped machine', () => waits(withMachine(base, W1, { state: 'stopped', engine: null })), []],
     [
-      'a member that is unknown',
+      'an unknown member',
       () => waits(withMember(base, W1, { state: 'unknown' })),
       [`the swarm has no heartbeat from ${W1} yet (1000)`],
     ],
     [
-      'one that just joined, looked at soon',
+      'a member that just joined, with an early recheck',
       () => waits(withMember(base, W1, { ...JOINING, state: 'unknown' })),
       [`the swarm has no heartbeat from ${W1} yet (150)`],
     ],
     [
-      'any, in a cluster that is made',
+      'any unknown member during cluster creation',
       () => waits(withRecord(withMember(base, W1, { state: 'unknown' }), { firstReadyAt: null }), START + 5_000),
       [`the swarm has no heartbeat from ${W1} yet (500)`],
     ],
-    ['nothing of one that is down', () => waits(withMember(base, M2, { state: 'down', manager: null })), []],
+    ['nothing for a down member', () => waits(withMember(base, M2, { state: 'down', manager: null })), []],
     ['a promotion', () => waits(withMember(base, M2, { manager: null })), [`${M2} becomes a reachable manager (1000)`]],
     ['a demotion', () => waits(withMember(base, M2, { role: 'worker' })), [`${M2} is being demoted (1000)`]],
-    ['one that will be promoted', () => waits(withMember(base, M2, CANDIDATE)), [`${M2} is to be promoted (1000)`]],
-    ['nothing of the first manager, which has no labels yet', () => waits(withMember(base, M1, JOINING)), []],
-    ['nothing of a worker that joined', () => waits(withMember(base, W1, JOINING)), []],
+    ['a node that awaits promotion', () => waits(withMember(base, M2, CANDIDATE)), [`${M2} is to be promoted (1000)`]],
+    ['nothing for the first manager, which has no labels yet', () => waits(withMember(base, M1, JOINING)), []],
+    ['nothing for a worker that joined', () => waits(withMember(base, W1, JOINING)), []],
     ['a member whose machine is gone', () => waits(withMore(base, gone({ state: 'down' }))), left('down')],
     [
-      'nothing of it when it is held',
+      'nothing for a held member whose machine is gone',
       () => waits(withMore(base, gone({ state: 'down', labels: { ...ADMITTED('web'), 'skep.hold': 'x' } }))),
       [],
     ],
     [
-      'that it is called down, though it is held',
+      'a member that is reported as down, even though it is held',
       () => waits(withMore(base, gone({ labels: { ...ADMITTED('web'), 'skep.hold': 'x' } }))),
       left('ready'),
     ],
     [
-      'nothing of a dead manager: others tell of that',
+      'nothing for a dead manager, which other stages report',
       () => waits(withMore(base, gone({ manager: { leader: false, reachability: 'unreachable' } }))),
       [],
     ],
-    ['nothing of a stranger', () => waits(withMore(base, aMember('laptop'))), []],
-    ['nothing of members without a swarm', () => waits(withMore(base, gone()), START, null), []],
-  ])('%s', (_, found, expected) => expect(found()).toEqual(expected));
+    ['nothing for an unmanaged member', () => waits(withMore(base, aMember('laptop'))), []],
+    ['nothing for members without a swarm', () => waits(withMore(base, gone()), START, null), []],
+  ])('includes %s', (_, found, expected) => expect(found()).toEqual(expected));
 });

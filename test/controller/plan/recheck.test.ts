@@ -8,7 +8,7 @@ it.each([
   [1_000, 150],
   [6_000, 600],
   [60_000, 1_000],
-])('a drain that has lasted %i ms is looked at again after %i ms', (lastedMs, recheckMs) => {
+])('a drain that has lasted %i ms is rechecked after %i ms', (lastedMs, recheckMs) => {
   const W1 = 'demo-web-0001';
   const at = withMember(aSituation({ managers: 1, web: 1 }, { workers: { web: 0 } }), W1, draining('web'));
   const swarm = { ...at.swarm, services: [aService('hello')], tasks: [aTask('hello', `n-${W1}`)] };
@@ -19,7 +19,7 @@ it.each([
 it.each([
   [0, 150],
   [60_000, 1_000],
-])('a manager in hand for %i ms that nobody reaches yet is looked at again after %i ms', (lastedMs, recheckMs) => {
+])('a manager that is still unreachable %i ms into a rollout step is rechecked after %i ms', (lastedMs, recheckMs) => {
   const at = withMember(aSituation({ managers: 3 }, { managers: 3 }), 'demo-managers-0003', {
     manager: { leader: false, reachability: 'unreachable' },
   });
@@ -36,7 +36,7 @@ it.each([
   ['running', 'pending', 6_000, 600],
   ['booting', null, 60_000, 1_000],
   ['running', 'pending', 60_000, 1_000],
-] as const)('a machine that is %s (%s) for %i ms is looked at again after %i ms', (state, swarm, ageMs, recheckMs) => {
+] as const)('a machine that is %s (%s) for %i ms is rechecked after %i ms', (state, swarm, ageMs, recheckMs) => {
   const W1 = 'demo-web-0001';
   const engine = swarm && { version: '28.5.2', swarm, nodeId: null, isManager: false, error: null };
   const at = withMachine(aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } }), W1, {

@@ -41,14 +41,14 @@ function written({ record: over, spec = SPEC, source, look, learnt, machines = s
 const LEARNT = { why: 'something was learnt', revision: 2 };
 
 describe('the record', () => {
-  it('is not written for a commit that did not touch the document, but when that moved', () => {
+  it('is not written for a commit that leaves the spec unchanged, unless the spec moved', () => {
     expect(written({})).toBeNull();
     expect(written({ source: { commit: 'c0ffee', line: 9 } })).toBeNull();
     const source = { ...SOURCE, path: 'new.yaml' };
     expect(written({ source })).toEqual({ ...LEARNT, source });
   });
 
-  it('begins anew with a changed document what was counted under the old one, and keeps what machines are made of', () => {
+  it('resets its counters when the spec changes, and retains the machine specs', () => {
     const spec = { workers: { web: { count: 2, nodeLabels: { rank: '1' } } } };
     const desired = aDesired(spec);
     const note = { machine: M1, pool: 'managers', at: START } as const;
@@ -80,7 +80,7 @@ describe('the record', () => {
     });
   });
 
-  it('forgets what machines were made of when the last one is gone', () => {
+  it('drops a machine spec when its last machine is gone', () => {
     const hashInputs = { 'v1:old': { cpus: 1 }, 'v1:gone': { cpus: 2 }, ...steady.record.hashInputs };
     const machines = steady.machines.map((m) => (m.pool === 'web' ? { ...m, hash: 'v1:old' } : m));
     expect(written({ record: { hashInputs }, machines })).toEqual({
@@ -89,7 +89,7 @@ describe('the record', () => {
     });
   });
 
-  it('keeps the intent that asked to spread services, as long as nobody says that it is over', () => {
+  it('retains a rebalance intent until it is marked complete', () => {
     const asked: Intent = { id: 'r', kind: 'rebalance', by: 'ann', at: START, reason: null, until: null };
     expect(written({ record: { intents: [asked] } })).toBeNull();
     expect(written({ record: { intents: [asked] }, learnt: { isSpread: true } })).toEqual({ ...LEARNT, intents: [] });
@@ -98,13 +98,13 @@ describe('the record', () => {
 
 describe('the founder on the record', () => {
   const unborn = { swarmId: null, founder: GONE };
-  it('is another manager once it is gone, before there was a swarm; its own one is given up', () => {
+  it('is replaced by another manager if it is lost before a swarm exists, and its swarm is abandoned', () => {
     expect(written({ record: unborn, look: none })).toEqual({ ...LEARNT, founder: M1, givenUp: [GONE] });
     expect(written({ record: { ...unborn, givenUp: ['x'] }, look: none })).toMatchObject({ givenUp: ['x', GONE] });
     expect(written({ record: { ...unborn, founder: null }, look: none })).toEqual({ ...LEARNT, founder: M1 });
   });
 
-  it('stays while it is there, while nobody could take its place, and when there is a swarm', () => {
+  it('is unchanged while it exists, while no other manager could replace it, and once a swarm exists', () => {
     expect(written({ record: { ...unborn, founder: M2 }, look: none })).toBeNull();
     const machines = steady.machines.filter((m) => m.pool !== 'managers');
     expect(written({ record: unborn, look: none, machines })).toBeNull();
@@ -112,7 +112,7 @@ describe('the founder on the record', () => {
     expect(written({ record: { founder: GONE }, look: none })).toBeNull();
   });
 
-  it('has nothing given up any more once the swarm is known, whether that answers or not', () => {
+  it('clears the abandoned founders once the swarm is known, whether or not it is reachable', () => {
     const givenUp = ['swarm0'];
     expect(written({ record: { swarmId: null, founder: M1, givenUp }, look: none })).toBeNull();
     expect(written({ record: { swarmId: null, founder: M1, givenUp } })).toEqual({

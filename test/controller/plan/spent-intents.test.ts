@@ -19,42 +19,42 @@ const kept = (intents: readonly Intent[], shared: Partial<SharedInfrastructure> 
 const change = said('confirm-change', 'a1', { change: 'a1' });
 const held = [{ digest: 'a1', what: 'x', why: 'y', differences: [] }];
 
-describe('what people said is kept', () => {
+describe('intents are retained', () => {
   it.each<[string, () => readonly string[], readonly string[]]>([
     [
-      'until the document was seen again: a deletion',
+      'until the spec reappears, for a deletion',
       () => kept([said('confirm', 'old'), said('confirm', 'new', { at: START })]),
       ['new'],
     ],
-    ['as long as the change waits for it', () => kept([change], { held }), ['a1']],
+    ['while the change waits for the confirmation', () => kept([change], { held }), ['a1']],
     [
-      'until it expires: the consent to takeovers, which no hold waits for',
+      'until expiry, for a takeover consent that no hold waits for',
       () => kept([START, START + 1].map((until, i) => said('confirm-change', `${i}`, { takeovers: ['a1'], until }))),
       ['1'],
     ],
-    ['no longer', () => kept([change]), []],
-    ['while the change goes on', () => kept([change], { underWay: 'x' }), ['a1']],
-    ['while nobody can see the change', () => kept([change], null), ['a1']],
-    ['as the last retry', () => kept([said('retry', '1'), said('retry', '2')]), ['2']],
-    ['as the last rebalance', () => kept([said('rebalance', '1'), said('rebalance', '2')]), ['2']],
-    ['not when that is over', () => kept([said('rebalance')], {}, true), []],
+    ['no longer once the takeover consent has expired', () => kept([change]), []],
+    ['while the change is in progress', () => kept([change], { underWay: 'x' }), ['a1']],
+    ['while the change cannot be observed', () => kept([change], null), ['a1']],
+    ['for the latest retry', () => kept([said('retry', '1'), said('retry', '2')]), ['2']],
+    ['for the latest rebalance', () => kept([said('rebalance', '1'), said('rebalance', '2')]), ['2']],
+    ['not for a completed rebalance', () => kept([said('rebalance')], {}, true), []],
     [
-      'as the last recovery and the last backup',
+      'for the latest recovery and the latest backup',
       () => kept(['recover', 'recover', 'backup', 'backup'].map((kind, i) => said(kind as Intent['kind'], `${i}`))),
       ['1', '3'],
     ],
     [
-      'whatever else was said since',
+      'regardless of later intents of other kinds',
       () => kept([said('retry'), said('pause'), said('rebalance')]),
       ['retry', 'pause', 'rebalance'],
     ],
-    ['as the last pause', () => kept([said('pause', '1'), said('pause', '2')]), ['2']],
-    ['not once somebody resumed', () => kept([said('pause'), said('resume')]), []],
-    ['until a pause runs out', () => kept([said('pause', '1', { until: START + 1 })]), ['1']],
-    ['no longer', () => kept([said('pause', '1', { until: START })]), []],
+    ['for the latest pause', () => kept([said('pause', '1'), said('pause', '2')]), ['2']],
+    ['not for a pause that was resumed', () => kept([said('pause'), said('resume')]), []],
+    ['until a pause expires', () => kept([said('pause', '1', { until: START + 1 })]), ['1']],
+    ['no longer once a pause has expired', () => kept([said('pause', '1', { until: START })]), []],
   ])('%s', (_, found, expected) => expect(found()).toEqual(expected));
 
-  it('20 at most, once one of them is spent', () => {
+  it('up to a limit of 20, once one of them has expired', () => {
     const many = Array.from({ length: 21 }, (_, i) => said('confirm', `${i}`, { at: START }));
     expect(kept(many)).toHaveLength(21);
     expect(kept([said('resume'), ...many])).toEqual(many.slice(1).map(({ id }) => id));

@@ -27,22 +27,22 @@ const removed = async (declared: readonly string[]) => {
   return { left, gone: standIn.asked.filter((what) => what.startsWith('DELETE')) };
 };
 
-describe('after a deployment', () => {
-  it('goes what no file declares and no service uses', async () => {
+describe('the cleanup after a deployment', () => {
+  it('removes resources that no file declares and no service uses', async () => {
     expect(await removed(['shared'])).toEqual({
       left: [],
       gone: ['DELETE /secrets/old-id', 'DELETE /networks/net-id'],
     });
   });
 
-  it('is told what docker did not let go yet', async () => {
+  it('reports resources that docker could not remove yet', async () => {
     answers['DELETE /networks/net-id'] = 'network shop_back is in use by task x';
     expect((await removed(['shared'])).left).toEqual(['shop_back']);
     delete answers['DELETE /networks/net-id'];
   });
 });
 
-it('a stack that cannot go is told with the services of others that use it', async () => {
+it('a stack that cannot be removed is reported with the external services that use it', async () => {
   expect(await usedByOthers(engine, 'shop', NEVER)).toBe('secret used is used by other_web: remove that first');
   answers['GET /services'] = [];
   expect(await usedByOthers(engine, 'shop', NEVER)).toBeNull();

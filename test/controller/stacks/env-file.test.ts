@@ -5,8 +5,8 @@ import { ENV_VALUES } from '../../support/env-values.ts';
 const read = (text: string) => readEnvFile(Buffer.from(text), 'shop.env');
 const windows = (text: string) => Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(text, 'utf16le')]);
 
-describe('a file of variables', () => {
-  it.each(ENV_VALUES)('with %s is read as docker compose reads it', (_, file, value) => {
+describe('an env file', () => {
+  it.each(ENV_VALUES)('with %s is parsed as docker compose parses it', (_, file, value) => {
     expect(read(file).V).toBe(value);
   });
 
@@ -29,12 +29,12 @@ describe('a file of variables', () => {
     ],
     [`V=\${W:?s3cret}`, 'shop.env:1: the value of V requires W, which has no value earlier in this file'],
     ['V=s3cret\0', 'shop.env:1: unexpected NUL byte'],
-  ])('is refused with line and name, and without the value: %j', (text, message) => {
+  ])('is rejected with the line and name, but without the value: %j', (text, message) => {
     expect(() => read(text)).toThrow(message);
     expect(() => read(text)).not.toThrow(/s3|cret/);
   });
 
-  it('keeps a password with a $ that docker compose would cut, and says so without the value', () => {
+  it('preserves a password with a $ that docker compose would truncate, and warns without the value', () => {
     const remarks: string[] = [];
     const hash = '$2y$05$abcdefgh';
     const values = readEnvFile(Buffer.from(`A=1\nV=${hash}\nW=x\${constructor}`), 'shop.env', (text) =>
@@ -47,7 +47,7 @@ describe('a file of variables', () => {
     ]);
   });
 
-  it('is refused when it is no text', () => {
+  it('is rejected when it is not text', () => {
     expect(() => readEnvFile(Buffer.from([0x56, 0x3d, 0xff]), 'shop.env')).toThrow('shop.env is not UTF-8 text');
   });
 });

@@ -8,7 +8,7 @@ import type { StackFile } from '../../../src/controller/stacks/stack-file.ts';
 
 const NOTHING: ExistingResources = { networks: [], configs: [], secrets: [] };
 
-describe('a network that is there', () => {
+describe('an existing network', () => {
   const there: ExistingNetwork = {
     Name: 'shop_back',
     Driver: 'overlay',
@@ -23,7 +23,7 @@ describe('a network that is there', () => {
       { ...NOTHING, networks: [{ ...there, ...living }] },
     );
 
-  it('is well when it is as declared', () => {
+  it('is accepted when it matches the compose file', () => {
     expect(judged(null)).toBeNull();
     expect(judged({ driver: 'overlay', labels: { a: 'b' } })).toBeNull();
     expect(judged({ driver_opts: { encrypted: '' } }, { Options: { encrypted: '' } })).toBeNull();
@@ -40,13 +40,13 @@ describe('a network that is there', () => {
     [{}, { Internal: true }, 'is internal'],
     [{ attachable: true }, {}, 'is not attachable'],
     [{ driver: 'macvlan' }, {}, 'uses driver overlay, but the compose file specifies macvlan'],
-  ])('is told with what helps when its file says otherwise: %j', (declared, living, what) => {
+  ])('is reported with a remedy when the compose file differs: %j', (declared, living, what) => {
     expect(judged(declared, living)).toContain(`network shop_back ${what}`);
     expect(judged(declared, living)).toContain('rename the resource in the compose file');
   });
 });
 
-describe('a secret that is there', () => {
+describe('an existing secret', () => {
   const judged = (declared: object, living: object) =>
     describeImmutableChanges(
       'shop',
@@ -58,7 +58,7 @@ describe('a secret that is there', () => {
     );
   const labels = (content: string) => ({ 'skep.content': content });
 
-  it('is told when its content or how it is filled in would have to change', () => {
+  it('is reported when its content or template driver would have to change', () => {
     expect(judged({ labels: labels('1') }, { Labels: labels('1') })).toBeNull();
     expect(judged({ labels: labels('1') }, {})).toBeNull();
     expect(judged({ labels: labels('2') }, { Labels: labels('1') })).toContain('secret key has another content');

@@ -9,8 +9,8 @@ it.each<[string, Buffer | string, string]>([
   ['no name', ' =4711', 'app.env:1: expected NAME=value'],
   ['export', 'export PW=4711', 'app.env:1: expected NAME=value'],
   ['a long line', `A=1\r\nPW=${'4711'.repeat(20_000)}`, 'app.env:2 is longer than 64 kB'],
-  ['something that a later docker minds', 'PW=4711\nNAME_ONLY\n', 'docker cannot read app.env'],
-])('a mistake in an env_file is told with its line, and without what stands there: %s', (_, text, told) => {
+  ['an error that only a later docker version reports', 'PW=4711\nNAME_ONLY\n', 'docker cannot read app.env'],
+])('an error in an env_file is reported with its line number, but without the content: %s', (_, text, told) => {
   const mistake = describeEnvFileError(Buffer.from(text), 'app.env');
   expect(mistake).toContain(told);
   expect(mistake).not.toMatch(/4711|52 55|horse/);

@@ -8,12 +8,12 @@ const file = {
   },
 };
 
-it('options that a swarm ignores are told with their services', () => {
+it('options that Swarm ignores are reported with their services', () => {
   expect(ignoredOptionWarnings(file)).toEqual(['a swarm ignores these options: privileged of web; restart of db, web']);
   expect(ignoredOptionWarnings({ services: { web: { image: 'web', init: true } } })).toEqual([]);
 });
 
-it('nothing that the docker client prints when it succeeds gets lost', () => {
+it('all output of a successful docker command is preserved', () => {
   const stderr = [
     `time="2026-12-22T01:00:00Z" level=warning msg="ignoring IP-address (127.0.0.1:5432:5432/tcp) service will listen on '0.0.0.0'"`,
     'Ignoring unsupported options: privileged, restart',

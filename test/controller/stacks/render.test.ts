@@ -68,12 +68,12 @@ describe('the files of a stack', () => {
     expect(second.file.secrets?.token?.name).toMatch(/^shop_token-[0-9a-f]{10}$/);
   });
 
-  it('can read only the variables of their own file, and none that changes the docker client', async () => {
+  it('can read only the variables of their own env file, and none that configures the docker client', async () => {
     await rendered(open());
     expect(runs[0]?.env).toEqual({ PATH: 'their own', TAG: '7' });
   });
 
-  it('are not read without their variables, and as soon as those are there', async () => {
+  it('are not rendered until their variables are available', async () => {
     const renderer = open();
     await rm(join(specs, 'shop.env'));
     await expect(rendered(renderer)).rejects.toThrow(
@@ -90,12 +90,12 @@ describe('the files of a stack', () => {
     expect(runs[0]?.env).toEqual({ A: 'opened' });
   });
 
-  it('outside of the specs directory are refused', async () => {
+  it('are rejected outside the specs directory', async () => {
     output = JSON.stringify({ services: {}, configs: { keys: { file: '/root/.ssh/id_ed25519' } } });
     await expect(rendered(open())).rejects.toThrow('/root/.ssh/id_ed25519 is outside of');
   });
 
-  it('reach docker with every $ doubled, and with what was declared in a label', async () => {
+  it('are passed to docker with every $ escaped, and with the declared state in a label', async () => {
     const { file, desired } = await rendered(open());
     const kept = { shop_web: { replicas: 4, constraints: ['node.id!=n1'], labels: { 'skep.drain.from': 'n1' } } };
     expect(JSON.parse(fileToDeploy('shop', file, kept, ['shop_web'])).services.web).toMatchObject({
@@ -109,7 +109,7 @@ describe('the files of a stack', () => {
     expect(fileToDeploy('shop', file, kept, ['shop_web'])).not.toMatch(/version/);
   });
 
-  it('have their values left out of what docker complains about', async () => {
+  it('have their values redacted from docker errors', async () => {
     await writeFile(join(specs, 'shop.env'), 'PW=s3cret\nTAG=1');
     const said = 'invalid mount s3cret in version 1';
     const refuse: RunProgram = async () => ({ code: 1, stdout: Buffer.of(), said });
@@ -117,7 +117,7 @@ describe('the files of a stack', () => {
     await expect(rendered(renderer)).rejects.toThrow(`invalid mount \${PW} in version 1`);
   });
 
-  it('never tell what stands in a file that docker reads by itself, and are read again when it is mended', async () => {
+  it('never reveal the content of a file that docker reads directly, and are rendered again when it is fixed', async () => {
     const path = join(specs, 'app.env');
     await writeFile(path, 'A=1\nhorse battery 4711"');
     const stderr = `invalid env file (${path}): variable 'horse battery 4711"' contains whitespaces`;
@@ -131,7 +131,7 @@ describe('the files of a stack', () => {
     expect(await renderer.changed()).toEqual(['demo shop']);
   });
 
-  it('are refused with the cure in an encoding that docker cannot read', async () => {
+  it('are rejected with a remedy when docker cannot read their encoding', async () => {
     const save = (text: string, encoding: BufferEncoding) => writeFile(join(specs, 'shop.yaml'), text, encoding);
     for (const [text, encoding] of [
       ['# Käse', 'latin1'],
@@ -144,7 +144,7 @@ describe('the files of a stack', () => {
     expect((await rendered(open())).desired.services).toHaveLength(1);
   });
 
-  it('are read as soon as there is a docker client', async () => {
+  it('are rendered as soon as a docker client is available', async () => {
     let isThere = false;
     const none = Object.assign(new Error('spawn docker ENOENT'), { code: 'ENOENT', path: 'docker' });
     const later: RunProgram = (...what) => (isThere ? run(...what) : Promise.reject(none));
@@ -154,7 +154,7 @@ describe('the files of a stack', () => {
     expect((await rendered(renderer)).desired.services).toHaveLength(1);
   });
 
-  it('are refused when docker would get another value than they have', async () => {
+  it('are rejected when docker would alter a value', async () => {
     const printed = 'services:\n  web:\n    environment:\n      COMMIT: new-form\n    image: web\n';
     const change: RunProgram = async (_, args) => {
       const stdout = args.includes('-') ? printed.replace('new-form', '"new-form"') : printed;
@@ -165,7 +165,7 @@ describe('the files of a stack', () => {
     );
   });
 
-  it('keep a limit of zero, which docker leaves out', async () => {
+  it('preserve a limit of zero, which docker omits', async () => {
     output = JSON.stringify({
       services: { web: { image: 'web', ulimits: { core: {}, nproc: 5, nofile: { hard: 9 } } } },
     });
@@ -173,7 +173,7 @@ describe('the files of a stack', () => {
     expect(file.services.web?.ulimits).toEqual({ core: { soft: 0, hard: 0 }, nproc: 5, nofile: { soft: 0, hard: 9 } });
   });
 
-  it('are another version when a secret with a name of its own has another content', async () => {
+  it('get a new version when the content of an explicitly named secret changes', async () => {
     output = JSON.stringify({
       services: { web: { image: 'web', secrets: [{ source: 'token' }] } },
       secrets: { token: { name: 'token_v1', file: join(specs, 'token') } },
@@ -190,7 +190,7 @@ describe('the files of a stack', () => {
   });
 });
 
-it('work that is aborted has words too: its error has a number as code', () => {
+it('an aborted operation has an error message, although its error code is a number', () => {
   const { reason } = AbortSignal.abort();
   expect(describeStackError(reason)).toBe('This operation was aborted');
 });

@@ -6,17 +6,17 @@ import { type ComposeService, fileToDeploy } from '../../../src/controller/stack
 const refusals = (text: string, service: ComposeService): string =>
   describeRefusals([...scheduleRefusals('job', service)], [{ shown: 'shop.yaml', text }]);
 
-describe('a schedule that cannot be kept', () => {
+describe('an invalid schedule', () => {
   it.each([
     ['      labels: {skep.schedule: "0 25 * * *"}', 'shop.yaml:4:31'],
     ['      labels:\n        - "skep.schedule=0 25 * * *"', 'shop.yaml:5:11'],
-  ])('is refused with its file, line and column: %s', (lines, place) => {
+  ])('is rejected with its file, line and column: %s', (lines, place) => {
     const text = `services:\n  job:\n    deploy:\n${lines}\n`;
     const said = refusals(text, { deploy: { labels: { 'skep.schedule': '0 25 * * *' } } });
     expect(said).toMatch(`${place}: service job has an invalid schedule: "0 25 * * *" is not a valid cron expression`);
   });
 
-  it('is refused on containers, and with a task that never stays ended', () => {
+  it('is rejected as a container label, and with a restart condition that always restarts the task', () => {
     const text = 'services:\n  job:\n    labels: {skep.schedule: "0 3 * * *"}\n';
     expect(refusals(text, { labels: { 'skep.schedule': '0 3 * * *' } })).toBe(
       'shop.yaml:3: service job sets skep.schedule as a container label: move it under deploy.labels',
@@ -27,7 +27,7 @@ describe('a schedule that cannot be kept', () => {
 });
 
 describe('a job', () => {
-  it('is deployed without tasks, and says how many a run has', () => {
+  it('is deployed with zero replicas, and records the task count of a run', () => {
     const labels = { 'skep.schedule': '0 3 * * *' };
     const deployed = (deploy: object) => {
       const file = { services: { job: { image: 'job', deploy: { labels, ...deploy } } } };

@@ -7,8 +7,8 @@ const look = (name: string, ...ports: string[]) => {
   return { name, desired: ok({ hash: '1', services }), doing: null, last: null };
 };
 
-describe('a port of the routing mesh', () => {
-  it('belongs to the first stack that publishes it, and the next one is wrong', () => {
+describe('a routing mesh port', () => {
+  it('belongs to the first stack that publishes it, and makes the next stack invalid', () => {
     const [shop, blog, wiki] = withoutSharedPorts([
       look('shop', '53/udp'),
       look('blog', '53/tcp'),
@@ -20,7 +20,7 @@ describe('a port of the routing mesh', () => {
     });
   });
 
-  it('is taken when a service has it that does not belong to the stack', () => {
+  it('is in use when a service outside the stack publishes it', () => {
     const EndpointSpec = { Ports: [{ PublishedPort: 80 }] };
     const byHand = { Spec: { Name: 'proxy', TaskTemplate: {}, EndpointSpec } };
     const own = { Spec: { ...byHand.Spec, Labels: { 'com.docker.stack.namespace': 'shop' } } };

@@ -58,7 +58,7 @@ async function wanted(deployer: ReturnType<typeof createStacks>): Promise<string
   return look?.desired?.ok ? look.desired.value.hash : '';
 }
 
-it('docker gets a decrypted secret in a file that only skep may read, and that is gone afterwards', async () => {
+it('docker receives a decrypted secret in a file that only skep can read, and that is deleted afterward', async () => {
   const seen: unknown[] = [];
   let path = '';
   const run = programs(async (secret) => {
@@ -75,7 +75,7 @@ it('docker gets a decrypted secret in a file that only skep may read, and that i
   expect(await deployer.look(ref, {}, NEVER)).toMatchObject([{ doing: null, last: { kind: 'deploy', problem: null } }]);
 });
 
-it('why docker refused a stack is told by the next look', async () => {
+it('the next observation reports why docker rejected a stack', async () => {
   const deployer = createStacks({ specs, env: {}, run: programs(async () => 1) });
   const ended = new Promise((resolve) => deployer.hints(resolve, NEVER));
   deployer.begin(ref, engine.provider, step(await wanted(deployer)), NEVER);
@@ -83,7 +83,7 @@ it('why docker refused a stack is told by the next look', async () => {
   expect(await deployer.look(ref, {}, NEVER)).toMatchObject([{ last: { problem: 'no such network' } }]);
 });
 
-it('a refusal names the services that docker left out because of it', async () => {
+it('a deployment error names the services that docker skipped because of it', async () => {
   const deployer = createStacks({ specs, env: {}, run: programs(async () => 1, ['api', 'web', 'zed']) });
   const [look] = await deployer.look(ref, {}, NEVER);
   const services = look?.desired?.ok ? look.desired.value.services : [];
@@ -97,7 +97,7 @@ it('a refusal names the services that docker left out because of it', async () =
   ]);
 });
 
-it('a deployment that hangs ends when a new one begins, and no work outlives the controller', async () => {
+it('a hung deployment is aborted when a new one starts, and no operation outlives the controller', async () => {
   let begun = 0;
   let isOver = 0;
   const run = programs(
@@ -124,7 +124,7 @@ it('a deployment that hangs ends when a new one begins, and no work outlives the
   expect(isOver).toBe(2);
 });
 
-it('the docker client gets its logins, and nothing of the environment that a service could take', async () => {
+it('the docker client receives its credentials, but no environment variables that a service could read', async () => {
   const auths = { 'r.test': { auth: 'YTpi' } };
   await writeFile(join(specs, 'config.json'), JSON.stringify({ auths }));
   const seen: unknown[] = [];
@@ -145,7 +145,7 @@ it('the docker client gets its logins, and nothing of the environment that a ser
   expect(new Set(seen.map((one) => JSON.stringify(one)))).toEqual(new Set(['{}']));
 });
 
-it('tasks that Docker does not start again begin anew, since the same deployment would start none', async () => {
+it('tasks that Docker gave up on are restarted, because an identical deployment would start none', async () => {
   const asked: string[] = [];
   const answer = programs(async () => 0);
   const run: RunProgram = (program, args, ...rest) => {
@@ -159,7 +159,7 @@ it('tasks that Docker does not start again begin anew, since the same deployment
   expect(asked.at(-1)).toMatch(/ service update --detach=true --force shop_web$/);
 });
 
-it('images that are followed get the digests to which their tags lead, and the record keeps them for a plan', async () => {
+it('followed images get the digests that their tags point to, and the record stores them for planning', async () => {
   const stacks = [{ name: 'shop', compose: ['shop.yaml'], images: 'Follow' }];
   const follower = aRef({ spec: { provider: 'local', stacks } });
   const digests = { web: 'sha256:1' };
@@ -209,7 +209,7 @@ async function deployed(kept: LiveSettings = {}) {
   return { last: look?.last, ...asked[0] };
 }
 
-it('docker is asked anew for the image that a service has, or it would forget its platforms', async () => {
+it('docker resolves the current image of a service again, so that its platforms are preserved', async () => {
   const image = `web:latest@sha256:${'0'.repeat(64)}`;
   const TaskTemplate = { ContainerSpec: { Image: image }, Placement: { Platforms: [{ OS: 'linux' }] } };
   there['GET /services'] = [{ Spec: { Name: 'shop_web', Labels: { 'com.docker.stack.image': 'web' }, TaskTemplate } }];
@@ -219,14 +219,14 @@ it('docker is asked anew for the image that a service has, or it would forget it
   expect(last).toMatchObject({ problem: null, notices: ['a warning of the engine'] });
 });
 
-it('nothing is deployed while docker could not make of a network what its file says', async () => {
+it('nothing is deployed while docker cannot update a network to match the compose file', async () => {
   there['GET /networks'] = [{ Name: 'shop_back', Driver: 'overlay', Internal: true }];
   expect(await deployed()).toEqual({
     last: expect.objectContaining({ problem: expect.stringContaining('network shop_back is internal') }),
   });
 });
 
-it('the images of a simulated cluster are in no registry, so none is asked', async () => {
+it('no registry is queried for the images of a simulated cluster', async () => {
   const follow = vi.fn();
   const followed = { follow, forget() {}, changed: () => [], close: async () => {} };
   const deployer = createStacks({ specs, env: {}, run: programs(async () => 0), followed });

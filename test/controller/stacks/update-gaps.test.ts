@@ -7,8 +7,8 @@ const ports = [{ target: 8080, published: 80 }];
 const gapsOf = (services: Readonly<Record<string, object>>): readonly string[] =>
   updateGapsIn('shop', { services: services as Readonly<Record<string, ComposeService>> });
 
-describe('what makes requests fail at each update', () => {
-  it('is said once for all services, with lines that end it', () => {
+describe('the warning about failed requests during updates', () => {
+  it('is given once for all services, with compose file lines that fix it', () => {
     const [said, ...cures] = gapsOf({ api: { ports }, web: { ports, deploy: { replicas: 2 } }, db: {} });
     expect(said).toBe('requests to api, web may fail during updates. To fix this, set:');
     expect(cures).toHaveLength(2);
@@ -22,7 +22,7 @@ describe('what makes requests fail at each update', () => {
     expect(gapsOf({ api: healed })).toEqual([]);
   });
 
-  it('is also too short a time to end, and a proxy that sends requests', () => {
+  it('also covers a short stop grace period, and services behind a proxy', () => {
     const labels = { 'traefik.http.services.web.loadbalancer.server.port': '3000' };
     const healthcheck = { test: ['CMD', 'true'] };
     const deploy = { labels, replicas: 2 };
@@ -33,9 +33,9 @@ describe('what makes requests fail at each update', () => {
   });
 
   it.each([
-    ['nobody reaches', {}],
-    ['keeps data on its node', { ports, volumes: [{ type: 'volume', source: 'data', target: '/data' }] }],
-    ['has a port of its node', { ports: [{ target: 80, published: 80, mode: 'host' }] }],
-    ['runs on each node', { ports, deploy: { mode: 'global' } }],
-  ])('is nothing in a service that %s', (_, service) => expect(gapsOf({ web: service })).toEqual([]));
+    ['receives no requests', {}],
+    ['has local data', { ports, volumes: [{ type: 'volume', source: 'data', target: '/data' }] }],
+    ['publishes a host port', { ports: [{ target: 80, published: 80, mode: 'host' }] }],
+    ['is global', { ports, deploy: { mode: 'global' } }],
+  ])('is not given for a service that %s', (_, service) => expect(gapsOf({ web: service })).toEqual([]));
 });

@@ -46,12 +46,12 @@ describe('a plan for a service', () => {
       'deploy: {labels: {a: c}, update_config: {order: start-first}}',
       'labels, update_config',
     ],
-  ])('names what differs between {%s} and {%s}', (first, second, change) => {
+  ])('lists the differences between {%s} and {%s}', (first, second, change) => {
     // Docker's client prints every change, too.
     expect(planOf({ written: first, service: { a: 1 } }, { written: second, service: { a: 2 } })).toBe(change);
   });
 
-  it('shows no value that came from outside of the files, in no form', () => {
+  it('never shows a value that came from outside the compose files', () => {
     const written = 'image: "web:$TAG", command: "run $KEY"';
     const [first, second] = ['hunter1', 'hunter2'].map((key) => ({ image: `web:${key}`, command: `run ${key}` }));
     expect(planOf({ written, ...(first && { service: first }) }, { written, ...(second && { service: second }) })).toBe(
@@ -70,12 +70,12 @@ describe('a plan for a service', () => {
     expect(planOf({ written }, { written, secret: 'b2' })).toBe('secret token');
   });
 
-  it('says whether a takeover restarts it, and why', () => {
+  it('reports whether a takeover restarts it, and why', () => {
     const version = { written: 'image: web' };
     expect(planOf(version, version, {})).toBe('taken over and restarted: new names for secret token');
   });
 
-  it('that an older skep deployed, or whose label somebody changed, has changed files', () => {
+  it('reports changed files when an older skep deployed it or its label was edited', () => {
     const version = { written: 'image: web' };
     for (const more of [{}, { 'skep.fields': '{' }])
       expect(planOf(version, { ...version, secret: 'b2' }, { 'skep.deployed': 'x', ...more })).toBe(
@@ -84,7 +84,7 @@ describe('a plan for a service', () => {
   });
 });
 
-describe('what came through env', () => {
+describe('a value from the env file', () => {
   const [old, next] = ['a', 'b'].map((digit) => `sha256:${digit.repeat(64)}`) as [string, string];
   const deployedAs = (image: string) =>
     aService('shop_web', {
@@ -104,7 +104,7 @@ describe('what came through env', () => {
       services,
     } as unknown as SwarmView)[0]?.change;
 
-  it('is not shown of a tag that leads to another image', () => {
+  it('is not shown when a tag points to a new image', () => {
     const desired = following('web:hunter1', 'web:$TAG');
     const different = [{ name: 'shop_web', isThere: true }];
     const why = describeChangedServices(different, desired, [deployedAs('web:$TAG')], {
@@ -113,7 +113,7 @@ describe('what came through env', () => {
     expect(why).toBe('shop_web: its tag is now sha256:bbbbbbbbbbbb');
   });
 
-  it('is not shown of the image before', () => {
+  it('is not shown in the previous image', () => {
     expect(changeOf(following('web:3', 'web:3'), [deployedAs('web:$TAG')])).toBe('image web:$TAG → web:3');
   });
 });

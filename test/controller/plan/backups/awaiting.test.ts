@@ -128,7 +128,7 @@ describe('a service that awaits a restore', () => {
     expect(world.state()).toMatchObject({ state: 'AwaitingRestore', snapshot: { id: 'lost' }, restoreTo: OTHER });
   });
 
-  it('starts with its sharers once its data is there, and is then backed up as this swarm', () => {
+  it('starts with the services that share its volume once the data is restored, and is then backed up under this swarm', () => {
     const world = aRebuiltWorld([DB, WORKER]);
     world.settle();
     world.restore();
@@ -139,7 +139,7 @@ describe('a service that awaits a restore', () => {
     expect(world.state()).toMatchObject({ state: 'Good', warnings: [] });
   });
 
-  it('keeps a sharer waiting whose other volume is not restored yet', () => {
+  it('leaves a service that shares its volume waiting while another volume of that service is not restored', () => {
     const wiki = aService('shop_wiki', { localData: ['shop_pg', 'pages'], labels: { 'skep.backup': 'files' } });
     const world = aRebuiltWorld([DB, wiki], [{ ...LOST, id: 'wiki', service: 'shop_wiki', way: 'files' }, LOST]);
     world.restore();
@@ -148,7 +148,7 @@ describe('a service that awaits a restore', () => {
     expect(world.service('shop_wiki').replicas).toBe(1);
   });
 
-  it('starts empty on request, with its sharers, and the old backup stays', () => {
+  it('starts empty on request, with the services that share its volume, and retains the old backup', () => {
     const world = aRebuiltWorld([DB, WORKER]);
     world.request('restore', { empty: true });
     world.settle();

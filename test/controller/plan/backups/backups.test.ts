@@ -23,7 +23,7 @@ describe('scheduled backups', () => {
     expect(new Date(world.now).toISOString()).toMatch(/T02:00:00/);
   });
 
-  it('are retried with growing pauses, and become overdue after two nights', () => {
+  it('are retried with backoff, and become overdue after two nights', () => {
     const world = aBackedUpWorld();
     const endings = { backup: { problem: 'no space left' } };
     world.repeat(1, endings);
@@ -55,7 +55,7 @@ describe('scheduled backups', () => {
     expect(world.state()).toMatchObject({ state: 'Old', because: 'the work did not finish within a day' });
   });
 
-  it('do not start with unreadable repository settings, and say why', () => {
+  it('do not start with unreadable repository settings, and report why', () => {
     const world = aBackupWorld();
     world.reconcile();
     world.reconcile('backup.env has no RESTIC_PASSWORD');
@@ -226,7 +226,7 @@ describe('backups of files', () => {
       },
     ],
     [
-      'the repository is silent for ten minutes',
+      'the repository is unreachable for ten minutes',
       (world) => {
         world.now += 11 * MINUTE;
       },

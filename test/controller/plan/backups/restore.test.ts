@@ -28,7 +28,7 @@ describe('a restore', () => {
     },
   );
 
-  it('takes a snapshot that the record does not list', () => {
+  it('accepts a snapshot that the record does not list', () => {
     const world = aBackedUpWorld();
     world.restore({ snapshot: aSnapshot('ancient', 1, { service: 'other_db' }), dropDatabases: true });
     world.settle();
@@ -150,7 +150,7 @@ describe('a restore that fails', () => {
     expect(world.state()?.restored).toBeNull();
   });
 
-  it('repeats an interrupted swap under the same mark, and keeps the service stopped meanwhile', () => {
+  it('repeats an interrupted swap with the same marker, while the service stays stopped', () => {
     const world = aBackedUpWorld();
     world.restore();
     world.settle({ swap: { problem: 'the node stopped', isCut: true } });
@@ -206,7 +206,12 @@ describe('a restore that fails', () => {
   it.each([
     ['a snapshot of another method', [DB], { snapshot: aSnapshot('s', 1, { way: 'mysql' }) }, 'method mysql'],
     ['a node that breaks a constraint', [{ ...DB, constraints: ['node.role==manager'] }], { to: OTHER }, 'constraints'],
-    ['a node that lacks the other volumes of a sharer', [DB, CACHED], { to: OTHER }, 'would leave cache behind'],
+    [
+      'a node that lacks the other volumes of a service that shares the volume',
+      [DB, CACHED],
+      { to: OTHER },
+      'would leave cache behind',
+    ],
   ])('refuses %s before it changes anything', (_, services, intent, message) => {
     const world = aBackedUpWorld(services);
     world.restore(intent);

@@ -36,8 +36,8 @@ function hold(at: At) {
 const BIND = 'skep docker NAME -- service update --constraint-add node.hostname==a db';
 const DISCARD = 'skep docker NAME -- service update --label-add skep.data=discard db';
 
-describe('data that a service would lose sight of', () => {
-  it('is named, with the command that binds the service to it and the one that gives it up', () => {
+describe('local data that a rescheduled service would leave behind', () => {
+  it('is reported with the commands to pin the service and to discard the data', () => {
     expect(hold({})).toEqual({
       reason: 'LocalDataHeld',
       what: 'drain a',
@@ -46,42 +46,45 @@ describe('data that a service would lose sight of', () => {
     });
   });
 
-  it('is named for a service of a stack with the lines for its file, which the next deployment keeps', () => {
+  it('is reported with compose file lines for a stack service, so that the fix survives the next deployment', () => {
     const deployment = { specHash: '', monitorMs: 0, startedAt: null };
     expect(hold({ service: { deployment } })?.release).toBe(
       "in the stack's file of db: add node.hostname==a to its deploy.placement.constraints, or add skep.data: discard to its deploy.labels, and it starts without its data",
     );
   });
 
-  it('is bound to no single node when tasks run on several', () => {
+  it('gets no single node to pin to when tasks run on several', () => {
     expect(hold({ on: ['a', 'b'] })?.release).toBe(`let it start without its data: ${DISCARD}`);
   });
 
   it.each<[string, At]>([
-    ['a folder of the host', { service: { localData: ['/srv/db'] }, things: [{ kind: 'folder', name: '/srv/db' }] }],
-    ['a folder, while the engine does not tell', { service: { localData: ['/srv/db'] }, things: null }],
+    ['a bind mount', { service: { localData: ['/srv/db'] }, things: [{ kind: 'folder', name: '/srv/db' }] }],
+    ['a bind mount that the engine does not report', { service: { localData: ['/srv/db'] }, things: null }],
     ['a volume of another driver', { service: { localData: [], pluginData: ['rows'] }, things: [volume('rows')] }],
-    ['though the other node is down or drained now', { other: { state: 'down', availability: 'drain' } }],
-    ['though the other node has no room now', { service: { reservations: { nanoCpus: 9e12, memoryBytes: 0 } } }],
-    ['though it may be stopped', { service: { labels: { 'skep.drain': 'force' } } }],
-  ])('counts: %s', (_, at) => {
+    ['even if the other node is currently down or drained', { other: { state: 'down', availability: 'drain' } }],
+    [
+      'even if the other node currently lacks capacity',
+      { service: { reservations: { nanoCpus: 9e12, memoryBytes: 0 } } },
+    ],
+    ['even if the service may be stopped', { service: { labels: { 'skep.drain': 'force' } } }],
+  ])('is detected: %s', (_, at) => {
     expect(hold(at)?.reason).toBe('LocalDataHeld');
   });
 
   it.each<[string, At]>([
-    ['its service is bound to the node: it waits for it', { service: { constraints: ['node.hostname==a'] } }],
+    ['its service is pinned to the node and waits for it', { service: { constraints: ['node.hostname==a'] } }],
     [
-      'the node is still listed as the member that it was',
+      'the node is still listed under its previous member ID',
       { service: { constraints: ['node.hostname==a'] }, other: { hostname: 'a', state: 'down' } },
     ],
-    ['every other node has its task', { on: ['a', 'b'], service: { maxReplicasPerNode: 1 } }],
+    ['every other node already runs a task of the service', { on: ['a', 'b'], service: { maxReplicasPerNode: 1 } }],
     ['the task runs elsewhere', { on: ['b'], things: [volume('rows')] }],
-    ['each node has its own', { service: { mode: 'global' } }],
-    ['people gave it up', { service: { labels: { 'skep.data': 'discard' } } }],
-    ['people gave up all that the node has', { labels: { 'skep.data': 'discard' } }],
-    ['the volume is on the network', { things: [{ kind: 'free', name: 'rows' }] }],
-    ['the volume has no name: it goes with each task', { service: { localData: ['/scratch'] }, things: [] }],
-  ])('is none when %s', (_, at) => {
+    ['each node has its own copy', { service: { mode: 'global' } }],
+    ['an operator discarded it', { service: { labels: { 'skep.data': 'discard' } } }],
+    ['an operator discarded all data on the node', { labels: { 'skep.data': 'discard' } }],
+    ['the volume is on network storage', { things: [{ kind: 'free', name: 'rows' }] }],
+    ['the volume is anonymous and is removed with each task', { service: { localData: ['/scratch'] }, things: [] }],
+  ])('is not reported when %s', (_, at) => {
     expect(hold(at)).toBeNull();
   });
 });
@@ -99,7 +102,7 @@ describe('a service with local data', () => {
       ...over,
     }) as Step;
 
-  it('holds a declared drain, and new labels that would end its task', () => {
+  it('holds a declared drain, and label changes that would stop its task', () => {
     const drain = set({ availability: 'drain' } as Partial<Step>);
     expect(stranding([drain], swarmOf({})).holds).toMatchObject([{ reason: 'LocalDataHeld', what: 'drain a' }]);
     const ssd = { disk: 'ssd' };
@@ -108,7 +111,7 @@ describe('a service with local data', () => {
     expect(stranding([set({ labels: ssd } as Partial<Step>)], swarmOf(labelled)).holds).toEqual([]);
   });
 
-  it('is not spread anew', () => {
+  it('is not rebalanced', () => {
     const on = ['a', 'a'];
     const uneven = (at: At) => {
       const swarm = swarmOf({ on, ...at });
@@ -123,7 +126,7 @@ function volume(name: string) {
   return { kind: 'volume', name } as const;
 }
 
-describe('a job with data on a node that comes back', () => {
+describe('a job with data on a node that returns after its drain', () => {
   const job = { mode: 'replicated-job', localData: ['rows'] } as const;
   const pool = { localData: 'Protect', rollout: rolloutPolicy(aSpec().spec.rollout, {}, 2) } as const;
   function drain(labels: ServiceView['labels'], member: Partial<Member> = {}, more: object = {}) {
@@ -136,18 +139,18 @@ describe('a job with data on a node that comes back', () => {
   const paused = { availability: 'pause', labels: { 'skep.intent': 'replace:1', 'skep.since': '0' } } as const;
   const forced = { ...pool, rollout: { ...pool.rollout, onDrainTimeout: 'Force' } };
 
-  it('ends before the node is drained', () =>
+  it('finishes before the node is drained', () =>
     expect(drain({})).toMatchObject({ kind: 'begin', step: { availability: 'pause' } }));
 
   it.each([
-    ['nobody waits for it', () => drain({ 'skep.drain': 'skip' })],
-    ['the time for its end is over', () => drain({}, paused, { pool: forced })],
+    ['the drain does not wait for the job', () => drain({ 'skep.drain': 'skip' })],
+    ['the job has exceeded the timeout', () => drain({}, paused, { pool: forced })],
   ])('holds the drain when %s', (_, ask) => {
     const release = `db ends; or let it start without its data: ${DISCARD}`;
     expect(ask()).toMatchObject({ kind: 'held', hold: { reason: 'LocalDataHeld', release } });
   });
 
-  it('holds a declared drain, which waits for no job', () => {
+  it('holds a declared drain, which does not wait for jobs', () => {
     const tasks = [aTask('db', 'a', { desired: 'complete' })];
     const swarm = aSwarm({ members: [aMember('a'), aMember('b')], services: [aService('db', job)], tasks });
     const named = { version: 1, hostname: 'a', labels: {}, why: '' };
@@ -155,6 +158,6 @@ describe('a job with data on a node that comes back', () => {
     expect(stranding([drained], swarm).holds).toMatchObject([{ reason: 'LocalDataHeld', what: 'drain a' }]);
   });
 
-  it('is stopped when people gave its data up', () =>
+  it('is stopped when an operator discarded its data', () =>
     expect(drain({ 'skep.drain': 'skip', 'skep.data': 'discard' })).toMatchObject({ step: { availability: 'drain' } }));
 });

@@ -28,29 +28,29 @@ function hold({ service = {}, on = 'b', things, member = {}, intent = 'remove', 
 }
 const discard = { 'skep.data': 'discard' };
 
-describe('a node is kept', () => {
+describe('a node is retained', () => {
   it.each<[string, At, string]>([
     ['for the data of a task that runs there', { on: 'a' }, 'volume pg of service db, volume wal of service db'],
     ['for a volume whose task moved away', { things: [volume('pg')] }, 'volume pg of service db'],
-    ['for a volume that no service names', { things: [volume('old')] }, 'volume old'],
+    ['for a volume that no service references', { things: [volume('old')] }, 'volume old'],
     [
-      'for a volume whose name Docker made of a template',
+      'for a volume whose name Docker expanded from a template',
       { things: [volume('pg-1')], service: { localData: ['pg-{{.Task.Slot}}'] } },
       'volume pg-1 of service db',
     ],
     [
-      'for a folder that a task wrote to',
+      'for a directory that a task wrote to',
       { things: [{ kind: 'folder', name: '/srv/db' }], service: { localData: ['/srv/db'] } },
       '/srv/db of service db',
     ],
     ['for a container outside the swarm', { things: [{ kind: 'container', name: 'mydb' }] }, 'container mydb'],
     [
-      'though its member was taken out of the list',
+      'even if its member was removed from the node list',
       { things: [volume('pg')], member: null },
       'volume pg of service db',
     ],
     [
-      'for many things, of which it names some',
+      'for many items, some of which are listed',
       { things: ['1', '2', '3', '4', '5', '6', '7'].map(volume) },
       'volume 1, volume 2, volume 3, volume 4, volume 5, 2 more',
     ],
@@ -58,14 +58,14 @@ describe('a node is kept', () => {
     expect(hold(at)?.why).toBe(`its disk has data that no other node has: ${what}`);
   });
 
-  it('when its engine was never heard and it may have had tasks', () => {
+  it('when its engine never responded and it may have run tasks', () => {
     expect(hold({ things: null })?.why).toBe('its engine does not answer, so skep does not know what data is on it');
     expect(hold({ things: null, member: null })).toBeNull();
     expect(hold({ things: null, member: { labels: {} } })).toBeNull();
   });
 });
 
-it('is kept after a recovery too, when its swarm does not list it and its engine was never heard', () => {
+it('a node is retained after a recovery when the swarm does not list it and its engine never responded', () => {
   const machine = aMachine('a', { pool: 'web', things: null });
   const heldSince = (recoveredAt?: number) =>
     localDataHold({ machine, member: null }, aSwarm(), 'replace', recoveredAt);
@@ -74,64 +74,67 @@ it('is kept after a recovery too, when its swarm does not list it and its engine
   expect(heldSince()).toBeNull();
 });
 
-it('is kept on a machine that a cloud lists again, and that skep had taken for gone', () => {
+it('a node is retained when the cloud lists its machine again after skep considered it gone', () => {
   const machine = aMachine('a', { pool: 'web', things: null, isFound: true });
   const { why } = localDataHold({ machine, member: null }, aSwarm(), 'replace') ?? {};
   expect(why).toContain('does not know what data is on it');
 });
 
-describe('a node may go', () => {
+describe('a node may be removed', () => {
   it.each<[string, At]>([
-    ['when its data is on another one', { on: 'b', things: [] }],
-    ['when its agent does not tell, and no task with data is there', { on: 'b' }],
-    ['when no service has any', { on: 'a', service: { localData: [] } }],
-    ['when its service says so', { on: 'a', things: [volume('pg')], service: { labels: discard } }],
+    ['when the data is on another node', { on: 'b', things: [] }],
+    ['when its agent reports no data, and it runs no task with data', { on: 'b' }],
+    ['when no service has local data', { on: 'a', service: { localData: [] } }],
+    ['when the service discards its data', { on: 'a', things: [volume('pg')], service: { labels: discard } }],
     [
-      'when the service of a volume of another driver says so',
+      'when a service with a volume of another driver discards its data',
       { things: [volume('lv')], service: { labels: discard, pluginData: ['lv'] } },
     ],
-    ['when its service follows its nodes', { on: 'a', things: [volume('pg')], service: { mode: 'global' } }],
-    ['when a job follows them', { on: 'a', things: [volume('pg')], service: { mode: 'global-job' } }],
-    ['when a person says so of the node', { on: 'a', things: [volume('x')], member: { labels: discard } }],
-    ['when its engine was never heard and a person says so', { things: null, member: { labels: discard } }],
+    ['when the service is global', { on: 'a', things: [volume('pg')], service: { mode: 'global' } }],
+    ['when the job is global', { on: 'a', things: [volume('pg')], service: { mode: 'global-job' } }],
+    ['when an operator discards the data of the node', { on: 'a', things: [volume('x')], member: { labels: discard } }],
     [
-      'when the volume of its task lies elsewhere',
+      'when its engine never responded and an operator discards its data',
+      { things: null, member: { labels: discard } },
+    ],
+    [
+      'when the volume of its task is stored elsewhere',
       { on: 'a', service: { localData: ['pg'] }, things: [{ kind: 'free', name: 'pg' }] },
     ],
     [
-      'when the volume that Docker named by a template may go',
+      'when a volume with a templated name may be discarded',
       { on: 'a', service: { localData: ['pg-{{.Task.Slot}}'] }, things: [{ kind: 'free', name: 'pg-1' }] },
     ],
   ])('%s', (_, at) => expect(hold(at)).toBeNull());
 });
 
-describe('the way on', () => {
+describe('the remediation for a local data hold', () => {
   const node = 'skep docker NAME -- node update --label-add skep.data=discard a';
   const service = 'skep docker NAME -- service update --label-add skep.data=discard db';
   const pool = 'set localData: Discard on pool web';
   it.each<[string, At, string]>([
     [
-      'names the service, and the count when there are too many',
+      'names the service, and the node count when the pool is scaled down',
       { on: 'a' },
       `move the data, or discard it: ${node}; or ${service}; or ${pool}; or restore the previous node count`,
     ],
     [
-      'names no service where none has it',
+      'names no service when none uses the data',
       { things: [volume('old')], intent: 'replace' },
       `move the data, or discard it: ${node}; or ${pool}`,
     ],
     [
-      'is that it answers, when nobody knows',
+      'is for the node to respond when its data is unknown',
       { things: null, intent: 'replace' },
       `the node responds again, or discard its data: ${node}; or ${pool}`,
     ],
     [
-      'names no member where none is',
+      'names no member when there is none',
       { things: [volume('old')], member: null, intent: 'replace' },
       `move the data, or discard it: ${pool}`,
     ],
     [
-      'is the machine itself where nothing else can be labelled',
+      'is to remove the machine manually when nothing can be labeled',
       { things: [volume('old')], member: null, intent: 'replace', pool: 'managers' },
       'move the data, or discard it: remove its machine by hand',
     ],

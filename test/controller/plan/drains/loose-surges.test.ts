@@ -16,18 +16,18 @@ describe('the constraint that keeps a service off a node', () => {
   };
   const leaving = (intent: string) => ({ labels: { 'skep.intent': `${intent}:1` } });
   it.each<[string, Partial<Member>, number]>([
-    ['stays while the node is left to be removed', leaving('remove'), 0],
-    ['stays while the node is left to be replaced', leaving('replace'), 0],
-    ['goes when the node is down', { ...leaving('remove'), state: 'down' }, 1],
-    ['goes when the node is drained', { ...leaving('remove'), availability: 'drain' }, 1],
-    ['goes when the node stays after all', {}, 1],
-    ['goes when the node is only held back', leaving('hold-back'), 1],
+    ['stays while the node is being vacated for removal', leaving('remove'), 0],
+    ['stays while the node is being vacated for replacement', leaving('replace'), 0],
+    ['is removed when the node is down', { ...leaving('remove'), state: 'down' }, 1],
+    ['is removed when the node is drained', { ...leaving('remove'), availability: 'drain' }, 1],
+    ['is removed when the node is no longer leaving', {}, 1],
+    ['is removed when the node is only held back', leaving('hold-back'), 1],
   ])('%s', (_, member, count) => {
     expect(removed(member)).toEqual(Array.from({ length: count }, () => 'constrain-service'));
   });
 });
 
-describe('a node that is to take tasks again', () => {
+describe('a node that is being reactivated', () => {
   const back: Step = {
     ...{ kind: 'set-node', node: A, version: 1, hostname: 'old', availability: 'active' },
     ...{ labels: {}, why: 'its drain is no longer wanted' },
@@ -44,17 +44,17 @@ describe('a node that is to take tasks again', () => {
     );
   const surged = withSurge({ constraints: [], labels: {} }, A, true);
 
-  it('does so at once when no constraint of ours stands against it', () => {
+  it('becomes active immediately when no skep constraint excludes it', () => {
     expect(plan({ constraints: [`node.id!=${A}`] })).toEqual({ steps: [back], holds: [], waits: [] });
   });
 
-  it('does so only when the constraint is out: on an active node Docker would end the task', () => {
+  it('becomes active only after the constraint is removed, because Docker would stop the task on an active node', () => {
     const { steps, ...rest } = plan(surged, {});
     expect(steps).toMatchObject([{ kind: 'constrain-service', node: A, on: false }]);
     expect(rest).toEqual({ holds: [], waits: [] });
   });
 
-  it('waits for a task that comes up in the place of the one there', () => {
+  it('waits while a replacement for its task is starting', () => {
     const { steps, waits } = plan({ ...surged, updating: true }, {}, { state: 'starting' });
     expect(steps).toEqual([]);
     expect(waits).toMatchObject([{ what: 'web is being updated; then it may run on all nodes again' }]);
@@ -64,7 +64,7 @@ describe('a node that is to take tasks again', () => {
     expect(kinds({}, { state: 'pending', nodeId: null }), 'it finds no place').toEqual(['constrain-service']);
   });
 
-  it('is held while a paused update would begin again with that', () => {
+  it('is held when removing the constraint would restart a paused update', () => {
     const { steps, holds } = plan(surged, { spared: true });
     expect(steps).toEqual([]);
     expect(holds).toMatchObject([

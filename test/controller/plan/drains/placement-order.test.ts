@@ -16,17 +16,17 @@ const moving = (name: string, memory: number, cpus = 0, over: Partial<ServiceVie
 const placed = (displaced: readonly Displaced[], ...members: readonly Member[]) =>
   Object.fromEntries(placeDisplacedTasks(displaced, capacitiesOf(members, aSwarm({ members }))));
 
-describe('a task that moves', () => {
+describe('a rescheduled task', () => {
   it.each<[string, readonly Member[], string]>([
     ['memory', [nodeOf('a', 4), nodeOf('b', 2), nodeOf('c', 3)], 'b'],
-    ['CPUs, where memory is the same', [nodeOf('a', 4, 4), nodeOf('b', 4, 2), nodeOf('c', 4, 3)], 'b'],
-    ['of what is known: an engine that does not say is the last', [silent, nodeOf('z', 9, 9)], 'z'],
-  ])('goes where least is left: %s', (_, members, expected) => {
+    ['CPUs, when memory is equal', [nodeOf('a', 4, 4), nodeOf('b', 4, 2), nodeOf('c', 4, 3)], 'b'],
+    ['an engine that reports no resources comes last', [silent, nodeOf('z', 9, 9)], 'z'],
+  ])('is placed on the node with the least free capacity: %s', (_, members, expected) => {
     expect(placed([moving('web', 1, 1)], ...members)).toEqual({ web: expected });
     expect(placed([moving('web', 1, 1)], ...[...members].reverse())).toEqual({ web: expected });
   });
 
-  it('goes to the first by name of nodes that have as much left, in whatever order they are listed', () => {
+  it('is placed on the first node by name when free capacity is equal, regardless of list order', () => {
     const [a, b, c] = [nodeOf('a', 4), nodeOf('b', 4), nodeOf('c', 4)];
     for (const members of [
       [a, b, c],
@@ -36,7 +36,7 @@ describe('a task that moves', () => {
       expect(placed([moving('web', 1)], ...members)).toEqual({ web: 'a' });
   });
 
-  it('goes to a node that got nothing yet where that has less left than one that did', () => {
+  it('is placed on an unused node if that has less free capacity than a used one', () => {
     const onA = { constraints: ['node.hostname==a'] };
     expect(placed([moving('db', 1, 0, onA), moving('web', 1)], nodeOf('a', 8), nodeOf('b', 2))).toEqual({
       db: 'a',
@@ -46,16 +46,16 @@ describe('a task that moves', () => {
 
   it.each<[string, Displaced, Displaced]>([
     ['memory', moving('small', 1), moving('large', 3)],
-    ['CPUs, where memory is the same', moving('small', 1, 1), moving('large', 1, 3)],
-  ])('comes before those that reserve less: %s', (_, small, large) => {
+    ['CPUs, when memory is equal', moving('small', 1, 1), moving('large', 1, 3)],
+  ])('is placed before tasks with smaller reservations: %s', (_, small, large) => {
     // Both fit on either node, and `b` has less left.
     const nodes = [nodeOf('a', 9, 9), nodeOf('b', 3, 3)];
     expect(placed([small, large], ...nodes)).toEqual({ large: 'b', small: 'a' });
   });
 });
 
-describe('two nodes that leave together', () => {
-  it('are told the same, whichever is asked about: only one of two tasks finds room', () => {
+describe('two nodes that are drained together', () => {
+  it('get consistent results when only one of their two tasks fits', () => {
     const [a, b, c] = [nodeOf('a', 4), nodeOf('b', 4), nodeOf('c', 4)];
     const services = [aService('web', { reservations: having(3) }), aService('db', { reservations: having(3) })];
     const swarm = aSwarm({ members: [a, b, c], services, tasks: [aTask('web', 'a'), aTask('db', 'b')] });
@@ -64,8 +64,8 @@ describe('two nodes that leave together', () => {
   });
 });
 
-describe('a task that does not come back', () => {
-  it('takes no room from the others', () => {
+describe('a task that will not be restarted', () => {
+  it('uses no capacity that other tasks need', () => {
     const [a, b] = [nodeOf('a', 8), nodeOf('b', 4)];
     const services = [
       aService('once', { restart: 'none', reservations: having(4) }),

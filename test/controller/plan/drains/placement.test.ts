@@ -30,36 +30,84 @@ describe('unplaceable', () => {
   const B = aMember('b');
 
   it.each<[string, Partial<ServiceView>, readonly Member[], SwarmView['tasks'], readonly RegExp[]]>([
-    ['another node is free', {}, [B], [], []],
-    ['it is the only node', {}, [], [], [/no other node is schedulable/]],
-    ['the other is paused', {}, [aMember('b', { availability: 'pause' })], [], [/no other node is schedulable/]],
-    ['the other is drained', {}, [aMember('b', { availability: 'drain' })], [], [/no other node is schedulable/]],
-    ['the other is down', {}, [aMember('b', { state: 'down' })], [], [/no other node is schedulable/]],
-    ['the other is not known right after a leader change', {}, [aMember('b', { state: 'unknown' })], [], []],
-    ['its constraint', { constraints: ['node.labels.tier==db'] }, [B], [], [/satisfies node\.labels\.tier==db/]],
-    ['its memory', { reservations: { nanoCpus: 0, memoryBytes: 5 * GIB } }, [B], [], [/has 5120 MiB available/]],
+    ['checks a task when another node is free', {}, [B], [], []],
+    ['checks a task on the only node', {}, [], [], [/no other node is schedulable/]],
     [
-      'its CPUs, which others took',
+      'checks a task when the other node is paused',
+      {},
+      [aMember('b', { availability: 'pause' })],
+      [],
+      [/no other node is schedulable/],
+    ],
+    [
+      'checks a task when the other node is drained',
+      {},
+      [aMember('b', { availability: 'drain' })],
+      [],
+      [/no other node is schedulable/],
+    ],
+    [
+      'checks a task when the other node is down',
+      {},
+      [aMember('b', { state: 'down' })],
+      [],
+      [/no other node is schedulable/],
+    ],
+    [
+      'checks a task when the other node is unknown after a leader change',
+      {},
+      [aMember('b', { state: 'unknown' })],
+      [],
+      [],
+    ],
+    [
+      'checks placement constraints',
+      { constraints: ['node.labels.tier==db'] },
+      [B],
+      [],
+      [/satisfies node\.labels\.tier==db/],
+    ],
+    [
+      'checks memory reservations',
+      { reservations: { nanoCpus: 0, memoryBytes: 5 * GIB } },
+      [B],
+      [],
+      [/has 5120 MiB available/],
+    ],
+    [
+      'checks CPU reservations, including those of other tasks',
       { reservations: { nanoCpus: 1.5e9, memoryBytes: 0 } },
       [B],
       [aTask('other', 'b')],
       [/has 1\.5 CPUs available/],
     ],
     [
-      'what others took and gave back',
+      'ignores reservations that other tasks have released',
       { reservations: { nanoCpus: 1.5e9, memoryBytes: 0 } },
       [B],
       [aTask('other', 'b', { state: 'shutdown', desired: 'shutdown' })],
       [],
     ],
-    ['its host port', { hostPorts: ['80/tcp'] }, [B], [aTask('web', 'b')], [/host port 80\/tcp is in use/]],
-    ['one node for each replica', { maxReplicasPerNode: 1 }, [B], [aTask('web', 'b')], [/max_replicas_per_node/]],
-    ['it does not restart', { restart: 'none' }, [B], [], [/restart condition is none/]],
-    ['it restarts on failure', { restart: 'on-failure' }, [B], [], []],
-    ['it follows its nodes', { mode: 'global', replicas: null }, [], [], []],
-    ['it is a job', { mode: 'replicated-job' }, [], [], []],
-    ['it says that nobody need care', { labels: { 'skep.drain': 'skip' } }, [], [], []],
-    ['the engine does not say what it has', { reservations: { nanoCpus: 9e9, memoryBytes: 0 } }, [silent('b')], [], []],
+    ['checks host ports', { hostPorts: ['80/tcp'] }, [B], [aTask('web', 'b')], [/host port 80\/tcp is in use/]],
+    [
+      'checks a limit of one replica per node',
+      { maxReplicasPerNode: 1 },
+      [B],
+      [aTask('web', 'b')],
+      [/max_replicas_per_node/],
+    ],
+    ['checks a task that never restarts', { restart: 'none' }, [B], [], [/restart condition is none/]],
+    ['checks a task that restarts on failure', { restart: 'on-failure' }, [B], [], []],
+    ['checks a global service', { mode: 'global', replicas: null }, [], [], []],
+    ['checks a job', { mode: 'replicated-job' }, [], [], []],
+    ['checks a service that opts out', { labels: { 'skep.drain': 'skip' } }, [], [], []],
+    [
+      'checks a node whose engine reports no resources',
+      { reservations: { nanoCpus: 9e9, memoryBytes: 0 } },
+      [silent('b')],
+      [],
+      [],
+    ],
   ])('%s', (_, service, others, tasks, expected) => {
     const found = whyOf(aSwarmOf(service, others, tasks));
     expect(found).toHaveLength(expected.length);
@@ -71,18 +119,21 @@ describe('unplaceable', () => {
   it.each([
     [2, []],
     [3, [expect.stringContaining('3 restart attempts are used up')]],
-  ])('counts attempts: %d of 3', (restarts, expected) => {
+  ])('counts restart attempts: %d of 3', (restarts, expected) => {
     const swarm = aSwarmOf({ restart: 'any', restartMaxAttempts: 3 }, [B]);
     expect(whyOf({ ...swarm, tasks: [aTask('web', 'a', { restarts })] })).toEqual(expected);
   });
 
-  it.each([[[0, 3]], [[3, 0]]])('says what no room would cure, whichever task comes first: %j', (restarts) => {
-    const swarm = aSwarmOf({ restart: 'any', restartMaxAttempts: 3 }, []);
-    const tasks = restarts.map((each, i) => aTask('web', 'a', { id: `t${i}`, restarts: each }));
-    expect(whyOf({ ...swarm, tasks })).toEqual([expect.stringContaining('3 restart attempts are used up')]);
-  });
+  it.each([[[0, 3]], [[3, 0]]])(
+    'reports problems that more capacity would not fix, regardless of task order: %j',
+    (restarts) => {
+      const swarm = aSwarmOf({ restart: 'any', restartMaxAttempts: 3 }, []);
+      const tasks = restarts.map((each, i) => aTask('web', 'a', { id: `t${i}`, restarts: each }));
+      expect(whyOf({ ...swarm, tasks })).toEqual([expect.stringContaining('3 restart attempts are used up')]);
+    },
+  );
 
-  it('names a task that a failed update has spared, and what ends that', () => {
+  it('reports a task that a failed update did not reach, with the remediation', () => {
     const swarm = { ...aSwarmOf({}, [B]), tasks: [aTask('web', 'a', { spared: true })] };
     expect(unplaceable(swarm.members[0] as Member, swarm)).toMatchObject([
       {
@@ -96,7 +147,7 @@ describe('unplaceable', () => {
     ['surge', ['its update is paused, and moving the service start-first would restart that update']],
     ['wait', []],
   ])(
-    'asks before it updates a service whose update is paused, though the task here is of the new spec: %s',
+    'reports a service with a paused update before updating it, even if this task has the new spec: %s',
     (manner, expected) => {
       const swarm = aSwarmOf({ labels: { 'skep.drain': manner } }, [B]);
       const tasks = [aTask('web', 'a'), aTask('web', 'b', { spared: true })];
@@ -104,7 +155,7 @@ describe('unplaceable', () => {
     },
   );
 
-  it('counts all that leaves together, and no place among them', () => {
+  it('counts the tasks of all nodes that leave together, and excludes those nodes as targets', () => {
     const reservations = { nanoCpus: 0, memoryBytes: 3 * GIB };
     const swarm = aSwarmOf({ reservations }, [B, aMember('c')], [aTask('web', 'b')]);
     const [a, b] = swarm.members as [Member, Member];
@@ -114,7 +165,7 @@ describe('unplaceable', () => {
     expect(both.map(({ why }) => why)).toEqual(['the other nodes lack capacity for all tasks that move together']);
   });
 
-  it('places first what has the fewest places', () => {
+  it('places the task with the fewest eligible nodes first', () => {
     const reservations = { nanoCpus: 0, memoryBytes: 3 * GIB };
     const picky = aService('z', { reservations, constraints: ['node.hostname==b'] });
     const members = [aMember('a'), aMember('b'), aMember('c')];
@@ -123,26 +174,26 @@ describe('unplaceable', () => {
     expect(whyOf(swarm)).toEqual([]);
   });
 
-  it('has nothing to say of a task that is stopping anyhow', () => {
+  it('ignores a task that is already stopping', () => {
     const swarm = aSwarmOf({}, []);
     expect(whyOf({ ...swarm, tasks: [aTask('web', 'a', { desired: 'shutdown' })] })).toEqual([]);
   });
 
-  it('has nothing to say of a node that is down', () => {
+  it('ignores a node that is down', () => {
     const swarm = aSwarmOf({}, []);
     expect(unplaceable(aMember('a', { state: 'down' }), swarm)).toEqual([]);
   });
 });
 
 describe('nodesFor', () => {
-  it('names the nodes that could hold one more', () => {
+  it('returns the nodes that could run one more task', () => {
     const swarm = aSwarmOf({ maxReplicasPerNode: 1 }, [aMember('b'), aMember('c', { availability: 'pause' })]);
     expect(nodesFor(swarm.services[0] as ServiceView, swarm).map(({ id }) => id)).toEqual(['b']);
   });
 });
 
-describe('whereTo against every order and place', () => {
-  it('never names a node that cannot hold the task, and finds all places when none is scarce', () => {
+describe('whereTo, compared with an exhaustive search', () => {
+  it('never picks a node that cannot run the task, and places all tasks when capacity is ample', () => {
     fc.assert(
       fc.property(cases(), ({ displaced, rooms, isScarce }) => {
         const places = placeDisplacedTasks(displaced, rooms);

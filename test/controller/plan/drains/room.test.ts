@@ -26,22 +26,22 @@ function howMany(
 
 describe('a node with 2 CPUs and 4 GiB', () => {
   it.each<[string, Partial<ServiceView>, number]>([
-    ['as its CPUs reach, to the last', cpus(0.5), 4],
-    ['as its memory reaches, to the last', memory(2), 2],
-    ['one with a host port', { hostPorts: ['80/tcp'] }, 1],
-    ['as many as max_replicas_per_node says', { maxReplicasPerNode: 3 }, 3],
-  ])('takes %s, those counted that are there', (_, service, most) => {
+    ['tasks up to exactly its CPU capacity', cpus(0.5), 4],
+    ['tasks up to exactly its memory capacity', memory(2), 2],
+    ['one task with a host port', { hostPorts: ['80/tcp'] }, 1],
+    ['tasks up to max_replicas_per_node', { maxReplicasPerNode: 3 }, 3],
+  ])('accepts %s, including existing tasks', (_, service, most) => {
     expect([howMany(service), howMany(service, 1)]).toEqual([most, most - 1]);
   });
 
-  it('takes any number that ask for nothing', () => expect(howMany({}, 9)).toBe(5));
+  it('accepts any number of tasks without reservations', () => expect(howMany({}, 9)).toBe(5));
 });
 
-describe('what an engine does not say', () => {
+describe('a resource that an engine does not report', () => {
   it.each<[string, Resources, readonly number[]]>([
-    ['is not held against it when it says nothing', { nanoCpus: 0, memoryBytes: 0 }, [5, 5]],
-    ['is none when it says what CPUs it has', { nanoCpus: 2e9, memoryBytes: 0 }, [2, 0]],
-    ['is none when it says what memory it has', { nanoCpus: 0, memoryBytes: 2 * GIB }, [0, 2]],
+    ['is unlimited when the engine reports no resources at all', { nanoCpus: 0, memoryBytes: 0 }, [5, 5]],
+    ['is zero when the engine reports only its CPUs', { nanoCpus: 2e9, memoryBytes: 0 }, [2, 0]],
+    ['is zero when the engine reports only its memory', { nanoCpus: 0, memoryBytes: 2 * GIB }, [0, 2]],
   ])('%s', (_, resources, expected) => {
     expect([cpus(1), memory(1)].map((service) => howMany(service, 0, resources))).toEqual(expected);
   });

@@ -21,7 +21,7 @@ function labelled(tiers: readonly string[], service: Partial<ServiceView> = {}, 
 }
 const NOTHING = { why: null, what: null };
 
-it('labels that leave a running service no node are held, and the service is named', () => {
+it('a label change that leaves a running service without an eligible node is held, and the hold names the service', () => {
   expect(labelled(['front', 'front'])).toEqual({
     held: [true, true],
     what: 'change the labels of w1, w2',
@@ -31,9 +31,9 @@ it('labels that leave a running service no node are held, and the service is nam
 
 it.each([
   ['another node keeps the label', ['front'], {}, {}],
-  ['the service runs nowhere', ['front', 'front'], {}, { tasks: [] }],
-  ['its people said that it may be stopped', ['front', 'front'], { labels: { 'skep.drain': 'force' } }, {}],
-  ['it asks for nothing that changes', ['front', 'front'], { constraints: ['node.role==worker'] }, {}],
-] as const)('nothing is held when %s', (_, tiers, service, swarm) => {
+  ['the service has no running tasks', ['front', 'front'], {}, { tasks: [] }],
+  ['the service is labeled as safe to stop', ['front', 'front'], { labels: { 'skep.drain': 'force' } }, {}],
+  ['the service does not depend on the changed labels', ['front', 'front'], { constraints: ['node.role==worker'] }, {}],
+] as const)('a label change is not held when %s', (_, tiers, service, swarm) => {
   expect(labelled(tiers, service, swarm)).toEqual({ held: tiers.map(() => false), ...NOTHING });
 });

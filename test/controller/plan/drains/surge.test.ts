@@ -18,8 +18,8 @@ function next(services: readonly ServiceView[], strength = '') {
   return planSurge(leaving, aSwarm({ members: [leaving, aMember('b')], services, tasks }));
 }
 
-describe('the next service that leaves a node before its drain', () => {
-  it('is the first in order, then by name, of those that ask for it', () => {
+describe('the next service to move off a node before its drain', () => {
+  it('is the first by drain order, then by name, among those that opt in', () => {
     const services = [
       aService('a'),
       aService('job', { ...surge('-9'), mode: 'replicated-job' }),
@@ -33,13 +33,13 @@ describe('the next service that leaves a node before its drain', () => {
     });
   });
 
-  it('is told to blink where its own update order makes it', () => {
+  it('gets a brief outage warning when its update order causes one', () => {
     expect(next([aService('b', surge())])?.why).toBe(
       'the service moves off old first (its update order is stop-first: expect a brief outage)',
     );
   });
 
-  it('waits until the one before is as strong as it was, and for no other', () => {
+  it('waits only until the previous service has regained its task count', () => {
     const afterX = (over: Partial<ServiceView>) => next([aService('b', surge()), aService('x', over)], 'service-x:9');
     expect(afterX({ ...surge('9'), replicas: 9 })).toBeNull();
     expect(afterX({ replicas: 9 })).toMatchObject({ name: 'b' });

@@ -7,7 +7,7 @@ import {
 import type { ServiceView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aSwarm, aTask } from '../../../support/planner/builders.ts';
 
-describe('the strength of services', () => {
+describe('the task count of a service', () => {
   const members = [
     aMember('a'),
     aMember('b'),
@@ -20,7 +20,7 @@ describe('the strength of services', () => {
   const on = (service: string, node: string | null, over: Partial<TaskView> = {}) =>
     aTask(service, node, { id: `${service}${node}${JSON.stringify(over)}`, ...over });
 
-  it('is that of services by name, whatever their ids', () => {
+  it('is tracked by service name, not by ID', () => {
     const services = ['b', 'c', 'a'].map((name, i) => aService(name, { id: `${i}` }));
     const tasks = services.map(({ id }) => on('', 'a', { id, serviceId: id }));
     expect(servicesAwaitedOn(aMember('a'), swarmOf(services, ...tasks)).map(({ name }) => name)).toEqual([
@@ -30,7 +30,7 @@ describe('the strength of services', () => {
     ]);
   });
 
-  it('is noted of those that run there, in order, jobs aside', () => {
+  it('is recorded in order for the services on the node, except jobs', () => {
     const job = aService('job', { mode: 'replicated-job' });
     const tasks = [
       on('z', 'a'),
@@ -45,7 +45,7 @@ describe('the strength of services', () => {
     expect(taskCountsLabel(aMember('b'), swarmOf([z], on('z', 'b', { state: 'complete' })))).toBe('');
   });
 
-  it('is less when fewer run that are wanted', () => {
+  it('is reduced when fewer desired tasks are running', () => {
     const left = aMember('x', { labels: { 'skep.strength': 'service-z:2 service-gone:1' } });
     const weaker = (...tasks: readonly TaskView[]) =>
       degradedServices(left, swarmOf([y, z], ...tasks)).map((w) => w.what);
@@ -54,7 +54,7 @@ describe('the strength of services', () => {
     expect(weaker(on('z', 'a'), on('z', 'b', { state: 'starting' }))).toEqual(['z runs 1 of 2 tasks elsewhere']);
   });
 
-  it('is not waited for when the service may be stopped and fits nowhere', () => {
+  it('is not awaited when the service may be stopped and fits on no node', () => {
     const left = aMember('x', { labels: { 'skep.strength': 'service-db:1' } });
     const weaker = (over: Partial<ServiceView>, task = on('db', null, { state: 'pending' })) =>
       degradedServices(left, swarmOf([aService('db', over)], task)).length;

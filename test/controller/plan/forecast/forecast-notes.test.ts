@@ -30,7 +30,7 @@ const steps = (forecast: Forecast) => forecast.batches.flat();
 const waits = (forecast: Forecast) => forecast.batches.map(([first]) => first?.note.waitMs ?? 0).filter((ms) => ms > 0);
 
 describe('the forecast of an upgrade', () => {
-  it('goes on to the end: settling is time that passes, once for each node but the first, and machines boot meanwhile', () => {
+  it('runs to completion, with one settle period per node after the first, during which machines boot', () => {
     const forecast = upgrade({ managers: 3, web: 2 });
     expect(steps(forecast).filter((s) => s.kind === 'remove-machine')).toHaveLength(5);
     expect(forecast.isCut).toBe(false);
@@ -39,13 +39,13 @@ describe('the forecast of an upgrade', () => {
     expect(waits(upgrade({ managers: 3, web: 2, spec: { rollout: { settle: '0s' } } }))).toEqual([]);
   });
 
-  it('has a margin after every step, and no time without tolerance with three managers', () => {
+  it('reports manager fault tolerance after every step, which never drops to zero with three managers', () => {
     const forecast = upgrade({ managers: 3, web: 1 });
     expect(Math.min(...steps(forecast).map(({ note }) => note.marginAfter ?? -1))).toBe(1);
     expect(forecast.estimate.withoutToleranceMs).toBe(0);
   });
 
-  it('of a cluster that is not there yet has no such time: there is nothing to lose', () => {
+  it('reports no period without fault tolerance for a cluster that does not exist yet', () => {
     const desired = aDesired({ managers: 3 });
     const forecast = makeForecast({ kind: 'document', desired }, anObserved(), FACTS);
     expect(steps(forecast).map((s) => s.kind)).toContain('promote');
@@ -53,7 +53,7 @@ describe('the forecast of an upgrade', () => {
     expect(forecast.estimate.withoutToleranceMs).toBe(0);
   });
 
-  it('says how long a single manager is without tolerance while it is replaced', () => {
+  it('reports how long there is no fault tolerance while a single manager is replaced', () => {
     const forecast = upgrade({ managers: 1, web: 1 });
     const changes = steps(forecast).filter((s) => s.kind === 'promote' || s.kind === 'demote');
     expect(changes.map(({ kind, note }) => [kind, note.marginAfter])).toEqual([
@@ -63,7 +63,7 @@ describe('the forecast of an upgrade', () => {
     expect(forecast.estimate.withoutToleranceMs).toBe(2_000);
   });
 
-  it('names the services that blink once for each drain', () => {
+  it('lists the services with a brief outage once per drain', () => {
     const drains = steps(upgrade({ managers: 1, web: 2 })).filter((s) => s.note.blinks.length > 0);
     expect(drains.map((s) => [s.kind, s.note.blinks])).toEqual([
       ['set-node', ['shop']],
@@ -71,7 +71,7 @@ describe('the forecast of an upgrade', () => {
     ]);
   });
 
-  it('is estimated by what was seen in this cluster, else by its bootTime and by defaults', () => {
+  it('is estimated from observed durations, falling back to bootTime and defaults', () => {
     const guess = upgrade({ managers: 1, web: 1, spec: { simulated: { bootTime: '20s' } } }).estimate;
     const durations = { startup: { ms: 3_000, count: 2 }, drain: { ms: 1_500, count: 1 } };
     const known = upgrade({ managers: 1, web: 1, record: { durations } }).estimate;
@@ -82,7 +82,7 @@ describe('the forecast of an upgrade', () => {
     expect(known).toMatchObject({ basis: 'seen', totalMs: settle + rest + 2 * 3_000 + 1_500 });
   });
 
-  it('waits for the window that it begins in', () => {
+  it('waits for the maintenance window in which it starts', () => {
     const maintenance = { timeZone: 'UTC', windows: [{ start: '0 2 * * *', duration: '3h' }] };
     const now = fromIsoTime('2026-06-01T00:30:00Z');
     const forecast = upgrade({ managers: 1, web: 1, spec: { maintenance }, now });
@@ -91,7 +91,7 @@ describe('the forecast of an upgrade', () => {
     expect(steps(forecast).filter((s) => s.kind === 'remove-machine')).toHaveLength(2);
   });
 
-  it('is cut where nobody reads on, and says so', () => {
+  it('is truncated when too long, and reports that', () => {
     const forecast = upgrade({ managers: 3, web: 20, work: FORECAST_WORK.glance / 10 });
     expect(forecast.isCut).toBe(true);
     expect(forecast.batches.length).toBeLessThan(30);

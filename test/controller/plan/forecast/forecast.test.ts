@@ -39,7 +39,7 @@ const said = (over: Pick<Intent, 'kind'> & Partial<Intent>): Situation =>
   withRecord(base, { intents: [{ id: 'i', by: 'ann', at: START - 1, reason: null, until: null, ...over }] });
 
 describe('a forecast', () => {
-  it('says beside its steps what is waited for, and what differs by hand with the command that ends it', () => {
+  it('lists waits alongside its steps, and manual drift with the command that clears it', () => {
     expect(forecast(base.declared).meanwhile).toEqual([]);
     const drained = forecast(base.declared, withMember(base, W1, { availability: 'drain' }));
     expect(drained.meanwhile).toEqual([
@@ -49,7 +49,7 @@ describe('a forecast', () => {
     expect(paused.meanwhile).toEqual([`waits: ${W1} is paused; to resume it: docker unpause ${W1}`]);
   });
 
-  it('leads from nothing to a cluster', () => {
+  it('covers the creation of a cluster from scratch', () => {
     const first = makeForecast(document(1), anObserved(), FACTS);
     expect(kinds(first)).toEqual([
       'write-record',
@@ -64,14 +64,14 @@ describe('a forecast', () => {
     expect(first).toMatchObject({ isCut: false, holds: [], estimate: { basis: 'defaults' } });
   });
 
-  it('leads there from an older checkout, too: none was accepted before', () => {
+  it('covers creation from an older checkout when no commit was accepted before', () => {
     const behind = { ...document(1), behind: 'another commit was accepted' };
     const first = makeForecast(behind, anObserved(), FACTS);
     expect(first.batches).toHaveLength(8);
     expect(first.holds.map((h) => h.reason)).toEqual(['SourceBehind']);
   });
 
-  it('of a deletion ends with the record, and has the digest that it always had', () => {
+  it('of a deletion removes the record last, and has the same digest as in earlier releases', () => {
     const absence = { firstMissedAt: 1, settled: true, settlesAt: 1, suspicion: null };
     const gone = withRecord(base, { deletion: { markedAt: START, because: 'gone' } });
     const last = forecast({ kind: 'absent', absence }, gone);
@@ -79,18 +79,18 @@ describe('a forecast', () => {
     expect(last).toMatchObject({ isCut: false, digest: '6a45041eb714' });
   });
 
-  it('is estimated by what was seen in this cluster', () => {
+  it('is estimated from durations observed in this cluster', () => {
     const durations = { startup: { ms: 7_000, count: 1 } };
     const { estimate } = forecast(document(3), withRecord(base, { durations }));
     expect(estimate).toMatchObject({ basis: 'seen', totalMs: 7_000 });
   });
 
-  it('is a note on the record at most where the machines could not be looked at', () => {
+  it('contains at most a record write when the machines could not be observed', () => {
     const look = { infrastructure: silent.swarm };
     expect(kinds(forecast(document(2), said({ kind: 'confirm' }), look))).toEqual(['write-record']);
   });
 
-  it('says what held at first, too, once', () => {
+  it('includes the initial holds, once each', () => {
     const health = [{ kind: 'bad', pool: 'web', machine: W1 as MachineId, at: START - 3_600_000 }] as const;
     const sick = withMachine(withMember(base, W1, { state: 'down' }), W1, { engine: null });
     const { holds } = forecast(document(3), withRecord(sick, { health }));
@@ -98,14 +98,14 @@ describe('a forecast', () => {
   });
 });
 
-describe('time on a forecast', () => {
-  it('passes while a rollout settles, less what it takes to make the next machine meanwhile', () => {
+describe('simulated time in a forecast', () => {
+  it('advances while a rollout settles, minus the time to create the next machine in parallel', () => {
     const upgrade = forecast(document(2, NEWER));
     expect(waits(upgrade)).toEqual([30_000, 28_000]);
     expect(kinds(upgrade).filter((kind) => kind === 'remove-machine')).toHaveLength(3);
   });
 
-  it('passes while a machine is made and a member forgotten: as long as the longest of it takes', () => {
+  it('advances by the longer duration when a machine is created while a member is removed', () => {
     const at = aSituation({ managers: 1, web: 3 }, { workers: { web: 3 } }, { rollout: WELL });
     const left = aNode('web', 9, { member: { state: 'down' } }).member;
     const upgrade = forecast(document(3), withMore(withMachine(at, 'demo-web-0003', { hash: 'v1:old' }), left));
@@ -113,14 +113,14 @@ describe('time on a forecast', () => {
     expect(waits(upgrade)).toEqual([28_000]);
   });
 
-  it('passes as long as each pool settles', () => {
+  it('advances by the settle time of each pool', () => {
     const wish = { workers: { web: { count: 2, rollout: { settle: '60s' } } } };
     const rollout = { ...WELL, since: START - 40_000 };
     const at = withMachine(aSituation({ managers: 1, web: 2 }, wish, { rollout }), W1, { hash: 'v1:old' });
     expect(waits(forecast({ kind: 'document', desired: aDesired(wish) }, at))).toEqual([18_000]);
   });
 
-  it('does not pass for what does not come by itself once it has settled', () => {
+  it('does not advance for a condition that settling does not resolve', () => {
     const labels = { ...ADMITTED('web'), 'skep.hold': 'mine' };
     const ghost = { ...aNode('web', 9).member, labels };
     const kept = withMember(base, W1, { labels });
@@ -129,7 +129,7 @@ describe('time on a forecast', () => {
     expect(upgrade).toMatchObject({ isCut: false, batches: [], holds: [{ reason: 'Paused' }] });
   });
 
-  it('does not pass while something is not well', () => {
+  it('does not advance while the cluster is unhealthy', () => {
     const health = { unhealthyAfter: '1m' };
     const wish = { workers: { web: 2 }, spec: { rollout: { settle: '10m' }, health } };
     const rollout = { ...WELL, state: 'dipped' } as const;
@@ -141,7 +141,7 @@ describe('time on a forecast', () => {
     expect(kinds(upgrade)).toEqual(['write-record']);
   });
 
-  it('passes until a window opens', () => {
+  it('advances until a maintenance window opens', () => {
     const maintenance = { timeZone: 'UTC', windows: [{ start: '0 2 * * *', duration: '3h' }] };
     const kept = withMember(base, W1, { labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } });
     const now = fromIsoTime('2026-06-01T00:30:00Z');
@@ -150,7 +150,7 @@ describe('time on a forecast', () => {
     expect(upgrade.holds.map((h) => h.reason)).toEqual(['Paused', 'OutsideWindow']);
   });
 
-  it('does not pass for a window that never opens', () => {
+  it('does not advance for a window that never opens', () => {
     const maintenance = { timeZone: 'UTC', windows: [{ start: '0 2 30 2 *', durationMs: 1_000 }] };
     const desired = { ...aDesired({ workers: { web: 2 }, spec: NEWER }), maintenance };
     const upgrade = forecast({ kind: 'document', desired });
@@ -158,7 +158,7 @@ describe('time on a forecast', () => {
     expect(upgrade.isCut).toBe(false);
   });
 
-  it('does not pass for what a person has to release', () => {
+  it('does not advance for a hold that an operator must clear', () => {
     const desired = aDesired({ workers: { web: 2 }, spec: NEWER });
     const aborted = said({ kind: 'abort', specHash: desired.specHash });
     const upgrade = forecast({ kind: 'document', desired }, withRecord(aborted, { rollout: WELL }));
@@ -167,8 +167,8 @@ describe('time on a forecast', () => {
   });
 });
 
-describe('a forecast that is cut', () => {
-  it('is as long as its budget in machines that are planned over, and says that it goes on, settling or not', () => {
+describe('a truncated forecast', () => {
+  it('stops at its budget of planned machines, and reports that more follows, even while settling', () => {
     const whole = forecast(document(2, NEWER));
     const parts = [3, 4, 28, 30, 34].map((work) => forecast(document(2, NEWER), base, {}, work));
     expect(parts.map((part) => part.batches.length)).toEqual([1, 2, 8, 8, 9]);

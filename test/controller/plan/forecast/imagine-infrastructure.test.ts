@@ -15,7 +15,7 @@ function mended(confirmed?: readonly string[]) {
   return infrastructure.ok ? infrastructure.value.shared : null;
 }
 
-it('what carries the machines is as declared on a forecast but for the changes that nobody let through', () => {
+it('a forecast predicts the infrastructure as declared, except for unconfirmed changes', () => {
   expect(mended()).toMatchObject({ state: 'partial', differences: ['a differs', 'b differs'], held });
   expect(mended(['a'])).toMatchObject({ state: 'partial', differences: ['b differs'], held: [held[1]] });
   expect(mended(['a', 'b'])).toMatchObject({ state: 'ready', differences: [], forwardTo: ['10.88.0.1'] });

@@ -38,37 +38,37 @@ const setTo = (availability: Availability): Step => {
   return { kind: 'set-node', node: W1, availability, why: '', ...member };
 };
 
-describe('tasks of a node', () => {
-  it('that is drained run on the first other node that takes some; global ones end', () => {
+describe('the predicted tasks of a node', () => {
+  it('move to the first other schedulable node on a drain, and global tasks stop', () => {
     const tasks = runs(setTo('drain'), withMember(busy, 'demo-web-0002', { state: 'down' }));
     expect(tasks.toSorted()).toEqual([...elsewhere, 'shop 1→3', 'api 1→3', 'backup 1→3'].toSorted());
     expect(runs(setTo('drain'))).toContain('shop 1→2');
   });
 
-  it('that is drained end where no other takes some', () => {
+  it('stop on a drain when no other node is schedulable', () => {
     const full = [2, 3].reduce((at, n) => withMember(at, `demo-web-000${n}`, { availability: 'pause' }), busy);
     expect(runs(setTo('drain'), full)).toEqual(elsewhere);
   });
 
-  it('that is paused stay, and jobs there come to their end', () => {
+  it('stay when the node is paused, and its jobs finish', () => {
     expect(runs(setTo('pause')).toSorted()).toEqual([...elsewhere, 'shop 1→1', 'api 1→1', 'agent 1→1'].toSorted());
     expect(runs(setTo('active'))).toHaveLength(8);
   });
 });
 
-describe('a service', () => {
+describe('a predicted service', () => {
   const constrain = (on: boolean, version = 10): Step => {
     return { kind: 'constrain-service', service: 'service-api', name: 'api', version, node: W1, on, why: '' };
   };
   const paused = withMember(busy, 'demo-web-0001', { availability: 'pause' });
 
-  it('that leaves a node first runs on another one, and the others stay', () => {
+  it('runs on another node after it is moved ahead of a drain, while other services stay', () => {
     const tasks = runs(constrain(true), paused);
     expect(tasks).toHaveLength(8);
     expect(tasks.filter((task) => / 1→/.test(task))).toEqual(['shop 1→1', 'api 1→2', 'agent 1→1', 'backup 1→1']);
   });
 
-  it('has a constraint against that node, until it may run there again', () => {
+  it('has a constraint that excludes the node until it may run there again', () => {
     const kept = swarmAfter(constrain(true), paused);
     const own = ['node.labels.tier==web'];
     expect(kept.services.map((s) => s.constraints)).toEqual([[], [...own, `node.id!=${W1}`], [], []]);
@@ -79,7 +79,7 @@ describe('a service', () => {
     expect(free).toMatchObject({ services: busy.swarm.services, tasks: busy.swarm.tasks });
   });
 
-  it('that is spread anew is known by its counter, which rises by one', () => {
+  it('increments its force-update counter when it is rebalanced', () => {
     const step: Step = { kind: 'rebalance-service', service: 'service-api', name: 'api', version: 10, why: '' };
     expect(swarmAfter(step).services.map((s) => s.forceUpdate)).toEqual([0, 1, 0, 0]);
   });

@@ -50,7 +50,7 @@ function forecastTo(
   return steps.filter((batch) => batch.length > 0);
 }
 
-it('a worker whose line was exchanged for another goes when that one serves', () => {
+it('a worker whose host entry was replaced is removed once the new host is available', () => {
   expect(forecastTo(aHostsSpec({ lines: ['w1', 'w3'] }), ['w2'])).toEqual([
     ['take w3 into web'],
     ['join w3 to the swarm as a worker'],
@@ -61,7 +61,7 @@ it('a worker whose line was exchanged for another goes when that one serves', ()
   ]);
 });
 
-it('a worker whose line is gone, and the count with it, leaves alone', () => {
+it('a worker is removed without replacement when its host entry is deleted and the count is reduced', () => {
   expect(forecastTo(aHostsSpec({ web: 1, lines: ['w1'] }), ['w2'])).toEqual([
     ['drain w2'],
     ['take w2 out of service'],
@@ -69,11 +69,11 @@ it('a worker whose line is gone, and the count with it, leaves alone', () => {
   ]);
 });
 
-it('one that had just joined when its line went leaves no member behind', () => {
+it('a host that had just joined when its entry was deleted leaves no member behind', () => {
   expect(forecastTo(aHostsSpec({ web: 1, lines: ['w1'] }), ['w2'], {}, 'w2').at(-1)).toEqual(['remove member w2']);
 });
 
-it('a manager whose line was exchanged stays in raft until the other one is', () => {
+it('a manager whose host entry was replaced stays in Raft until its replacement is in Raft', () => {
   const spec = aHostsSpec();
   const machines = spec.spec.hosts?.machines.map((line) => (line.name === 'm3' ? { ...line, name: 'm4' } : line)) ?? [];
   const hosts = { ...spec.spec.hosts, machines } as ClusterSpec['spec']['hosts'];
@@ -85,7 +85,7 @@ it('a manager whose line was exchanged stays in raft until the other one is', ()
   expect(steps.slice(-2)).toEqual(['take m3 out of service', 'remove member m3']);
 });
 
-it('two that change places: the worker joins anew, since no demoted manager is ever promoted again; then the manager steps down', () => {
+it('when two hosts swap roles, a previously demoted worker rejoins before its promotion, and then the manager is demoted', () => {
   const moved: Readonly<Record<string, string>> = { m3: 'web', w2: 'managers' };
   const spec = aHostsSpec();
   const machines = spec.spec.hosts?.machines.map((line) => ({ ...line, pool: moved[line.name] ?? line.pool }));

@@ -67,8 +67,8 @@ const change = (kind: 'promote' | 'demote', machine: MachineId): Step => ({
 });
 const forget: Step = { kind: 'write-record', next: aRecord(), seenRevision: 1, why };
 
-describe('what is on its way', () => {
-  it('arrives: a new machine answers, in no swarm, without the images that are to be there first', () => {
+describe('a pending machine', () => {
+  it('is predicted to respond, outside any swarm and without its preloaded images', () => {
     const grow: Step = {
       kind: 'grow-pool',
       pool: 'web',
@@ -87,7 +87,7 @@ describe('what is on its way', () => {
     expect(imagined(base, [grow], {}, simulated).machines.at(-1)?.engine?.missingImages).toEqual([]);
   });
 
-  it('arrives as the member that it was, while its engine is silent or it boots', () => {
+  it('is predicted to return as the same member while it boots or its engine is unreachable', () => {
     const { machine, member } = imagined(
       withMachine(withMember(base, M1, { ...DOWN, ...UNREACHABLE }), M1, { engine: null, state: 'booting' }),
       [forget],
@@ -98,7 +98,7 @@ describe('what is on its way', () => {
     expect(member(M1)).toMatchObject({ state: 'ready', manager: { leader: true, reachability: 'reachable' } });
   });
 
-  it('is nothing that is stopped or ended', () => {
+  it('is never one that is stopped or terminated', () => {
     const at = withMachine(withMember(withMember(base, M1, UNREACHABLE), W1, DOWN), W1, STOPPED);
     const { machine, member } = imagined(withMember(at, W2, { state: 'unknown' }), [forget]);
     expect(machine(W1)).toMatchObject(STOPPED);
@@ -106,21 +106,21 @@ describe('what is on its way', () => {
     expect(member(M1)).toMatchObject(UNREACHABLE);
   });
 
-  it('is not imagined where the machines could not be looked at', () => {
+  it('is not predicted when the machines could not be observed', () => {
     const look = { infrastructure: silent.swarm };
     expect(imagined(base, [forget], look).world).toEqual(seen({ ...base, record: aRecord() }, look));
   });
 });
 
-describe('a machine', () => {
-  it('that is started comes back as the member that it was, and was started from then on', () => {
+describe('a predicted machine', () => {
+  it('returns as the same member when it is started, with a new start time', () => {
     const at = withMachine(withMember(base, W1, DOWN), W1, { ...STOPPED, neverStarted: true });
     const { machine, member } = imagined(at, [about('start-machine', W1)]);
     expect(machine(W1)).toMatchObject({ state: 'running', neverStarted: false, engine: { nodeId: node(W1) } });
     expect(member(W1)?.state).toBe('ready');
   });
 
-  it('that is started while the swarm does not answer is a member of it, unless it never ran', () => {
+  it('is a member when it is started while the swarm is unreachable, unless it never ran', () => {
     const at = [M1, M2, W1].reduce((next, id) => withMachine(next, id, STOPPED), base);
     const starts = [M1, M2, W1].map((id) => about('start-machine', id));
     const { machine } = imagined(withMachine(at, M2, { neverStarted: true }), starts, silent);
@@ -131,17 +131,17 @@ describe('a machine', () => {
     ]);
   });
 
-  it('that is stopped stays so', () => {
+  it('remains stopped after it is stopped', () => {
     expect(imagined(base, [about('stop-machine', W1)]).machine(W1)).toMatchObject(STOPPED);
   });
 
-  it('has an image once that is loaded, and lacks the others still', () => {
+  it('has an image once it is loaded, and still lacks the others', () => {
     const at = engineOf(engineOf(base, W1, { missingImages: ['shop:1', 'api:1'] }), W2, { missingImages: ['shop:1'] });
     const { machine } = imagined(at, [{ kind: 'load-image', machine: W1, image: 'shop:1', why }]);
     expect([W1, W2].map((id) => machine(id)?.engine?.missingImages)).toEqual([['api:1'], ['shop:1']]);
   });
 
-  it('that is removed leaves a member that is down, known by what its engine said or by its name', () => {
+  it('leaves a down member when it is removed, matched by engine-reported ID or by name', () => {
     const renamed = withMember(base, W1, { hostname: 'renamed' });
     const { machines, members } = imagined(withMachine(renamed, W2, { engine: null }), [
       about('remove-machine', W1),
@@ -151,14 +151,14 @@ describe('a machine', () => {
     expect(members.map((m) => m.state)).toEqual(['ready', 'ready', 'down', 'down']);
   });
 
-  it('that leaves the swarm is in none, and keeps its images', () => {
+  it('is in no swarm after it leaves, and retains its images', () => {
     const at = engineOf(base, M1, { missingImages: ['api:1'] });
     const left = { swarm: 'inactive', nodeId: null, isManager: false, missingImages: ['api:1'] };
     expect(imagined(at, [about('leave', M1)], silent).machine(M1)?.engine).toMatchObject(left);
   });
 });
 
-describe('a swarm', () => {
+describe('a predicted swarm', () => {
   const none = { swarm: { ok: true, value: null } } as const;
   const options = { ...desired.swarm, ...desired.swarmOptions };
   const alone = [M1, M2, W1, W2].reduce(
@@ -167,7 +167,7 @@ describe('a swarm', () => {
   );
   const paused = { state: 'ready', availability: 'pause', labels: {}, address: '10.88.0.1' };
 
-  it('begins with its founder, who leads it, and those who join are paused workers', () => {
+  it('starts with its founder as the leader, and new nodes join as paused workers', () => {
     const steps: readonly Step[] = [
       { kind: 'init-swarm', machine: M1, options, why },
       { kind: 'join', machine: W1, through: M1, why },
@@ -185,24 +185,24 @@ describe('a swarm', () => {
     ]);
   });
 
-  it('has a manager more once one is promoted, and one less once one is demoted', () => {
+  it('gains a manager on promotion, and loses one on demotion', () => {
     const { machine, member } = imagined(base, [change('promote', W1), change('demote', M1)]);
     expect([M1, M2, W1, W2].map((id) => member(id)?.manager)).toEqual([null, FOLLOWS, FOLLOWS, null]);
     expect([M1, M2, W1, W2].map((id) => machine(id)?.engine?.isManager)).toEqual([false, true, true, false]);
   });
 
-  it('has the options that it is given', () => {
+  it('has the options that were set', () => {
     const wanted = { ...desired.swarmOptions, taskHistoryLimit: 9 };
     const { world } = imagined(base, [{ kind: 'set-swarm', version: 10, options: wanted, why }]);
     expect(world.swarm).toMatchObject({ value: { id: 'swarm1', options: wanted } });
   });
 
-  it('forgets the member that is taken off its list', () => {
+  it('no longer lists a removed member', () => {
     const step: Step = { kind: 'remove-member', node: node(W1), hostname: W1, force: false, why };
     expect(imagined(base, [step]).members.map((m) => m.hostname)).toEqual([M1, M2, W2]);
   });
 
-  it('is none once the last machine has left one that does not answer', () => {
+  it('no longer exists once the last machine has left an unreachable swarm', () => {
     const at = withMachine(base, W2, { ...STOPPED, neverStarted: true });
     const leaves = [M1, M2, W1].map((id) => about('leave', id));
     expect(imagined(at, leaves, silent).world.swarm).toEqual({ ok: true, value: null });
@@ -210,7 +210,7 @@ describe('a swarm', () => {
     expect(imagined(at, leaves).world.swarm).toMatchObject({ value: { id: 'swarm1' } });
   });
 
-  it('that is forced has one manager; the other machines that were in it are admitted workers', () => {
+  it('has one manager after force-new-cluster, and its other machines are admitted workers', () => {
     const swarmId = 'swarm7' as SwarmId;
     const more = aSituation({ managers: 2, web: 3 }, {}, { swarmId });
     const at = withMachine(more, 'demo-web-0003', STOPPED);

@@ -32,23 +32,23 @@ describe('a drain', () => {
   );
   const before = seen({ ...at, swarm: { ...at.swarm, services, tasks } });
 
-  it('names the services that blink, and no other: not global ones, nor those that start first', () => {
+  it('lists the services with a brief outage, excluding global and start-first services', () => {
     expect(noteOf(drain, before)).toEqual({ marginAfter: 1, blinks: ['shop'], waitMs: 7, takesMs: 5_000 });
   });
 
-  it('alone stops something', () => {
+  it('is the only step that causes an outage', () => {
     expect(noteOf({ ...drain, availability: 'pause' }, before)?.blinks).toEqual([]);
     expect(noteOf({ ...node, kind: 'promote' }, before)?.blinks).toEqual([]);
   });
 
-  it('stops nothing that anybody knows of where no swarm is seen, and takes no time', () => {
+  it('reports no outage and takes no time when no swarm is observed', () => {
     for (const unseen of [anObserved(), seen(at, silent)])
       expect(noteOf(drain, unseen)).toEqual({ marginAfter: null, blinks: [], waitMs: 7, takesMs: 0 });
   });
 });
 
-describe('the margin of a step', () => {
-  it('is that of the managers once its batch is done', () => {
+describe('the manager fault tolerance of a step', () => {
+  it('is the value after its batch completes', () => {
     const one = aSituation({ managers: 1 }, {});
     expect(noteOf({ ...node, kind: 'demote' }, seen(at), seen(one))?.marginAfter).toBe(0);
   });

@@ -29,8 +29,8 @@ const working = seen({ ...at, swarm: { ...at.swarm, services: [aService('shop')]
 const SECONDS = { ms: 9_000, count: 1 };
 const SEEN: Durations = { startup: { ms: 31_000, count: 2 }, drain: SECONDS };
 
-describe('a step', () => {
-  it('that starts a machine takes as long as others did here, else as its spec says, else as measured', () => {
+describe('the estimated duration of a step', () => {
+  it('comes from observed startups, then the spec, then the measured default when it starts a machine', () => {
     const booting = (spec: SpecWish['spec'] & object) =>
       anObserved({ record: { ok: true, value: aRecord({ spec: aSpec({ spec }) }) } });
     const simulated = booting({ simulated: { bootTime: '20s' } });
@@ -42,7 +42,7 @@ describe('a step', () => {
     }
   });
 
-  it('that drains takes as long as others did here, else as measured, and nothing where no task runs', () => {
+  it('comes from observed drains, then the measured default when it drains, and is zero without tasks', () => {
     expect(stepMs(drain, working, SEEN)).toBe(9_000);
     expect(stepMs(drain, working, {})).toBe(5_000);
     expect(stepMs({ ...drain, node: W2 }, working, SEEN)).toBe(0);
@@ -57,7 +57,7 @@ describe('a step', () => {
     [1_000, { kind: 'force-new-cluster', machine, security: DEFAULT_SWARM_SECURITY, why: 'test' }],
     [1_000, { kind: 'destroy-carriers', why: 'test' }],
     [0, forget],
-  ])('takes %i ms as measured: $kind', (ms, step) => {
+  ])('is the measured %i ms for $kind', (ms, step) => {
     expect(stepMs(step, working, SEEN)).toBe(ms);
   });
 });
@@ -67,13 +67,13 @@ describe('a forecast', () => {
   const batch = (marginAfter: number | null, waitMs: number, ...steps: readonly [Step, number][]): ForecastStep[] =>
     steps.map(([step, takesMs]) => ({ ...step, note: { marginAfter, waitMs, takesMs, blinks: [] } }));
 
-  it('lasts as long as its batches one after the other, each with its wait and its longest step', () => {
+  it('lasts the sum of its batches, each with its wait and its longest step', () => {
     const forecast = [batch(1, 0, [start, 20], [grow, 30], [drain, 0]), batch(1, 500, [drain, 4])];
     expect(estimateOf(forecast, {}, 1)).toEqual({ totalMs: 534, withoutToleranceMs: 0, basis: 'defaults' });
     expect(estimateOf([], {}, 1).totalMs).toBe(0);
   });
 
-  it('is over when the last member has left, 12.5 s after its machine, unless other steps take longer', () => {
+  it('completes when the last member is removed, 12.5 s after its machine, unless other steps take longer', () => {
     const removal = batch(1, 0, [remove, 1_000], [drain, 0]);
     const leaving = batch(1, 0, [forget, 0], [drain, 0]);
     const others = (ms: number) => batch(1, 0, [drain, ms]);
@@ -84,7 +84,7 @@ describe('a forecast', () => {
     expect(total(others(300), removal)).toBe(1_300);
   });
 
-  it('has no tolerance, from the first to the last change of the managers, where no manager may be lost', () => {
+  it('reports no fault tolerance from the first to the last manager change when no manager may fail', () => {
     const forecast = (...margins: readonly [number, number, number, number, number]) => {
       const steps = [drain, promote, drain, demote, drain];
       return steps.map((step, i) => batch(margins[i] ?? null, 0, [step, 10 ** i], [start, 0]));
@@ -100,7 +100,7 @@ describe('a forecast', () => {
     expect([0, 1].map((margin) => estimateOf(promotion, {}, margin).withoutToleranceMs)).toEqual([1_000, 0]);
   });
 
-  it('is estimated by what was seen here when there is anything', () => {
+  it('is estimated from observed durations when there are any', () => {
     const basis = (durations: Durations) => estimateOf([], durations, 1).basis;
     expect([basis({}), basis({ startup: SECONDS }), basis({ drain: SECONDS })]).toEqual(['defaults', 'seen', 'seen']);
   });

@@ -59,67 +59,75 @@ const MISSING: Declared = {
 
 const WORKERS: readonly Row[] = [
   {
-    guard: 'another comes for a worker that is terminated, and it serves until that one does',
+    guard: 'a terminating worker gets a replacement, and stays in service until that is available',
     at: told(two, W1, TERMINATING),
     steps: ['grow-pool'],
     waits: /demo-web-0001: its provider is terminating it; it is drained once other nodes of web can take over/,
   },
-  { guard: 'it is drained when others serve', at: told(replaced, W1, TERMINATING), steps: ['set-node'] },
-  { guard: 'so is one that may be taken back', at: told(replaced, W1, REBALANCE), steps: ['set-node'] },
   {
-    guard: 'S5: those that leave together keep to maxUnavailable',
+    guard: 'a terminating worker is drained once others are available',
+    at: told(replaced, W1, TERMINATING),
+    steps: ['set-node'],
+  },
+  {
+    guard: 'a worker at risk of being reclaimed is drained once others are available',
+    at: told(replaced, W1, REBALANCE),
+    steps: ['set-node'],
+  },
+  {
+    guard: 'S5: nodes that leave together respect maxUnavailable',
     at: told(told(spare, W1, TERMINATING), W2, TERMINATING),
     steps: ['grow-pool', 'set-node'],
   },
   {
-    guard: 'S5: a member that is unknown after a leader change may serve',
+    guard: 'S5: a member that is unknown after a leader change may be in service',
     at: withMember(told(replaced, W1, TERMINATING), W2, { state: 'unknown' }),
     never: 'set-node',
   },
   {
-    guard: 'S5: one that is unknown itself is no idle one',
+    guard: 'S5: a terminating node that is unknown is not considered idle',
     at: withMember(told(two, W1, TERMINATING), W1, { state: 'unknown' }),
     never: 'set-node',
   },
   {
-    guard: 'a spot interruption leaves no time: it is drained at once',
+    guard: 'a spot interruption drains the node immediately',
     at: told(two, W1, SPOT),
     steps: ['grow-pool', 'set-node'],
   },
   {
-    guard: 'local data keeps nobody back whom a spot interruption takes',
+    guard: 'local data does not delay the drain for a spot interruption',
     at: withData(told(replaced, W1, SPOT), W1),
     steps: ['set-node'],
   },
   {
-    guard: 'S13: it is not ours to end',
+    guard: 'S13: skep does not terminate the node itself',
     at: withMember(told(replaced, W1, SPOT), W1, draining('web')),
     steps: [],
     waits: /is drained, and its provider will reclaim it at/,
   },
   {
-    guard: 'S13: local data is named before a terminated one is drained, which is held meanwhile',
+    guard: 'S13: local data is reported and holds the drain of a terminating node',
     at: withData(told(replaced, W1, TERMINATING), W1),
     steps: [],
     held: 'LocalDataHeld',
   },
   {
-    guard: 'whose drain is over is let go',
+    guard: 'a node is released when its drain is complete',
     at: withMember(told(replaced, W1, TERMINATING), W1, draining('web')),
     steps: ['write-record', 'remove-machine'],
   },
   {
-    guard: 'one that is down is let go at once, without the brake: its agent is dead',
+    guard: 'a down node is released immediately, bypassing the circuit breaker, because its agent is dead',
     at: withMember(told(strict, W1, TERMINATING), W1, { state: 'down' }),
     steps: ['grow-pool', 'remove-machine'],
   },
   {
-    guard: 'one that somebody drained serves nobody, and waits for nobody',
+    guard: 'a manually drained node is out of service and does not wait for a replacement',
     at: withMember(told(two, W1, TERMINATING), W1, { availability: 'drain' }),
     steps: ['grow-pool', 'set-node'],
   },
   {
-    guard: 'one that had not joined does not join any more',
+    guard: 'a node that has not joined yet no longer joins',
     at: engineOf(
       {
         ...told(two, W1, TERMINATING),
@@ -131,19 +139,19 @@ const WORKERS: readonly Row[] = [
     steps: ['grow-pool', 'remove-machine'],
   },
   {
-    guard: 'nothing is taken away while its document is missing',
+    guard: 'nothing is removed while the spec is missing',
     at: told(replaced, W1, TERMINATING),
     declared: MISSING,
     steps: [],
   },
   {
-    guard: 'nobody goes while the swarm does not answer',
+    guard: 'no node is removed while the swarm is unreachable',
     at: told(replaced, W1, TERMINATING),
     look: silent,
     steps: [],
   },
   {
-    guard: 'a person keeps it',
+    guard: 'an operator can hold the node',
     at: withMember(told(replaced, W1, TERMINATING), W1, {
       labels: { ...aNode('web', 1).member.labels, 'skep.hold': 'mine' },
     }),
@@ -154,63 +162,72 @@ const WORKERS: readonly Row[] = [
 
 const MANAGERS: readonly Row[] = [
   {
-    guard: 'another comes for a manager, which stays in raft meanwhile',
+    guard: 'a manager stays in Raft while its replacement is created',
     at: told(three, M2, SPOT),
     steps: ['grow-pool'],
   },
   {
-    guard: 'the one that came is promoted first',
+    guard: 'the replacement is promoted first',
     at: told(withCandidate(three), M2, TERMINATING),
     steps: ['promote'],
   },
-  { guard: 'not while its document is missing', at: told(four, M2, TERMINATING), declared: MISSING, never: 'demote' },
-  { guard: 'then it leaves raft', at: told(four, M2, TERMINATING), steps: ['demote'] },
   {
-    guard: 'in the two minutes of a spot interruption too it leaves raft before it is drained',
+    guard: 'the manager is not removed while the spec is missing',
+    at: told(four, M2, TERMINATING),
+    declared: MISSING,
+    never: 'demote',
+  },
+  {
+    guard: 'the manager leaves Raft once its replacement is promoted',
+    at: told(four, M2, TERMINATING),
+    steps: ['demote'],
+  },
+  {
+    guard: 'the manager leaves Raft before its drain, even during a spot interruption',
     at: told(four, M2, SPOT),
     steps: ['demote'],
   },
   {
-    guard: 'and out of raft it is drained at once',
+    guard: 'an interrupted manager is drained immediately once it has left Raft',
     at: withMember(told(four, M2, SPOT), M2, { role: 'worker', manager: null }),
     steps: ['set-node'],
   },
   {
-    guard: 'S1: not below what safety allows: another is unreachable',
+    guard: 'S1: the manager is not demoted while another is unreachable',
     at: withMember(told(four, M2, TERMINATING), M3, UNREACHABLE),
     never: 'demote',
   },
   {
-    guard: 'S1: one that nobody reaches is not dead for being announced',
+    guard: 'S1: a termination notice does not make an unreachable manager count as dead',
     at: withMember(told(three, M2, TERMINATING), M2, UNREACHABLE),
     never: 'demote',
   },
   {
-    guard: 'it is dead when it was unreachable for long',
+    guard: 'the manager counts as dead after it has been unreachable for long enough',
     at: sixMinutesBad(withMember(told(three, M2, TERMINATING), M2, UNREACHABLE), M2),
     steps: ['grow-pool', 'demote'],
   },
   {
-    guard: 'one that stopped is dead, and not started again',
+    guard: 'a stopped manager counts as dead, and is not restarted',
     at: withMember(withMachine(three, M2, { leaving: TERMINATING, state: 'stopped', engine: null }), M2, UNREACHABLE),
     steps: ['grow-pool', 'demote'],
   },
   {
-    guard: 'but it is started where nobody answers without it',
+    guard: 'a stopped manager is restarted when the swarm is unreachable without it',
     at: withMachine(three, M2, { leaving: TERMINATING, state: 'stopped', engine: null }),
     look: silent,
     steps: ['write-record', 'start-machine'],
   },
 ];
 
-describe('a node whose provider takes it away', () => {
+describe('a node that its provider is reclaiming', () => {
   it.each(WORKERS)('guard: $guard', checkRow);
 });
 
-describe('a manager whose provider takes it away', () => {
+describe('a manager that its provider is reclaiming', () => {
   it.each(MANAGERS)('guard: $guard', checkRow);
 
-  it('has a forecast that ends without it', () => {
+  it('is absent at the end of the forecast', () => {
     const at = told(told(three, M1, TERMINATING), M2, TERMINATING);
     const forecast = makeForecast(at.declared, seen(at), FACTS);
     const kinds = forecast.batches.flat().map(({ kind }) => kind);

@@ -67,25 +67,25 @@ function wordsOf(step: Step): readonly string[] {
 
 const ROWS: readonly Row[] = [
   {
-    guard: 'safety 5: what would run nowhere is named before the drain',
+    guard: 'safety 5: unplaceable tasks are reported before the drain',
     at: withHello(one, { constraints: ['node.labels.tier==web'] }),
     never: 'set-node',
     held: 'Unplaceable',
   },
   {
-    guard: 'safety 5: it is named under Force as well',
+    guard: 'safety 5: unplaceable tasks are also reported under Force',
     at: withHello(forced, { restart: 'none' }),
     never: 'set-node',
     held: 'Unplaceable',
   },
   {
-    guard: 'safety 5: nodes that leave together are no room for each other',
+    guard: 'safety 5: nodes that leave together provide no capacity for each other',
     at: withHello(leaving, { constraints: ['node.labels.skep.pool==web'] }, N2),
     never: 'set-node',
     held: 'Unplaceable',
   },
   {
-    guard: 'safety 5: what is under way to the drain is asked again before it',
+    guard: 'safety 5: a node that is being prepared is checked again before its drain',
     at: withHello(withMember(one, W1, preparing()), { constraints: ['node.labels.tier==web'] }),
     never: 'set-node',
     held: 'Unplaceable',
@@ -97,37 +97,37 @@ const ROWS: readonly Row[] = [
     held: 'DrainTimedOut',
   },
   {
-    guard: 'safety 5: a job is never cut short before the timeout',
+    guard: 'safety 5: a job is never interrupted before the timeout',
     at: withHello(withMember(one, W1, preparing()), { mode: 'replicated-job' }),
     never: 'set-node',
     waits: /tasks of hello are still running on the node/,
   },
   {
-    guard: 'safety 5: a job that does not end is held when drains are not forced',
+    guard: 'safety 5: a job that does not finish causes a hold when drains are not forced',
     at: withHello(withMember(one, W1, preparing(HOUR)), { mode: 'replicated-job' }),
     never: 'set-node',
     held: 'DrainTimedOut',
   },
   {
-    guard: 'safety 5: an update that goes on is waited for: nobody knows yet whether its spec works',
+    guard: 'safety 5: an update in progress is awaited, because its spec may not work',
     at: withHello(withMember(one, W1, preparing()), { updating: true }),
     never: 'set-node',
     waits: /hello is being updated/,
   },
   {
-    guard: 'safety 5: a node takes tasks again only when no constraint of ours stands against it',
+    guard: 'safety 5: a node is reactivated only when no skep constraint excludes it',
     at: withHello(withMember(aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } }), W1, preparing()), keptOffW1),
     never: 'set-node',
     steps: ['constrain-service'],
   },
   {
-    guard: 'safety 5: a service that is moved first is waited for',
+    guard: 'safety 5: a service that is moved first is awaited',
     at: withHello(withMember(one, W1, preparing()), keptOffW1),
     never: 'set-node',
     waits: /tasks of hello are still running on the node/,
   },
   {
-    guard: 'safety 5: a service that was moved has to be as strong as before',
+    guard: 'safety 5: a moved service must regain its task count',
     at: {
       ...withHello(withMember(one, W1, preparing()), keptOffW1),
       swarm: { ...withHello(withMember(one, W1, preparing()), keptOffW1).swarm, tasks: [] },
@@ -142,7 +142,7 @@ const ROWS: readonly Row[] = [
     steps: ['set-node'],
   },
   {
-    guard: "S8: somebody else's constraint against a node stays",
+    guard: "S8: a user's constraint that excludes a node is preserved",
     at: withHello(aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } }), {
       labels: surge(),
       constraints: [`node.id!=${N2}`],
@@ -151,7 +151,7 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-it('a wait that lasts says until when, and what ends it', () => {
+it('a long drain wait reports its deadline and how to stop waiting', () => {
   const waitsAfter = (ms: number): string => {
     const at = withHello(withMember(one, W1, draining('web', ms)));
     return planCluster(at.declared, seen(at), FACTS)
@@ -164,84 +164,84 @@ it('a wait that lasts says until when, and what ends it', () => {
   );
 });
 
-describe('guards of drains', () => {
+describe('drain guards', () => {
   it.each(ROWS.map((row) => [row.guard, row] as const))('%s', (_, row) => checkRow(row));
 });
 
 describe('a drain', () => {
   it.each<[string, Situation, readonly string[]]>([
-    ['begins at once when nothing asks for more', withHello(one), ['drain']],
-    ['begins with a pause when a job runs there', withHello(one, { mode: 'replicated-job' }), ['pause']],
-    ['begins with a pause when a service is being updated', withHello(one, { updating: true }), ['pause']],
-    ['begins with a pause when a service is to be moved first', withHello(one, { labels: surge() }), ['pause']],
-    ['does not wait for a job that says skip', withHello(one, { mode: 'replicated-job', labels: skip() }), ['drain']],
-    ['is not asked for by a service that says skip', withHello(one, { restart: 'none', labels: skip() }), ['drain']],
-    ['goes on where a service says force', withHello(one, { restart: 'none', labels: force() }), ['drain']],
+    ['starts immediately when no preparation is needed', withHello(one), ['drain']],
+    ['pauses the node first when a job runs there', withHello(one, { mode: 'replicated-job' }), ['pause']],
+    ['pauses the node first when a service is being updated', withHello(one, { updating: true }), ['pause']],
+    ['pauses the node first when a service must be moved first', withHello(one, { labels: surge() }), ['pause']],
+    ['does not wait for a job labeled skip', withHello(one, { mode: 'replicated-job', labels: skip() }), ['drain']],
+    ['is not held by a service labeled skip', withHello(one, { restart: 'none', labels: skip() }), ['drain']],
+    ['proceeds for a service labeled force', withHello(one, { restart: 'none', labels: force() }), ['drain']],
     [
       'moves a service off the paused node',
       withHello(withMember(one, W1, preparing()), { labels: surge() }),
       [`hello off ${N1}`],
     ],
     [
-      'leaves a service alone that somebody updates',
+      'leaves a service alone while it is being updated externally',
       withHello(withMember(one, W1, preparing()), { labels: surge(), updating: true }),
       [],
     ],
     [
-      'is prepared again when somebody made the node active',
+      'is prepared again when the node was reactivated manually',
       withHello(withMember(one, W1, { ...preparing(), availability: 'active' }), { labels: surge() }),
       ['pause'],
     ],
     [
-      'marks a node that somebody paused as ours, before a job is waited for',
+      'labels a manually paused node as drained by skep before it waits for a job',
       withHello(withMember(one, W1, { availability: 'pause' }), { mode: 'replicated-job' }),
       ['pause'],
     ],
     [
-      'is begun though a service is weaker that need not be moved first',
+      'starts even if a service that need not move first has lost tasks',
       withMember(elsewhere(one, 'down', 1), W1, preparing()),
       ['drain'],
     ],
     [
-      'is not over while tasks run there, to the end of its time',
+      'is incomplete until the timeout while tasks run on the node',
       withHello(withMember(forced, W1, draining('web', 15 * 60_000))),
       [],
     ],
-    ['is over then under Force', withHello(withMember(forced, W1, draining('web', 15 * 60_000 + 1))), ['removed']],
-    ['is begun when all that goes first has gone', movedOff(withMember(one, W1, preparing())), ['drain']],
     [
-      'is begun under Force when the timeout is over',
+      'completes at the timeout under Force',
+      withHello(withMember(forced, W1, draining('web', 15 * 60_000 + 1))),
+      ['removed'],
+    ],
+    ['starts when all services that move first have moved', movedOff(withMember(one, W1, preparing())), ['drain']],
+    [
+      'starts at the timeout under Force',
       withHello(withMember(forced, W1, preparing(HOUR)), { mode: 'replicated-job' }),
       ['drain'],
     ],
     [
-      'is over for a service that says force when the timeout is over',
+      'completes at the timeout for a service labeled force',
       withHello(withMember(one, W1, draining('web', HOUR)), { labels: force() }),
       ['removed'],
     ],
     [
-      'does not wait for tasks of a service that says skip',
+      'does not wait for tasks of a service labeled skip',
       withHello(withMember(one, W1, draining('web', 1_000, 'service-hello:1')), { labels: skip() }),
       ['removed'],
     ],
+    ['does not wait for a finished job once the node is drained', withMember(one, W1, draining('web')), ['removed']],
+    ['pauses the node first when a global job runs there', withHello(one, { mode: 'global-job' }), ['pause']],
     [
-      'waits for no job once the node is drained and the job has ended',
-      withMember(one, W1, draining('web')),
-      ['removed'],
-    ],
-    ['begins with a pause when a job of every node runs there', withHello(one, { mode: 'global-job' }), ['pause']],
-    [
-      'does not wait for a service that follows its nodes',
+      'does not wait for a global service',
       withHello(withMember(one, W1, draining('web')), { mode: 'global', replicas: null }),
       ['removed'],
     ],
     [
-      'does not believe that tasks run on a node that is down',
+      'does not trust the running state of tasks on a down node',
       withHello(withMember(one, W1, { ...draining('web'), state: 'down' })),
       ['removed'],
     ],
     [
-      'does not wait for tasks that nobody wants any more',
+      'does not wait for tasks that are no longer desired',
       elsewhere(withMember(one, W1, draining('web', 1_000, 'service-hello:3')), 'ready', 1),
       ['removed'],
     ],
@@ -251,7 +251,7 @@ describe('a drain', () => {
       [],
     ],
     [
-      'takes the constraint out once the node is drained',
+      'removes the constraint once the node is drained',
       withHello(withMember(one, W1, draining('web')), keptOffW1),
       [`hello on ${N1}`],
     ],
@@ -260,7 +260,7 @@ describe('a drain', () => {
     expect(batchOf(at)).toHaveLength(expected.length);
   });
 
-  it('says since when it lasts, and what goes first', () => {
+  it('reports when it started, and what must move first', () => {
     const late = withHello(withMember(one, W1, draining('web', 16 * 60_000)));
     const heldAt = (now: number) => planCluster(late.declared, seen(late, { now }), FACTS).holds[0]?.why;
     const { now } = seen(late);
@@ -275,13 +275,13 @@ describe('a drain', () => {
     expect(why(withHello(one, { mode: 'replicated-job' }))).toEqual(['web: 0 declared, 1 there; hello first']);
   });
 
-  it('does not ask for local data where the pool discards it', () => {
+  it('does not check for local data when the pool discards it', () => {
     const careless = aSituation({ managers: 1, web: 1 }, { workers: { web: { count: 0, localData: 'Discard' } } });
     expect(batchOf(withHello(one, { localData: ['pg'] }))).toEqual([]);
     expect(batchOf(withHello(careless, { localData: ['pg'] }))).toEqual(['drain']);
   });
 
-  it('counts room on nodes that are held back in a rollout: they are put back for tasks without a place', () => {
+  it('counts capacity on nodes that a rollout holds back, because they are reactivated for pending tasks', () => {
     const heldBack = { availability: 'pause', labels: { ...ADMITTED('web'), 'skep.intent': 'hold-back:1' } } as const;
     const ask = (member: Partial<Member>) => {
       const { swarm } = withMember(withHello(leaving, { constraints: ['node.labels.skep.pool==web'] }), W2, member);
@@ -311,7 +311,7 @@ describe('a drain', () => {
     expect(batchOf({ ...at, swarm: { ...at.swarm, services: half, tasks: away } })).toEqual([`a off ${N1}`]);
   });
 
-  it('takes out constraints that a crash left behind: the node stays, or is gone', () => {
+  it('removes constraints left by a crash, whether the node stays or is gone', () => {
     const steady = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } });
     expect(batchOf(withHello(steady, keptOffW1))).toEqual([`hello on ${N1}`]);
     const byHand = withMember(steady, W1, { availability: 'pause' });
@@ -320,7 +320,7 @@ describe('a drain', () => {
     expect(batchOf(withHello(steady, gone))).toEqual(['hello on n-gone']);
   });
 
-  it('is marked with its intent and recognised by either', () => {
+  it('is labeled with its intent, and recognized by either intent', () => {
     for (const intent of ['remove', 'replace']) {
       const labels = { ...draining('web').labels, 'skep.intent': `${intent}:7` };
       const at = withMember(one, W1, { availability: 'drain', labels });
@@ -329,7 +329,7 @@ describe('a drain', () => {
     }
   });
 
-  it('starts its own time when what went first has gone', () => {
+  it('starts its own timeout once the services that move first have moved', () => {
     const at = movedOff(withMember(one, W1, preparing(HOUR)));
     const [step] = planCluster(at.declared, seen(at), FACTS).batch.filter((s) => s.kind === 'set-node');
     expect(step).toMatchObject({ availability: 'drain' });

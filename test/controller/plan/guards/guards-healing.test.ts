@@ -80,18 +80,18 @@ const neverAnswered = (at: Situation): Situation => withMachine(late(at), W1, { 
 
 const HEALING: readonly Row[] = [
   {
-    guard: 'one that is down and that its provider calls unhealthy is not waited for',
+    guard: 'a down node that its provider reports as unhealthy gets no grace period',
     at: withMember(withMachine(two, W1, { unhealthy: true, engine: null }), W1, { state: 'down' }),
     steps: ['write-record', 'remove-machine'],
   },
   {
-    guard: 'what its provider calls unhealthy and the swarm ready is left alone',
+    guard: 'a ready node is left alone even if its provider reports it as unhealthy',
     at: withMachine(two, W1, { unhealthy: true }),
     steps: [],
   },
-  { guard: '`unknown` members are never counted as bad', at: withMember(three, W1, { state: 'unknown' }), steps: [] },
+  { guard: '`unknown` members never count as unhealthy', at: withMember(three, W1, { state: 'unknown' }), steps: [] },
   {
-    guard: 'a machine that could not be looked at is never counted as bad',
+    guard: 'a machine that could not be observed never counts as unhealthy',
     at: sickFor(
       withMember(withMachine(three, W1, { state: 'unknown', engine: null }), W1, { state: 'down' }),
       W1,
@@ -110,18 +110,18 @@ const HEALING: readonly Row[] = [
     held: 'Locked',
   },
   {
-    guard: 'a node that is down is given unhealthyAfter',
+    guard: 'a down node gets the unhealthyAfter grace period',
     at: sickFor(withMember(three, W1, { state: 'down' }), W1, 4 * 60_000),
     steps: [],
     waits: /replaced unless it recovers by/,
   },
   {
-    guard: 'a node that is down for longer is replaced',
+    guard: 'a node that is down for longer than unhealthyAfter is replaced',
     at: sickFor(withMember(three, W1, { state: 'down' }), W1, MINUTES_6),
     steps: ['grow-pool', 'remove-machine'],
   },
   {
-    guard: 'S7: a node of a pool that is not declared any more says as much of its zone as any other',
+    guard: 'S7: a node of an undeclared pool counts toward the health of its zone',
     at: {
       ...sickFor(withMachine(withMember(oldAndNew, W1, { state: 'down' }), 'demo-old-0001', STOPPED), W1, MINUTES_6),
       machines: withMachine(oldAndNew, 'demo-old-0001', STOPPED).machines.map((m) => ({
@@ -133,85 +133,86 @@ const HEALING: readonly Row[] = [
     held: 'Braked',
   },
   {
-    guard: 'S3: a stopped machine is started, and nothing else done, while the swarm is silent',
+    guard: 'S3: while the swarm is unreachable, a stopped machine is started and nothing else is done',
     at: without(withMachine(three, M2, STOPPED), W1),
     look: silent,
     steps: ['write-record', 'start-machine'],
   },
   {
-    guard: 'S2: a manager that is to be replaced stays as long as it is in raft',
+    guard: 'S2: a manager that is due for replacement stays while it is in Raft',
     at: sickFor(withMember(three, M3, { ...UNREACHABLE, state: 'down' }), M3, MINUTES_6),
     never: 'remove-machine',
     steps: ['grow-pool', 'demote'],
   },
   {
-    guard: 'S2: and until another manager has taken its place',
+    guard: 'S2: a manager that is due for replacement stays until another has replaced it',
     at: sickFor(withMember(three, M3, { role: 'worker', manager: null, state: 'down' }), M3, MINUTES_6),
     never: 'remove-machine',
     waits: /has replaced it/,
   },
   {
-    guard: 'S1: a manager that is gone leaves raft, whatever the list still says',
+    guard: 'S1: a manager whose machine is gone leaves Raft, regardless of the node list',
     at: without(three, M3),
     steps: ['grow-pool', 'demote'],
   },
   {
-    guard: 'S1: no dead manager leaves raft while too few others are there',
+    guard: 'S1: no dead manager leaves Raft while too few others are reachable',
     at: without(withMachine(three, M2, STOPPED), M3),
     never: 'demote',
     waits: /too few managers/,
   },
   {
-    guard: 'S2: nor while another change of the managers is not over',
+    guard: 'S2: no dead manager leaves Raft while another manager change is in progress',
     at: withMember(withCandidate(without(three, M3)), 'demo-managers-0009', { role: 'manager', state: 'ready' }),
     never: 'demote',
     waits: /change of the managers is in progress/,
   },
   {
-    guard: 'S2: the dead leave before the new are promoted',
+    guard: 'S2: dead managers leave before new ones are promoted',
     at: withCandidate(without(three, M3)),
     never: 'promote',
     steps: ['demote'],
   },
   {
-    guard: 'S1: nobody is promoted while a peer is stopped, whatever the list still says',
+    guard: 'S1: no node is promoted while a peer is stopped, regardless of the node list',
     at: withMachine(withCandidate(withMember(three, M3, { role: 'worker', manager: null })), M2, STOPPED),
     never: 'promote',
   },
   {
-    guard: 'S1: a member of raft that the list lacks holds every change of the managers',
+    guard: 'S1: a Raft member that is missing from the node list holds every manager change',
     at: engineOf(withCandidate(without(three, M3)), M1, { peers: ['ghost' as NodeId] }),
     never: 'demote',
     held: 'MembershipUnsettled',
   },
   {
-    guard: 'S8: a manager of somebody else is not demoted',
+    guard: 'S8: a manager that skep does not manage is not demoted',
     at: withMore(three, aMember('laptop', { role: 'manager', ...UNREACHABLE, state: 'down' })),
     steps: [],
     held: 'MembershipUnsettled',
   },
   {
-    guard: 'S8: a member whose machine is on its way back in is not removed',
+    guard: 'S8: a member whose machine is rejoining is not removed',
     at: engineOf(withMember(three, W1, { state: 'down' }), W1, { swarm: 'pending', nodeId: null }),
     never: 'remove-member',
   },
   {
-    guard: 'L1: a join that is pending for ever is given up: its manager died before it listed the member',
+    guard: 'L1: a stuck join is abandoned when its manager died before listing the member',
     at: sickFor(engineOf(late(three), W1, { swarm: 'pending' }), W1, MINUTES_6),
     steps: ['grow-pool', 'remove-machine'],
   },
   {
-    guard: 'L1: with one more than declared there, a bad one was never under the brake, and its time goes on',
+    guard:
+      'L1: with a surplus node, an unhealthy node was never covered by the circuit breaker, so its timer continues',
     at: sickFor(engineOf(late(surged), W1, { swarm: 'pending' }), W1, MINUTES_6),
     steps: ['remove-machine'],
   },
   {
-    guard: 'L1: a join that is pending for ever is given up: it never got as far as a name in the swarm',
+    guard: 'L1: a stuck join is abandoned when the node never appeared in the swarm',
     at: sickFor(engineOf(late(three), W1, { swarm: 'pending', nodeId: null }), W1, MINUTES_6),
     steps: ['write-record', 'remove-machine'],
   },
   {
-    guard: 'L1: a rotation of the authority does not keep what it waits for',
+    guard: 'L1: a CA rotation does not block the removal of the node that it waits for',
     at: {
       ...without(withMember(three, W1, { state: 'down' }), W1),
       swarm: { ...withMember(three, W1, { state: 'down' }).swarm, rootRotationInProgress: true },
@@ -226,7 +227,7 @@ const HEALING: readonly Row[] = [
     steps: ['grow-pool', 'remove-machine'],
   },
   {
-    guard: 'S4: one that just stopped is not removed before the swarm calls it down',
+    guard: 'S4: a node that just stopped is not removed before the swarm reports it as down',
     at: startedThrice(withMachine(three, W1, STOPPED), W1),
     never: 'remove-machine',
     waits: /not call .* down yet/,
@@ -239,26 +240,26 @@ const HEALING: readonly Row[] = [
     waits: /started after the managers/,
   },
   {
-    guard: 'a machine that does not stay up is started again after ten minutes while the swarm is silent',
+    guard: 'a machine that keeps stopping is restarted after ten minutes while the swarm is unreachable',
     at: startedThrice(withMachine(steady, M1, STOPPED), M1),
     look: silent,
     steps: [],
     waits: /started 3 times, next attempt at/,
   },
   {
-    guard: 'nothing is replaced while its document is missing',
+    guard: 'nothing is replaced while the spec is missing',
     at: sickFor(withMember(three, W1, { state: 'down' }), W1, MINUTES_6),
     declared: { kind: 'absent', absence: { firstMissedAt: 1, settled: false, settlesAt: null, suspicion: null } },
     steps: [],
   },
   {
-    guard: 'S8: a member that carries skep.hold stays in the list when its machine is gone',
+    guard: 'S8: a member with skep.hold stays in the node list when its machine is gone',
     at: without(withMember(three, W1, { state: 'down', labels: { 'skep.pool': 'web', 'skep.hold': 'mine' } }), W1),
     steps: ['grow-pool'],
     held: 'Paused',
   },
   {
-    guard: 'S8: a manager that carries skep.hold stays in raft when its machine is gone',
+    guard: 'S8: a manager with skep.hold stays in Raft when its machine is gone',
     at: without(
       withMember(three, M2, {
         state: 'down',
@@ -271,7 +272,7 @@ const HEALING: readonly Row[] = [
     held: 'Paused',
   },
   {
-    guard: 'a worker that somebody promoted leaves raft again, without waiting for a window',
+    guard: 'a manually promoted worker is demoted without waiting for a maintenance window',
     at: withMember(
       aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 }, spec: { maintenance: NEVER } }),
       W1,
@@ -280,7 +281,7 @@ const HEALING: readonly Row[] = [
     steps: ['demote'],
   },
   {
-    guard: 'whatever runs there: it is not drained for that',
+    guard: 'a manually promoted worker is demoted without a drain, regardless of its tasks',
     at: {
       ...promoted,
       swarm: { ...promoted.swarm, services: [aService('kept', ONLY_W1)], tasks: [aTask('kept', `n-${W1}`)] },
@@ -288,25 +289,25 @@ const HEALING: readonly Row[] = [
     steps: ['demote'],
   },
   {
-    guard: 'it stays while its document is missing',
+    guard: 'a manually promoted worker stays a manager while the spec is missing',
     at: withMember(three, W1, PROMOTED),
     declared: { kind: 'absent', absence: { firstMissedAt: 1, settled: false, settlesAt: null, suspicion: null } },
     steps: [],
   },
   {
-    guard: 'S1: a manager that answers is not taken out of raft for looking bad',
+    guard: 'S1: a responding manager is not removed from Raft for looking unhealthy',
     at: sickFor(withMember(three, M2, { state: 'down' }), M2, MINUTES_6),
     steps: ['grow-pool'],
     waits: /out of raft/,
   },
   {
-    guard: 'a machine that is found overdue may still join',
+    guard: 'an overdue machine may still join',
     at: neverAnswered(three),
     steps: ['write-record'],
     waits: /replaced unless it joins by/,
   },
   {
-    guard: 'a machine is overdue from its last start on',
+    guard: 'the startup timeout of a machine counts from its last start',
     at: withRecord(neverAnswered(three), {
       health: [{ kind: 'start', machine: W1 as MachineId, pool: 'web', at: START - 60_000 }],
     }),
@@ -318,29 +319,29 @@ const HEALING: readonly Row[] = [
     steps: [],
   },
   {
-    guard: 'one that was just started is down for a moment: not worth a write',
+    guard: 'a node that is briefly down after its start causes no record write',
     at: withRecord(withMember(three, W1, { state: 'down' }), { health: [note('start', W1, 10_000)] }),
     steps: [],
   },
   {
-    guard: 'startups that failed before one succeeded count no more',
+    guard: 'failed startups no longer count after a successful one',
     at: withRecord(neverAnswered(two), {
       health: [...['a', 'b', 'c'].map((id) => note('startup', id, 1_200_000)), note('bad', W1, 60_000)],
     }),
     steps: ['write-record', 'remove-machine'],
   },
   {
-    guard: 'one failed startup is noted once',
+    guard: 'a failed startup is recorded once',
     at: withRecord(neverAnswered(two), { health: [note('startup', W1, 0), note('bad', W1, 60_000)] }),
     steps: ['grow-pool', 'remove-machine'],
   },
   {
-    guard: 'a machine that ends as often as it is started is a startup that failed',
+    guard: 'a machine that stops after every start counts as a failed startup',
     at: stillborn(two, []),
     steps: ['write-record', 'remove-machine'],
   },
   {
-    guard: 'S12: no more such machines than startupRetries',
+    guard: 'S12: failed startups are limited to startupRetries',
     at: stillborn(
       two,
       ['a', 'b', 'c'].map((id) => note('startup', id, 60_000)),
@@ -349,19 +350,19 @@ const HEALING: readonly Row[] = [
     held: 'StartupFailed',
   },
   {
-    guard: 'nobody is removed by force before the swarm calls it down',
+    guard: 'no member is removed by force before the swarm reports it as down',
     at: without(withMember(three, W1, { role: 'manager', state: 'ready' }), W1),
     never: 'remove-member',
   },
   {
-    guard: 'L2: machines are made under the revision that names them',
+    guard: 'L2: machines are created under the record revision that determines their names',
     at: withMember(without(withMachine(three, M2, STOPPED), W1), W1, {
       labels: { ...ADMITTED('web'), 'skep.hold': 'mine' },
     }),
     steps: ['write-record', 'start-machine'],
   },
   {
-    guard: 'S3: who joined and was not promoted has no vote',
+    guard: 'S3: a node that joined but was not promoted has no vote',
     at: without(without(withCandidate(three), M2), M3),
     look: silent,
     steps: [],
@@ -369,6 +370,6 @@ const HEALING: readonly Row[] = [
   },
 ];
 
-describe('guards of healing', () => {
+describe('self-healing guards', () => {
   it.each(HEALING.map((row) => [row.guard, row] as const))('%s', (_, row) => checkRow(row));
 });

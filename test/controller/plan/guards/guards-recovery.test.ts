@@ -44,151 +44,156 @@ const inactive = (at: Situation, id: string): Situation =>
 const UNREACHABLE = { manager: { leader: false, reachability: 'unreachable' } } as const;
 const withAutolock = (at: Situation): Situation => withRecord(at, { security: { autolock: true, rootRotations: 0 } });
 const SURVIVOR: readonly Row[] = [
-  { guard: 'the survivor alone goes on at once', at: goOn(alone), look: silent, steps: ['force-new-cluster'] },
   {
-    guard: 'an old manager that answers stays as it is: it comes along',
+    guard: 'a lone survivor forces a new cluster immediately',
+    at: goOn(alone),
+    look: silent,
+    steps: ['force-new-cluster'],
+  },
+  {
+    guard: 'a responding old manager is left unchanged, and stays in the swarm',
     at: goOn(twoOfFive),
     look: silent,
     steps: ['force-new-cluster'],
   },
   {
-    guard: 'one that forgot it does no harm',
+    guard: 'an old manager without the swarm state does not block the recovery',
     at: goOn(inactive(twoOfFive, M4)),
     look: silent,
     steps: ['force-new-cluster'],
   },
   {
-    guard: 'S3: not while one that is stopped may come back',
+    guard: 'S3: the recovery waits while a stopped manager may return',
     at: goOn(withMachine(without(three, M1), M2, STOPPED)),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'S3: not while one runs and does not answer',
+    guard: 'S3: the recovery waits while a running manager does not respond',
     at: goOn(withMachine(without(five, M1, M4, 'demo-managers-0005'), M2, { engine: null })),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'S3: not while one could not be looked at, and the others stay as they are too',
+    guard: 'S3: the recovery waits and leaves the others unchanged while a manager could not be observed',
     at: goOn(withMachine(without(five, M1, 'demo-managers-0005'), M2, { state: 'unknown', engine: null })),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'one that goes by name is noted first: from here on it must not come back',
+    guard: 'a manager that is declared lost by name is recorded first, so that it cannot return',
     at: goOn(withMachine(without(three, M1), M2, STOPPED), { removes: [M2] }),
     look: silent,
     steps: ['write-record'],
   },
   {
-    guard: 'and stays on its disk until the swarm answers',
+    guard: 'a manager that is declared lost retains its disk until the swarm responds',
     at: goOn(withMachine(without(three, M1), M2, STOPPED), { removes: [M2], isBegun: true }),
     look: silent,
     steps: ['force-new-cluster'],
   },
   {
-    guard: 'S3: nor is it started when the survivor is silent for longer than was agreed',
+    guard: 'S3: a lost manager is not started when the survivor is unreachable beyond the approval',
     at: expired(withMachine(withMachine(without(three, M1), M2, STOPPED), M3, { engine: null })),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'which another intent that came to nothing does not change',
+    guard: 'a later intent without effect does not allow a lost manager to start',
     at: goOn(expired(withMachine(withMachine(without(three, M1), M2, STOPPED), M3, { engine: null })), {}, START),
     look: silent,
     never: 'start-machine',
   },
   {
-    guard: 'the old managers come back when the survivor is gone for good',
+    guard: 'the old managers return when the survivor is permanently gone',
     at: expired(withMachine(without(three, M1, M3), M2, STOPPED)),
     look: silent,
     steps: ['write-record'],
   },
   {
-    guard: 'and is stopped again when somebody started it meanwhile',
+    guard: 'a lost manager is stopped again when it was started manually',
     at: goOn(without(five, M1, M4, 'demo-managers-0005'), { removes: [M2] }),
     look: silent,
     steps: ['stop-machine'],
   },
   {
-    guard: 'then it goes, before anything else is begun',
+    guard: 'a lost manager is removed once the swarm responds, before any other step',
     at: goOn(withMember(withMachine(without(three, M1), M2, STOPPED), M2, { manager: null, state: 'down' }), {
       removes: [M2],
     }),
     steps: ['remove-machine'],
   },
   {
-    guard: 'not when the swarm answers because it came back: then it is in raft',
+    guard: 'a lost manager is not removed when its return restored the swarm, because it is in Raft',
     at: goOn(withMember(withMachine(three, M2, STOPPED), M2, UNREACHABLE), { removes: [M2] }),
     steps: ['write-record'],
   },
   {
-    guard: 'one that was made and never started holds nothing',
+    guard: 'a machine that was created but never started blocks nothing',
     at: goOn(withMachine(without(three, M1), M2, { ...STOPPED, neverStarted: true })),
     look: silent,
     steps: ['force-new-cluster'],
   },
   {
-    guard: 'a worker that somebody promoted was a manager too',
+    guard: 'a manually promoted worker counts as an old manager',
     at: goOn(withMachine(engineOf(alone, W1, { isManager: true }), W1, { state: 'unknown' })),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'enough managers answer to elect one',
+    guard: 'no recovery runs when enough managers respond to elect a leader',
     at: goOn(without(three, M1)),
     look: silent,
     steps: [],
     waits: /elect a leader/,
   },
   {
-    guard: 'a survivor that is stopped is started',
+    guard: 'a stopped survivor is started',
     at: goOn(withMachine(alone, M3, STOPPED)),
     look: silent,
     steps: ['start-machine'],
   },
   {
-    guard: 'a survivor that is gone is nobody',
+    guard: 'a survivor that no longer exists is rejected',
     at: goOn(without(three, M1, M2, M3)),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'a survivor that is no manager is none',
+    guard: 'a survivor that is not a manager is rejected',
     at: goOn(engineOf(alone, M3, { isManager: false })),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'a locked one is unlocked first',
+    guard: 'a locked survivor is unlocked first',
     at: goOn(engineOf(alone, M3, { swarm: 'locked' })),
     look: silent,
     steps: [],
     held: 'Locked',
   },
   {
-    guard: 'Docker begins nothing anew from keys that autolock holds',
+    guard: 'Docker cannot force a new cluster from keys that autolock encrypts',
     at: goOn(withAutolock(alone)),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'it does from keys that were unlocked',
+    guard: 'Docker can force a new cluster from unlocked keys',
     at: goOn(withAutolock(alone), { isUnlocked: true }),
     look: silent,
     steps: ['force-new-cluster'],
   },
   {
-    guard: 'an engine that is locked reads its keys again when it begins again',
+    guard: 'a locked engine rereads its keys when it restarts',
     at: goOn(engineOf(withAutolock(alone), M3, { swarm: 'locked', nodeId: null, isManager: false }), {
       isUnlocked: true,
     }),
@@ -196,32 +201,32 @@ const SURVIVOR: readonly Row[] = [
     steps: ['stop-machine'],
   },
   {
-    guard: 'one whose certificate ended is taken out of its swarm first: Docker begins it anew only there',
+    guard: 'a survivor with an expired certificate leaves its swarm first, because Docker requires that',
     at: goOn(engineOf(alone, M3, { swarm: 'error', error: 'not valid after', nodeId: null, isManager: false })),
     look: silent,
     steps: ['stop-machine'],
   },
   {
-    guard: 'and then goes on from what its disk holds',
+    guard: 'a survivor with an expired certificate then recovers from the state on its disk',
     at: goOn(engineOf(inactive(alone, M3), M3, { holdsSwarm: true })),
     look: { swarm: { ok: true, value: null } },
     steps: ['force-new-cluster'],
   },
   {
-    guard: 'nothing that was agreed about another swarm counts',
+    guard: 'an approval for another swarm is ignored',
     at: goOn(alone, { swarmId: 'swarm0' as SwarmId }),
     look: silent,
     steps: ['write-record'],
   },
   {
-    guard: 'nothing that was agreed long ago counts',
+    guard: 'an expired approval is ignored',
     at: agreed(alone, { how: 'survivor', survivor: M3, ...OLD } as Recovery, { until: START }),
     look: silent,
     steps: ['write-record'],
   },
-  { guard: 'it is over when the swarm answers', at: goOn(three), steps: ['write-record'] },
+  { guard: 'the recovery is complete when the swarm responds', at: goOn(three), steps: ['write-record'] },
   {
-    guard: 'a pause holds it',
+    guard: 'a pause holds the recovery',
     at: said(goOn(alone), { kind: 'pause' }),
     look: silent,
     never: 'force-new-cluster',
@@ -245,61 +250,61 @@ const otherSwarm = (at: Situation): Situation => ({
 const START_OVER: readonly Row[] = [
   { guard: 'every worker leaves the old swarm first', at: overAnew(worker), look: silent, steps: ['leave'] },
   {
-    guard: 'then the record gives it up, and nothing is begun with it',
+    guard: 'the record then abandons the old swarm, with no other step',
     at: overAnew(inactive(worker, W1)),
     look: { swarm: { ok: true, value: null } },
     steps: ['write-record'],
   },
   {
-    guard: 'a stopped worker is started, to leave',
+    guard: 'a stopped worker is started so that it can leave',
     at: overAnew(withMachine(worker, W1, STOPPED)),
     look: silent,
     steps: ['start-machine'],
   },
   {
-    guard: 'not while a manager may come back',
+    guard: 'the swarm is not abandoned while a manager may return',
     at: overAnew(withMachine(without(three, M1, M2), M3, STOPPED)),
     look: silent,
     steps: [],
     held: 'QuorumLost',
   },
   {
-    guard: 'a worker that boots may be in it still',
+    guard: 'a booting worker may still be in the old swarm',
     at: overAnew(withMachine(worker, W1, { state: 'booting', engine: null })),
     look: silent,
     steps: [],
     waits: /does not answer yet/,
   },
   {
-    guard: 'not when a manager answers after all',
+    guard: 'the swarm is not abandoned when a manager responds',
     at: overAnew(alone),
     look: silent,
     steps: ['write-record'],
   },
   {
-    guard: 'an old manager that goes stays on its disk, and does not leave with the others',
+    guard: 'a lost manager retains its disk, and does not leave with the others',
     at: agreed(withMachine(without(three, M1, M2), M3, STOPPED), { how: 'start-over', ...OLD, removes: [M3] }),
     look: silent,
     steps: ['leave'],
   },
   {
-    guard: 'nor is it started or counted while the new swarm is made',
+    guard: 'a lost manager is neither started nor counted while the new swarm is created',
     at: begunAnew(inactive(withMachine(without(three, M1, M2), M3, STOPPED), W1)),
     look: { swarm: { ok: true, value: null } },
     steps: ['grow-pool'],
   },
   {
-    guard: 'it goes when the new swarm answers',
+    guard: 'a lost manager is removed when the new swarm responds',
     at: begunAnew(otherSwarm(withMachine(without(three, M1), M3, STOPPED))),
     steps: ['remove-machine'],
   },
   {
-    guard: 'and not when the old one answers after all',
+    guard: 'a lost manager is not removed when the old swarm responds',
     at: begunAnew(withMachine(without(three, M1), M3, STOPPED)),
     steps: ['write-record'],
   },
   {
-    guard: 'a swarm that was never agreed about is not given up',
+    guard: 'a swarm is not abandoned without an approval for it',
     at: worker,
     look: silent,
     steps: [],
@@ -319,31 +324,31 @@ const inPlace = agreed(withMachine(without(three, M1, M2), M3, { engine: null })
 });
 const RESTORE: readonly Row[] = [
   {
-    guard: 'a machine that has the address is stopped, and keeps its disk',
+    guard: 'a machine that has the address is stopped, and retains its disk',
     at: inPlace,
     look: silent,
     steps: ['stop-machine'],
   },
   {
-    guard: 'and then another one is made in its place',
+    guard: 'another machine is then created in its place',
     at: withMachine(inPlace, M3, STOPPED),
     look: silent,
     steps: ['grow-pool'],
   },
   {
-    guard: 'a first manager is made, the workers stay in their swarm',
+    guard: 'a first manager is created, and the workers stay in their swarm',
     at: restore(worker),
     look: silent,
     steps: ['grow-pool'],
   },
   {
-    guard: 'its engine is stopped before a backup is put in',
+    guard: 'the engine is stopped before the backup is restored',
     at: inactive(restore(withNew(worker, {})), NEW),
     look: silent,
     steps: ['stop-machine'],
   },
   {
-    guard: 'it stays stopped until then',
+    guard: 'the engine stays stopped until the backup is restored',
     at: restore(withNew(worker, STOPPED)),
     look: silent,
     steps: [],
@@ -355,47 +360,60 @@ const copy = (at: Situation, over: Partial<Intent> = {}): Situation =>
   said(at, { kind: 'backup', machine: M2, ...over });
 const one = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } });
 const BACKUP: readonly Row[] = [
-  { guard: 'a manager that does not lead is stopped', at: copy(three), steps: ['stop-machine'] },
-  { guard: 'the leader is not', at: copy(three, { machine: M1 }), steps: ['write-record'] },
-  { guard: 'not while another is unreachable', at: copy(withMember(three, M3, UNREACHABLE)), steps: ['write-record'] },
-  { guard: 'not while the swarm does not answer', at: copy(three), look: silent, steps: ['write-record'] },
-  { guard: 'one that is gone is no more asked for', at: copy(without(three, M2)), steps: ['write-record'] },
+  { guard: 'a manager that is not the leader is stopped', at: copy(three), steps: ['stop-machine'] },
+  { guard: 'the leader is not stopped', at: copy(three, { machine: M1 }), steps: ['write-record'] },
   {
-    guard: 'not while another is promoted',
+    guard: 'no manager is stopped while another is unreachable',
+    at: copy(withMember(three, M3, UNREACHABLE)),
+    steps: ['write-record'],
+  },
+  {
+    guard: 'no manager is stopped while the swarm is unreachable',
+    at: copy(three),
+    look: silent,
+    steps: ['write-record'],
+  },
+  { guard: 'the request is dropped when the manager is gone', at: copy(without(three, M2)), steps: ['write-record'] },
+  {
+    guard: 'no manager is stopped while another is being promoted',
     at: copy(withMember(three, W1, { role: 'manager' })),
     steps: [],
     waits: /change of the managers is in progress/,
   },
   {
-    guard: 'stays stopped while it is read',
+    guard: 'the manager stays stopped while its state is read',
     at: copy(withMachine(withMember(three, M2, UNREACHABLE), M2, STOPPED)),
     steps: [],
     waits: /is read until/,
   },
   {
-    guard: 'L3: a changed document is accepted meanwhile',
+    guard: 'L3: a changed spec is accepted during the backup',
     at: withRecord(copy(withMachine(withMember(three, M2, UNREACHABLE), M2, STOPPED)), { specHash: 'of before' }),
     steps: ['write-record'],
     waits: /is read until/,
   },
   {
-    guard: 'not when another manager is lost meanwhile',
+    guard: 'the manager does not stay stopped when another manager is lost',
     at: copy(withMachine(withMember(withMember(three, M2, UNREACHABLE), M3, UNREACHABLE), M2, STOPPED)),
     steps: ['write-record'],
   },
   {
-    guard: 'not longer than it was asked for',
+    guard: 'the manager does not stay stopped longer than requested',
     at: copy(withMachine(three, M2, STOPPED), { until: START }),
     steps: ['write-record'],
   },
   {
-    guard: 'two managers have none to spare',
+    guard: 'neither of two managers can be stopped',
     at: copy(without(withoutMember(three, M3), M3)),
     steps: ['write-record'],
   },
-  { guard: 'the only manager is stopped, as was agreed', at: copy(one, { machine: M1 }), steps: ['stop-machine'] },
   {
-    guard: 'and stays so though nobody answers then',
+    guard: 'the only manager is stopped when that was approved',
+    at: copy(one, { machine: M1 }),
+    steps: ['stop-machine'],
+  },
+  {
+    guard: 'the only manager stays stopped although the swarm is then unreachable',
     at: copy(withMachine(one, M1, STOPPED), { machine: M1 }),
     look: silent,
     steps: [],
@@ -408,38 +426,38 @@ function withoutMember(at: Situation, id: string): Situation {
 }
 
 describe.each([
-  ['a survivor', SURVIVOR],
+  ['recovery from a survivor', SURVIVOR],
   ['starting over', START_OVER],
-  ['a backup that is restored', RESTORE],
-  ['the stop for a backup', BACKUP],
-] as const)('guards of %s', (_, rows) => {
+  ['restoring a backup', RESTORE],
+  ['stopping a manager for a backup', BACKUP],
+] as const)('guards for %s', (_, rows) => {
   it.each(rows.map((row) => [row.guard, row] as const))('%s', (_guard, row) => checkRow(row));
 });
 
-describe('what is put in order', () => {
+describe('recovery bookkeeping', () => {
   const recordOf = (at: Situation, look = {}) => {
     const [step] = planCluster(at.declared, seen(at, look), FACTS).batch;
     return step?.kind === 'write-record' ? step.next : null;
   };
 
-  it('the intent is taken off the record when it is over', () => {
+  it('removes the intent from the record when the recovery is complete', () => {
     expect(recordOf(goOn(three))?.intents).toEqual([]);
     expect(recordOf(copy(three, { until: START }))?.intents).toEqual([]);
   });
 
-  it('an intent that came to nothing leaves the one after which a manager was told to go on alone', () => {
+  it('retains the intent that forced a new cluster when a later intent has no effect', () => {
     const at = expired(withMachine(withMachine(without(three, M1), M2, STOPPED), M3, { engine: null }));
     expect(recordOf(goOn(at, {}, START), silent)?.intents).toEqual(at.record.intents);
   });
 
-  it('a new swarm is begun as the first one was: no swarm, never Ready, one founder', () => {
+  it('initializes a new swarm like the first: no swarm ID, never Ready, one founder', () => {
     const next = recordOf(overAnew(inactive(worker, W1)), { swarm: { ok: true, value: null } });
     expect(next).toMatchObject({ swarmId: null, firstReadyAt: null, health: [], rollout: null });
     expect(next?.founder).toMatch(/^demo-managers-/);
     expect(next?.givenUp).toEqual([worker.record.swarmId]);
   });
 
-  it('the hold says of each machine why it may come back', () => {
+  it('explains in the hold why each machine may return', () => {
     const at = goOn(withMachine(withMachine(without(five, M4), M2, STOPPED), M1, { engine: null }));
     const [hold] = planCluster(at.declared, seen(withMachine(at, 'demo-managers-0005', STOPPED), silent), FACTS).holds;
     expect(hold?.why).toContain(
@@ -447,7 +465,7 @@ describe('what is put in order', () => {
     );
   });
 
-  it('what carries the machines is there before one is made for a backup', () => {
+  it('provisions the infrastructure before it creates a machine for a backup', () => {
     const at = restore(worker);
     const shared = { ...anInfrastructure([]).shared, state: 'absent', forwardTo: null } as const;
     const infrastructure = { ok: true, value: anInfrastructure(at.machines, { shared }) } as const;
@@ -455,12 +473,12 @@ describe('what is put in order', () => {
     expect(batch.map((s) => s.kind)).toEqual(['ensure-carriers']);
   });
 
-  it('a restored swarm keeps or changes its id as the backup has it', () => {
+  it('retains or changes the swarm ID to match the restored backup', () => {
     const other = agreed(worker, { how: 'restore', machine: NEW, address: 'a', ...OLD, restored: 'swarm9' as SwarmId });
     expect(recordOf(other, silent)).toMatchObject({ swarmId: 'swarm9', intents: [{ kind: 'recover' }] });
   });
 
-  it('the machine for a backup is made at the address that the workers know', () => {
+  it('creates the machine for a backup at the address that the workers know', () => {
     const at = restore(worker);
     const [step] = planCluster(at.declared, seen(at, silent), FACTS).batch;
     expect(step).toMatchObject({ kind: 'grow-pool', machines: [{ id: NEW, address: '10.88.0.13' }] });
@@ -474,23 +492,23 @@ describe('the forecast of a recovery', () => {
     return forecast.batches.map((batch) => [...new Set(batch.map((s) => s.kind))]);
   };
 
-  it('with a survivor: the swarm goes on, and managers are made, joined and promoted one by one', () => {
+  it('with a survivor continues the swarm, then creates, joins and promotes managers one at a time', () => {
     const forecast = kindsOf(goOn(alone));
     expect(forecast.slice(0, 2)).toEqual([['force-new-cluster'], ['write-record']]);
     expect(forecast.flat().filter((kind) => kind === 'promote')).toHaveLength(2);
     expect(forecast.flat()).not.toContain('remove-machine');
   });
 
-  it('with a new swarm: the worker leaves, the old one is given up, and all begins anew', () => {
+  it('with a new swarm removes the worker from the old swarm, abandons that swarm, and starts over', () => {
     const forecast = kindsOf(overAnew(worker));
     expect(forecast.slice(0, 2)).toEqual([['leave'], ['write-record']]);
     expect(forecast.flat()).toEqual(expect.arrayContaining(['init-swarm', 'join', 'promote']));
   });
 
   it.each([
-    ['for a backup to be put in', restore(worker)],
-    ['while a manager is read', copy(three)],
-  ])('ends where it waits for a person: %s', (_, at) => {
+    ['for a backup to be restored', restore(worker)],
+    ['while the state of a manager is read', copy(three)],
+  ])('stops where it waits for an operator: %s', (_, at) => {
     const forecast = makeForecast(
       at.declared,
       seen(at, at.machines.some((m) => m.pool === 'managers') ? {} : silent),

@@ -77,14 +77,14 @@ const withData = (at: Situation, ...ids: readonly string[]): Situation => ({
 const HELD_BACK = { availability: 'pause', labels: { ...ADMITTED('web'), 'skep.intent': 'hold-back:1' } } as const;
 
 const ROWS: readonly Row[] = [
-  { guard: 'one node is begun with: the canary', at: rolling, steps: ['grow-pool'] },
+  { guard: 'a rollout starts with a single canary node', at: rolling, steps: ['grow-pool'] },
   {
-    guard: 'a rollout is on the record before anything follows from it',
+    guard: 'a rollout is recorded before any of its steps run',
     at: withRecord(rolling, { rollout: null }),
     steps: ['write-record'],
   },
   {
-    guard: 'nothing is begun before it has settled',
+    guard: 'no replacement starts before the cluster has settled',
     at: withRecord(newer(rolling, W1), { rollout: { ...FRESH, state: 'well', since: START - 29_000 } }),
     steps: [],
     waits: /the next node of managers follows at/,
@@ -95,7 +95,7 @@ const ROWS: readonly Row[] = [
     steps: ['grow-pool'],
   },
   {
-    guard: 'S5: nothing is begun while something is not well',
+    guard: 'S5: no replacement starts while the cluster is unhealthy',
     at: withMember(withRecord(newer(rolling, W1), { rollout: { ...FRESH, state: 'well', since: 1 } }), W1, {
       state: 'down',
     }),
@@ -103,83 +103,91 @@ const ROWS: readonly Row[] = [
     waits: /once the cluster is healthy/,
   },
   {
-    guard: 'S5: no old one goes before the new one serves',
+    guard: 'S5: no old node is removed before the new one is available',
     at: withMember(withRecord(inHand, { rollout: FRESH }), W4, JOINING),
     steps: ['set-node'],
   },
   {
-    guard: 'while one settles, the machine for the next one is made',
+    guard: 'the next machine is created while a node settles',
     at: withRecord(newer(workersToo, M2, M3, W1), { rollout: settling }),
     steps: ['grow-pool'],
     waits: /the next node of managers follows at/,
   },
   {
-    guard: 'not while the canary settles',
+    guard: 'the next machine is not created while the canary settles',
     at: withRecord(newer(workersToo, W1), { rollout: settling }),
     steps: [],
     waits: /the next node of managers follows at/,
   },
   {
-    guard: 'not where the canary is the newest of several of another pool',
+    guard: 'the next machine is not created when the canary is the newest of several nodes in another pool',
     at: withMachine(withRecord(newer(workersToo, M2, M3, W1), { rollout: settling }), W1, { createdAt: START + 1 }),
     steps: [],
   },
   {
-    guard: 'the first manager is no canary where workers had one',
+    guard: 'the first manager is not a canary when the workers had one',
     at: withMachine(withRecord(newer(workersToo, M2, W1), { rollout: settling }), M2, { createdAt: START + 1 }),
     steps: ['grow-pool'],
   },
   {
-    guard: 'not when no window is open by then',
+    guard: 'the next machine is not created when no window will be open',
     at: withRecord(newer(outdated({ managers: 3, web: 3 }, { ...BOTH, spec: { maintenance: NEVER } }), M2, M3, W1), {
       rollout: settling,
     }),
     steps: [],
   },
   {
-    guard: 'not while something is not well',
+    guard: 'the next machine is not created while the cluster is unhealthy',
     at: withMember(withRecord(newer(workersToo, M2, M3, W1), { rollout: { ...settling, state: 'dipped' } }), W1, {
       state: 'down',
     }),
     never: 'grow-pool',
   },
   {
-    guard: 'never one more than it may be above the count',
+    guard: 'the surge limit is never exceeded',
     at: withRecord(newer(outdated({ managers: 4, web: 3 }, BOTH), M4, W1), { rollout: settling }),
     never: 'grow-pool',
   },
   {
-    guard: 'a machine made for the next one is not admitted before it has settled',
+    guard: 'a spare is not admitted before the cluster has settled',
     at: withRecord(spare, { rollout: settling }),
     steps: [],
     waits: /the next node of web follows at/,
   },
-  { guard: 'then it is', at: withRecord(spare, { rollout: settled }), steps: ['set-node'] },
   {
-    guard: 'nor while something is not well',
+    guard: 'a spare is admitted once the cluster has settled',
+    at: withRecord(spare, { rollout: settled }),
+    steps: ['set-node'],
+  },
+  {
+    guard: 'a spare is not admitted while the cluster is unhealthy',
     at: withMember(withRecord(spare, { rollout: { ...settled, state: 'dipped' } }), W1, { state: 'down' }),
     never: 'set-node',
   },
   {
-    guard: 'a manager made for the next one is not promoted before it has settled',
+    guard: 'a spare manager is not promoted before the cluster has settled',
     at: withRecord(spareManager, { rollout: settling }),
     steps: [],
     waits: /the next node of managers follows at/,
   },
-  { guard: 'then it is promoted', at: withRecord(spareManager, { rollout: settled }), steps: ['promote'] },
   {
-    guard: 'several that go together are admitted as they come, while the first is in hand',
+    guard: 'a spare manager is promoted once the cluster has settled',
+    at: withRecord(spareManager, { rollout: settled }),
+    steps: ['promote'],
+  },
+  {
+    guard: 'nodes of the same batch are admitted as they join, while the first replacement is in progress',
     at: withMember(newer(outdated({ managers: 1, web: 5 }, WIDE, settled), W1, W4, W5), W5, JOINING),
     steps: ['write-record', 'set-node', 'set-node', 'set-node'],
   },
   {
-    guard: 'after an abort the machine made for the next one goes',
+    guard: 'a spare is removed after an abort',
     at: withRecord(spare, { rollout: settling, intents: [ABORT] }),
     steps: ['remove-machine'],
     held: 'ReplacementHeld',
   },
   {
-    guard: 'after an abort the manager made for the next one goes',
+    guard: 'a spare manager is removed after an abort',
     at: withRecord(spareManager, { rollout: settling, intents: [ABORT] }),
     steps: ['remove-machine'],
     held: 'ReplacementHeld',
@@ -190,12 +198,12 @@ const ROWS: readonly Row[] = [
     never: 'set-node',
   },
   {
-    guard: 'where none may be above the count, none is made before an old one is gone',
+    guard: 'without surge, no machine is created before an old one is gone',
     at: newer(outdated({ managers: 1, web: 3 }, { managers: 1, workers: lacking }), M1),
     steps: ['set-node', 'set-node'],
   },
   {
-    guard: 'S5: what is drained by us counts',
+    guard: 'S5: nodes that skep drained count as unavailable',
     at: withMember(outdated({ managers: 1, web: 3 }, { managers: 1, workers: lacking }, moving), W1, {
       ...draining('web'),
       labels: { ...draining('web').labels, 'skep.intent': 'replace:1' },
@@ -203,23 +211,25 @@ const ROWS: readonly Row[] = [
     steps: ['write-record', 'remove-machine'],
   },
   {
-    guard: 'S6: a machine that cannot be seen is not taken for useless',
+    guard: 'S6: a machine that cannot be observed is not considered out of service',
     at: withMember(withMachine(rolling, W2, { state: 'unknown', engine: null }), W2, { state: 'ready' }),
     never: 'remove-machine',
   },
   {
-    guard: 'S5: what is unknown after a leader change is not taken for useless, though there are too many',
+    guard:
+      'S5: a node that is unknown after a leader change is not considered out of service, even in an oversized pool',
     at: [W1, W2, W3, W4].reduce((at, id) => withMember(at, id, { state: 'unknown' }), inHand),
     never: 'set-node',
   },
   {
-    guard: 'what is in hand is over when nothing moves, though a new leader does not know all yet',
+    guard:
+      'a replacement is complete when nothing is in transition, even if a new leader does not know all members yet',
     at: withMember(withRecord(newer(rolling, M1, W1), { rollout: moving }), W2, { state: 'unknown' }),
     steps: ['write-record'],
     waits: /does not know all its members/,
   },
   {
-    guard: 'a dip is not over while nobody knows',
+    guard: 'a degradation does not end while health is unknown',
     at: withMember(withRecord(newer(rolling, M1, W1), { rollout: { ...settled, state: 'dipped' } }), W2, {
       state: 'unknown',
     }),
@@ -227,13 +237,13 @@ const ROWS: readonly Row[] = [
     waits: /does not know all its members/,
   },
   {
-    guard: 'nothing is begun while nobody knows, though it has settled',
+    guard: 'no replacement starts while health is unknown, even after settling',
     at: withMember(withRecord(newer(rolling, M1, W1), { rollout: settled }), W2, { state: 'unknown' }),
     steps: [],
     waits: /does not know all its members/,
   },
   {
-    guard: 'S7: outdated nodes that are down are not cleared away under the brake',
+    guard: 'S7: outdated nodes that are down are not removed while the circuit breaker is tripped',
     at: [W1, W2].reduce((at, id) => withMember(at, id, { state: 'down' }), rolling),
     never: 'set-node',
   },
@@ -246,7 +256,7 @@ const ROWS: readonly Row[] = [
     steps: ['remove-machine'],
   },
   {
-    guard: 'S13: a node with protected data is not rolled',
+    guard: 'S13: a node with protected data is not replaced',
     at: withData(rolling, W1, W2, W3),
     never: 'set-node',
     held: 'LocalDataHeld',
@@ -254,7 +264,7 @@ const ROWS: readonly Row[] = [
   ...[W1, W2, W3].map((free): Row => {
     const busy = [W1, W2, W3].filter((id) => id !== free);
     return {
-      guard: `what is held keeps no other of its pool from going: all but ${free}`,
+      guard: `a held node does not block the others in its pool: all but ${free}`,
       at: withData(
         [W1, W2, W3].reduce((at, id) => withMember(at, id, HELD_BACK), newer(inHand, M1)),
         ...busy,
@@ -264,29 +274,33 @@ const ROWS: readonly Row[] = [
     };
   }),
   {
-    guard: 'S14: a hash of another version is recomputed from what the record keeps',
+    guard: 'S14: a hash of another version is recomputed from the recorded machine spec',
     at: withOtherVersion(aSituation({ managers: 1, web: 1 }, { managers: 1, workers: { web: 1 } })),
     steps: [],
   },
-  { guard: 'S1: an old manager goes only after the new one came', at: three, steps: ['grow-pool'] },
+  { guard: 'S1: an old manager is removed only after the new one has joined', at: three, steps: ['grow-pool'] },
   {
-    guard: 'S1: with one more than declared, one that is not the leader is demoted',
+    guard: 'S1: with one surplus manager, one that is not the leader is demoted',
     at: four,
     steps: ['demote'],
   },
-  { guard: 'S1: not while a peer is unreachable', at: withMember(four, M3, UNREACHABLE), never: 'demote' },
   {
-    guard: 'S2: not while another changes',
+    guard: 'S1: no manager is demoted while a peer is unreachable',
+    at: withMember(four, M3, UNREACHABLE),
+    never: 'demote',
+  },
+  {
+    guard: 'S2: no manager is demoted while another is changing its role',
     at: withMember(four, M3, { role: 'worker' }),
     never: 'demote',
   },
   {
-    guard: 'S2: one that is demoted and still in raft is not drained',
+    guard: 'S2: a demoted manager that is still in Raft is not drained',
     at: withMember(four, M2, { role: 'worker' }),
     never: 'set-node',
   },
   {
-    guard: 'the others are held back before one that is out of raft is drained',
+    guard: 'other outdated nodes are held back before a manager that left Raft is drained',
     at: withMember(four, M2, { role: 'worker', manager: null }),
     steps: ['set-node', 'set-node'],
     waits: /demo-managers-0002 is drained next/,
@@ -298,31 +312,31 @@ const ROWS: readonly Row[] = [
   },
   { guard: 'the leader is demoted last', at: newer(four, M2, M3), steps: ['demote'] },
   {
-    guard: 'a window that closes lets the node in hand be finished',
+    guard: 'the replacement in progress completes when the window closes',
     at: newer(outdated({ managers: 1, web: 4 }, { ...POOL, spec: { maintenance: NEVER } }, moving), W4),
     steps: ['set-node', 'set-node', 'set-node'],
     waits: /is drained next/,
   },
   {
-    guard: 'outside a window nothing is begun',
+    guard: 'no replacement starts outside a maintenance window',
     at: outdated({ managers: 1, web: 3 }, { ...POOL, spec: { maintenance: NEVER } }),
     steps: [],
     held: 'OutsideWindow',
   },
   {
-    guard: 'outside a window fewer managers wait',
+    guard: 'scaling down the managers waits for a maintenance window',
     at: aSituation({ managers: 3 }, { managers: 1, spec: { maintenance: NEVER } }),
     steps: [],
     held: 'OutsideWindow',
   },
   {
-    guard: 'an old pool goes once the new one is whole',
+    guard: 'an old pool is removed once the new one has all its nodes',
     at: withMember(aSituation({ managers: 1, old: 1, web: 1 }, { managers: 1, workers: { web: 1 } }), W1, JOINING),
     steps: ['set-node'],
     waits: /undeclared pools are removed once web has all its nodes/,
   },
   {
-    guard: 'L1: who comes in the place of a demoted manager is no spare, whoever else leaves raft',
+    guard: 'L1: the replacement for a demoted manager is not a spare, even if another manager is leaving Raft',
     at: engineOf(
       withMember(withMember(newer(outdated({ managers: 4 }, { managers: 3 }, moving), M2, M3, M4), M1, DEMOTED), M4, {
         ...JOINING,
@@ -334,7 +348,7 @@ const ROWS: readonly Row[] = [
     steps: ['promote'],
   },
   {
-    guard: 'whoever finds a node held back without a rollout puts it back',
+    guard: 'a node that is held back without a rollout is reactivated',
     at: withMember(aSituation({ managers: 1, web: 1 }, { managers: 1, workers: { web: 1 } }), W1, {
       availability: 'pause',
       labels: { ...ADMITTED('web'), 'skep.intent': 'hold-back:1' },
@@ -355,6 +369,6 @@ function withOtherVersion(at: Situation): Situation {
   };
 }
 
-describe('guards of rollouts', () => {
+describe('rollout guards', () => {
   it.each(ROWS)('$guard', checkRow);
 });

@@ -60,15 +60,15 @@ const PROMISING = withMember(aSituation({ managers: 3 }, { managers: 3 }), 'demo
 const HELD = { ...ADMITTED('web'), 'skep.hold': 'mine' };
 
 const ROWS: readonly Row[] = [
-  { guard: 'S4: a node is drained before it goes', at: one, never: 'remove-machine', steps: ['set-node'] },
+  { guard: 'S4: a node is drained before it is removed', at: one, never: 'remove-machine', steps: ['set-node'] },
   {
-    guard: 'S4: a drain is not over while tasks run there',
+    guard: 'S4: a drain is incomplete while tasks run on the node',
     at: busy(drained),
     never: 'remove-machine',
     waits: /tasks of hello/,
   },
   {
-    guard: 'S4: a drain is not over while a service is weaker than before',
+    guard: 'S4: a drain is incomplete while a service has fewer tasks than before',
     at: {
       ...withMember(leaving, W1, draining('web', 1_000, 'service-hello:1')),
       swarm: {
@@ -86,54 +86,54 @@ const ROWS: readonly Row[] = [
     held: 'DrainTimedOut',
   },
   {
-    guard: 'S4: a spoilt start time does not end a drain under Force',
+    guard: 'S4: an invalid start time does not complete a drain under Force',
     at: busy(
       withMember(force, W1, { ...draining('web'), labels: { ...draining('web').labels, 'skep.since': 'yesterday' } }),
     ),
     never: 'remove-machine',
   },
   {
-    guard: 'S4: a member that lost its label is not taken for one that never worked',
+    guard: 'S4: a member that lost its label is not treated as never admitted',
     at: busy(withMember(leaving, W1, { labels: {} })),
     never: 'remove-machine',
     steps: ['set-node'],
   },
   {
-    guard: 'S4: strength is not noted while the swarm does not know its members',
+    guard: 'S4: task counts are not recorded while the swarm does not know its members',
     at: withMember(busy(leaving), M1, { state: 'unknown' }),
     never: 'set-node',
     waits: /does not know all its members/,
   },
   {
-    guard: 'a node without tasks is drained all the same: nobody gets weaker',
+    guard: 'a node without tasks is still drained, and no service loses tasks',
     at: withMember(leaving, M1, { state: 'unknown' }),
     steps: ['set-node'],
   },
   {
-    guard: 'members of ours whose machines are gone keep no drain waiting',
+    guard: 'managed members whose machines are gone do not delay a drain',
     at: withMore(leaving, aMember('n-gone', { hostname: 'demo-web-gone', state: 'unknown', labels: HELD })),
     steps: ['set-node'],
   },
   {
-    guard: 'S6: nothing goes whose machine could not be looked at',
+    guard: 'S6: no node is removed whose machine could not be observed',
     at: withMachine(drained, W1, { state: 'unknown', engine: null }),
     never: 'remove-machine',
     waits: /could not be looked at/,
   },
   {
-    guard: 'S6: nothing live goes whose engine does not answer',
+    guard: 'S6: no live node is removed whose engine is unreachable',
     at: withMachine(drained, W1, { engine: null }),
     never: 'remove-machine',
     waits: /does not answer/,
   },
   {
-    guard: 'S6: of two members of its name a silent machine may be either',
+    guard: 'S6: an unreachable machine may be either of two members with its name',
     at: withMore(withMachine(leaving, W1, { engine: null }), aMember('twin', { hostname: W1 })),
     never: 'remove-machine',
     waits: /does not answer/,
   },
   {
-    guard: 'S6: nothing is taken away while the swarm does not answer',
+    guard: 'S6: nothing is removed while the swarm is unreachable',
     at: drained,
     look: silent,
     never: 'remove-machine',
@@ -146,13 +146,13 @@ const ROWS: readonly Row[] = [
   },
   ...[W1, 'demo-web-0002'].map(
     (held): Row => ({
-      guard: `one goes whose data nobody misses, not ${held}`,
+      guard: `a node without protected data is removed instead of ${held}`,
       at: busyData(aSituation({ managers: 1, web: 2 }, { workers: { web: 1 } }), held),
       steps: ['set-node'],
     }),
   ),
   {
-    guard: 'S2: a worker that somebody promoted is not removed',
+    guard: 'S2: a manually promoted worker is not removed',
     at: withMember(drained, W1, {
       ...draining('web'),
       role: 'manager',
@@ -162,13 +162,13 @@ const ROWS: readonly Row[] = [
     waits: /out of raft/,
   },
   {
-    guard: 'S2: one being demoted is still in raft',
+    guard: 'S2: a manager that is being demoted is still in Raft',
     at: withMember(drained, W1, { ...draining('web'), manager: { leader: false, reachability: 'reachable' } }),
     never: 'remove-machine',
     waits: /out of raft/,
   },
   {
-    guard: 'S2: a machine that left and whose member is still in raft is not removed',
+    guard: 'S2: a machine that left is not removed while its member is still in Raft',
     at: engineOf(
       withMember(leaving, W1, { state: 'down', manager: { leader: false, reachability: 'unreachable' } }),
       W1,
@@ -207,27 +207,27 @@ const ROWS: readonly Row[] = [
     waits: /another manager has replaced it/,
   },
   {
-    guard: 'S3: no swarm is begun when the record names one',
+    guard: 'S3: no swarm is initialized when the record names one',
     at: withRecord(unborn(steady), { swarmId: 'swarm1' as SwarmId }),
     look: noSwarm,
     never: 'init-swarm',
     held: 'SwarmUnreachable',
   },
   {
-    guard: 'S3: no swarm is begun beside a machine that is in one',
+    guard: 'S3: no swarm is initialized while a machine is in one',
     at: engineOf(unborn(steady), W1, { swarm: 'active' }),
     look: noSwarm,
     never: 'init-swarm',
   },
   {
-    guard: 'S3: no swarm is begun beside a stopped disk',
+    guard: 'S3: no swarm is initialized while a stopped machine may hold one',
     at: withMachine(unborn(steady), W1, { state: 'stopped', engine: null }),
     look: noSwarm,
     never: 'init-swarm',
     steps: ['write-record', 'start-machine'],
   },
   {
-    guard: 'S3: only the founder begins the swarm',
+    guard: 'S3: only the founder initializes the swarm',
     at: withRecord(unborn(aSituation({ managers: 3 }, { managers: 3 })), {
       founder: 'demo-managers-0002' as MachineId,
     }),
@@ -235,7 +235,7 @@ const ROWS: readonly Row[] = [
     steps: ['init-swarm'],
   },
   {
-    guard: 'S3: nobody joins before the record names the swarm',
+    guard: 'S3: no node joins before the record names the swarm',
     at: engineOf(withRecord(steady, { swarmId: null, founder: M1 as MachineId }), W1, {
       swarm: 'inactive',
       nodeId: null,
@@ -244,18 +244,18 @@ const ROWS: readonly Row[] = [
     steps: ['write-record'],
   },
   {
-    guard: 'S3: nothing is done in a swarm that is not ours',
+    guard: 'S3: nothing is changed in a swarm that skep does not manage',
     at: withRecord(one, { swarmId: 'other' as SwarmId }),
     steps: [],
     held: 'IdentityConflict',
   },
   {
-    guard: 'S8: a member that somebody else brought is not removed',
+    guard: 'S8: an unmanaged member is not removed',
     at: withMore(steady, aMember('laptop', { state: 'down' })),
     steps: [],
   },
   {
-    guard: 'S8: a member is not removed while its machine cannot say who it is',
+    guard: 'S8: a member is not removed while its machine cannot report its node ID',
     at: withMore(
       withMachine(steady, W1, { state: 'stopped', engine: null }),
       aMember('twin', { hostname: W1, state: 'down', labels: draining('web').labels }),
@@ -263,7 +263,7 @@ const ROWS: readonly Row[] = [
     never: 'remove-member',
   },
   {
-    guard: 'S8: a manual drain is kept at admission',
+    guard: 'S8: a manual drain is preserved at admission',
     at: withMember(steady, W1, { labels: {}, availability: 'drain' }),
     steps: ['write-record', 'set-node'],
   },
@@ -274,14 +274,14 @@ const ROWS: readonly Row[] = [
     held: 'Paused',
   },
   {
-    guard: 'S9: a policy of Confirm waits for somebody',
+    guard: 'S9: the Confirm policy waits for an operator',
     at: aSituation({ managers: 1 }, { spec: { deletionPolicy: 'Confirm' } }),
     declared: GONE,
     steps: [],
     held: 'DeletionHeld',
   },
   {
-    guard: 'S9: a document that is there voids older confirmations, also under a pause',
+    guard: 'S9: an existing spec voids older confirmations, even during a pause',
     at: withRecord(steady, { intents: [confirm], spec: paused.spec, specHash: paused.specHash }),
     declared: { kind: 'document', desired: paused },
     steps: ['write-record'],
@@ -295,7 +295,7 @@ const ROWS: readonly Row[] = [
     held: 'NameConflict',
   },
   {
-    guard: 'S9: a pause that was declared last outlives its document',
+    guard: 'S9: a pause in the last accepted spec outlives that spec',
     at: withRecord(steady, { spec: paused.spec, specHash: paused.specHash }),
     declared: GONE,
     steps: [],
@@ -309,20 +309,20 @@ const ROWS: readonly Row[] = [
     held: 'Paused',
   },
   {
-    guard: 'S9: nothing shrinks while the document is missing',
+    guard: 'S9: nothing is scaled down while the spec is missing',
     at: one,
     declared: { kind: 'absent', absence: { ...GONE.absence, settled: false } },
     never: 'set-node',
     waits: /its file is missing/,
   },
   {
-    guard: 'S1: managers that are too many leave one by one, the leader last',
+    guard: 'S1: surplus managers leave one at a time, the leader last',
     at: aSituation({ managers: 3 }, { managers: 1 }),
     steps: ['demote'],
     never: 'remove-machine',
   },
   {
-    guard: 'a machine that is to go is not started first',
+    guard: 'a machine that is due for removal is not started first',
     at: withMachine(withMember(leaving, W1, { hostname: 'x' }), W1, {
       state: 'stopped',
       neverStarted: true,
@@ -331,7 +331,7 @@ const ROWS: readonly Row[] = [
     never: 'start-machine',
   },
   {
-    guard: 'L1: an engine in error is not passed over: its time runs',
+    guard: 'L1: an engine in an error state is not ignored, and its grace period runs',
     at: engineOf(withRecord(steady, {}), W1, { swarm: 'error', nodeId: null }),
     steps: ['write-record'],
     waits: /its engine reports/,
@@ -344,15 +344,15 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-describe('guards of the planner', () => {
+describe('planner guards', () => {
   it.each(ROWS.map((row) => [row.guard, row] as const))('%s', (_, row) => checkRow(row));
 
-  it('keeps a manual drain when it labels the node', () => {
+  it('preserve a manual drain when the node is labeled', () => {
     const at = withMember(steady, W1, { labels: {}, availability: 'drain' });
     expect(planCluster(at.declared, seen(at), FACTS).batch[1]).toMatchObject({ availability: 'drain' });
   });
 
-  it('begins the swarm on the founder, wherever it stands in the list', () => {
+  it('initialize the swarm on the founder, regardless of its position in the list', () => {
     const at = withRecord(unborn(aSituation({ managers: 3 }, { managers: 3 })), {
       founder: 'demo-managers-0002' as MachineId,
     });

@@ -25,36 +25,44 @@ const brake = (...all: readonly (readonly CheckedNode[])[]): string | null => {
   return node ? circuitBreakerReason(node, web, all.flat()) : 'nobody is in zone b';
 };
 
-describe('the brake', () => {
+describe('the circuit breaker', () => {
   it.each<[string, readonly (readonly CheckedNode[])[]]>([
-    ['as many as may', [inA('well', 'bad'), inB('bad', 'well')]],
-    ['one that is alone in its zone', [inA('well', 'well', 'well'), inB('bad')]],
-    ['one whose replacement is on its way in the same zone', [inA('well', 'well', 'well'), inB('bad', 'joining')]],
-    ['one beside another that is well', [inA('well', 'well'), inB('bad', 'well')]],
-  ])('is off for %s', (_, all) => expect(brake(...all)).toBeNull());
+    ['exactly the allowed number of unhealthy nodes', [inA('well', 'bad'), inB('bad', 'well')]],
+    ['a node that is alone in its zone', [inA('well', 'well', 'well'), inB('bad')]],
+    ['a node whose replacement is joining in the same zone', [inA('well', 'well', 'well'), inB('bad', 'joining')]],
+    ['a node with a healthy peer in its zone', [inA('well', 'well'), inB('bad', 'well')]],
+  ])('does not trip for %s', (_, all) => expect(brake(...all)).toBeNull());
 
   it.each<[string, readonly (readonly CheckedNode[])[], RegExp]>([
-    ['more than may', [inA('bad', 'bad'), inB('bad', 'well')], /^3 of 4 nodes .* allows 2$/],
-    ['more than may, missing ones among them', [inA('bad'), inB('bad', 'well')], /^3 of 4/],
+    ['more unhealthy nodes than allowed', [inA('bad', 'bad'), inB('bad', 'well')], /^3 of 4 nodes .* allows 2$/],
+    ['more unhealthy nodes than allowed, including missing ones', [inA('bad'), inB('bad', 'well')], /^3 of 4/],
     [
-      'others of its pool only',
+      'too many unhealthy nodes, counting only the same pool',
       [inA('bad', 'bad'), inB('bad', 'well'), checked('db', 'a', ['well', 'well'])],
       /^3 of 4/,
     ],
-    ['a zone', [inA('well', 'well'), inB('bad', 'bad')], /^all 2 nodes of zone b/],
-    ['a zone, with one that is still to come', [inA('well', 'well'), inB('bad', 'joining'), managers], /^all 2/],
-    ['a zone, while one too many is elsewhere', [inA('well', 'well', 'joining'), inB('bad', 'bad')], /^all 2/],
+    ['an unhealthy zone', [inA('well', 'well'), inB('bad', 'bad')], /^all 2 nodes of zone b/],
     [
-      'a zone, with a replacement that never joined',
+      'an unhealthy zone with a node that is still joining',
+      [inA('well', 'well'), inB('bad', 'joining'), managers],
+      /^all 2/,
+    ],
+    [
+      'an unhealthy zone while a surplus node is in another zone',
+      [inA('well', 'well', 'joining'), inB('bad', 'bad')],
+      /^all 2/,
+    ],
+    [
+      'an unhealthy zone with a replacement that never joined',
       [inA('well', 'well', 'well'), inB('bad', 'never joined')],
       /^all 2/,
     ],
     [
-      'a zone, with one of another pool that is still to come',
+      'an unhealthy zone with a joining node of another pool',
       [inA('well', 'well', 'well', 'joining'), inB('bad'), checked('db', 'b', ['joining'])],
       /^all 2/,
     ],
-  ])('is on when bad are %s', (_, all, why) => expect(brake(...all)).toMatch(why));
+  ])('trips for %s', (_, all, why) => expect(brake(...all)).toMatch(why));
 
   it('names no zone on a cloud that has none', () => {
     const all = checked('web', '', ['bad', 'bad']);

@@ -45,7 +45,7 @@ describe('a node that is down', () => {
   it.each([
     [5 * MINUTE - 1, []],
     [5 * MINUTE, [W1]],
-  ])('for %i ms: replaced are %j', (agoMs, ids) => {
+  ])('for %i ms causes the replacement of %j', (agoMs, ids) => {
     expect(removed(planned(noted(sick, note('bad', W1, agoMs))))).toEqual(ids);
   });
 
@@ -53,13 +53,13 @@ describe('a node that is down', () => {
     [MINUTE, 1_000],
     [5 * MINUTE - 700, 700],
     [5 * MINUTE - 10, 50],
-  ])('for %i ms is looked at again after %i ms, and it says until when it has time', (agoMs, recheckMs) => {
+  ])('for %i ms is rechecked after %i ms, and the wait reports its deadline', (agoMs, recheckMs) => {
     const until = formatUtcTime(START - agoMs + 5 * MINUTE);
     const wait = waitOf(planned(noted(sick, note('bad', W1, agoMs))), W1);
     expect(wait).toMatchObject({ what: expect.stringContaining(`recovers by ${until}`), recheckMs });
   });
 
-  it('has its time anew when others that were down with it are back: the brake was on all of them', () => {
+  it('gets a new deadline when nodes that were down with it recover, because the circuit breaker covered them all', () => {
     const plan = planned(noted(sick, note('bad', W1, 9 * MINUTE), note('bad', W2, 9 * MINUTE)));
     expect([removed(plan), healthOf(plan)]).toEqual([[], [note('bad', W1, 0)]]);
     expect(waitOf(plan, W1)).toBeDefined();
@@ -68,17 +68,17 @@ describe('a node that is down', () => {
   it.each([
     ['was started', note('start', W2, MINUTE)],
     ['of another pool was down', note('bad', M2, 9 * MINUTE)],
-  ])('has no more time because another one %s', (_, other) => {
+  ])('gets no extra time because another node %s', (_, other) => {
     expect(removed(planned(noted(sick, note('bad', W1, 9 * MINUTE), other)))).toEqual([W1]);
   });
 
-  it('is replaced whatever never joined before: it did', () => {
+  it('is replaced regardless of earlier failed startups, because it did join', () => {
     const old = { ...sick, machines: sick.machines.map((m) => ({ ...m, createdAt: START - 90 * MINUTE })) };
     const startups = ['a', 'b', 'c'].map((id) => note('startup', `demo-web-${id}`, MINUTE));
     expect(removed(planned(noted(old, ...startups, note('bad', W1, 9 * MINUTE))))).toEqual([W1]);
   });
 
-  it('is left alone when it carries skep.hold, which the hold names', () => {
+  it('is left alone when it has skep.hold, and the hold names the label', () => {
     const labels = { ...ADMITTED('web'), 'skep.hold': 'mine' };
     const plan = planned(noted(withMember(four, W1, { ...DOWN, labels }), note('bad', W1, 9 * MINUTE)));
     expect([plan.batch, plan.waits]).toEqual([[], []]);
@@ -86,7 +86,7 @@ describe('a node that is down', () => {
     expect(plan.holds[0]?.why).toMatch(/skep\.hold=mine$/);
   });
 
-  it('stays for the local data on it, unless its pool discards that', () => {
+  it('is retained for its local data, unless its pool discards local data', () => {
     const late = (at: Situation, localData: readonly string[]): Situation => ({
       ...noted(withMember(at, W1, DOWN), note('bad', W1, 9 * MINUTE)),
       swarm: {
@@ -103,7 +103,7 @@ describe('a node that is down', () => {
   });
 });
 
-describe('machines that are stopped', () => {
+describe('stopped machines', () => {
   it('are all started when they are workers', () => {
     const plan = planned(withMachine(withMachine(four, W1, STOPPED), W2, STOPPED));
     expect(plan.batch.map((s) => s.kind)).toEqual(['write-record', 'start-machine', 'start-machine']);
@@ -117,15 +117,15 @@ describe('machines that are stopped', () => {
     expect(plan.waits.map(({ what }) => what)).toContain(`${W1} is started after the managers`);
   });
 
-  it('wait ten minutes from the first of three starts on, while nobody can tell how much they are needed', () => {
+  it('are not restarted until ten minutes after the first of three starts, while it is unknown whether they are needed', () => {
     const starts = [9, 8, 7].map((n) => note('start', W1, n * MINUTE));
     const wait = waitOf(planned(noted(withMachine(four, W1, STOPPED), ...starts), silent), W1);
     expect(wait?.what).toContain(`next attempt at ${formatUtcTime(START + MINUTE)}`);
   });
 });
 
-describe('a machine that ends as often as it is started', () => {
-  it('is replaced when there is no swarm yet: nobody misses it', () => {
+describe('a machine that stops after every start', () => {
+  it('is replaced when no swarm exists yet', () => {
     const starts = [3, 2, 1].map((n) => note('start', M2, n * MINUTE));
     const stopped = noted(withMachine(four, M2, STOPPED), ...starts);
     const founder = 'demo-managers-0001' as MachineId;
@@ -147,24 +147,24 @@ describe('a machine that never joined', () => {
   it.each([
     [29_999, []],
     [30_000, [W1]],
-  ])('and was found so %i ms ago: given up are %j', (agoMs, ids) => {
+  ])('and was found overdue %i ms ago causes %j to be abandoned', (agoMs, ids) => {
     const plan = planned(noted(late, note('bad', W1, agoMs)));
     expect(removed(plan)).toEqual(ids);
     expect(givenUp(plan)).toEqual(ids);
   });
 
-  it('is the only one that counts as such: not who is replaced beside it', () => {
+  it('counts as a failed startup, unlike another node that is replaced at the same time', () => {
     const both = withMember(joining(withPool({ health: { maxUnhealthy: 3 } })), W3, DOWN);
     const plan = planned(noted(both, note('bad', W1, 9 * MINUTE), note('bad', W3, 9 * MINUTE)));
     expect([removed(plan), givenUp(plan)]).toEqual([[W1, W3], [W1]]);
   });
 
-  it('has no data, and no more time because others were down', () => {
+  it('has no local data, and gets no extra time because other nodes were down', () => {
     const data = { ...late, swarm: { ...late.swarm, services: [aService('db', { localData: ['pg'] })] } };
     expect(removed(planned(noted(data, note('bad', W1, 9 * MINUTE), note('bad', W2, 9 * MINUTE))))).toEqual([W1]);
   });
 
-  it('has 30 s from when that was found', () => {
+  it('has a grace period of 30 s after it is found overdue', () => {
     const wait = waitOf(planned(noted(late, note('bad', W1, 29_800))), W1);
     expect(wait).toMatchObject({ what: expect.stringContaining('joins by'), recheckMs: 200 });
   });

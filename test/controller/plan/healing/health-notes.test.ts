@@ -17,7 +17,7 @@ const note = (kind: HealthMarker['kind'], id: string, agoMs: number, pool = 'web
   ...{ kind, machine: id as MachineId, pool, at: START - agoMs },
 });
 
-describe('the notes about health', () => {
+describe('the health entries on the record', () => {
   const nodes = nodesIn(base);
   const next = (
     notes: readonly HealthMarker[],
@@ -34,70 +34,75 @@ describe('the notes about health', () => {
   };
 
   it.each<[string, readonly HealthMarker[], Parameters<typeof next>[1], readonly HealthMarker[]]>([
-    ['begin when one looks bad', [], { bad: W1 }, [note('bad', W1, 0)]],
-    ['say since when', [note('bad', W1, MINUTE)], { bad: W1 }, [note('bad', W1, MINUTE)]],
+    ['are added when a node looks unhealthy', [], { bad: W1 }, [note('bad', W1, 0)]],
+    ['record the start time', [note('bad', W1, MINUTE)], { bad: W1 }, [note('bad', W1, MINUTE)]],
     [
-      'do not begin for one that was just started',
+      'are not added for a node that was just started',
       [note('start', W1, 30_000)],
       { bad: W1 },
       [note('start', W1, 30_000)],
     ],
     [
-      'begin half a minute later',
+      'are added half a minute after the start',
       [note('start', W1, 30_001)],
       { bad: W1 },
       [note('start', W1, 30_001), note('bad', W1, 0)],
     ],
     [
-      'begin though another was started',
+      'are added even if another node was started',
       [note('start', W2, 9)],
       { bad: W1 },
       [note('start', W2, 9), note('bad', W1, 0)],
     ],
     [
-      'say since when, however long ago',
+      'retain the start time, however old',
       [note('bad', W1, 60 * MINUTE)],
       { bad: W1, started: W2 },
       [note('bad', W1, 60 * MINUTE), note('start', W2, 0)],
     ],
-    ['end when it is well', [note('bad', W1, MINUTE), note('bad', W2, MINUTE)], { bad: W2 }, [note('bad', W2, MINUTE)]],
     [
-      'begin anew when the brake was let go',
+      'are removed when the node is healthy',
+      [note('bad', W1, MINUTE), note('bad', W2, MINUTE)],
+      { bad: W2 },
+      [note('bad', W2, MINUTE)],
+    ],
+    [
+      'restart when the circuit breaker resets',
       [note('bad', W1, MINUTE), note('start', W1, MINUTE)],
       { bad: W1, eased: W1 },
       [note('bad', W1, 0), note('start', W1, MINUTE)],
     ],
     [
-      'forget starts of ten minutes ago, with the next change',
+      'drop starts older than ten minutes on the next change',
       [note('start', W1, 10 * MINUTE), note('start', W1, 10 * MINUTE - 1)],
       { bad: W2 },
       [note('start', W1, 10 * MINUTE - 1), note('bad', W2, 0)],
     ],
     [
-      'forget machines that are gone, with the next change',
+      'drop machines that are gone on the next change',
       [note('bad', 'gone', 9), note('start', 'gone', 9)],
       { bad: W1 },
       [note('bad', W1, 0)],
     ],
     [
-      'remember startups that failed',
+      'retain failed startups',
       [note('startup', 'gone', 60 * MINUTE)],
       { bad: W1 },
       [note('startup', 'gone', 60 * MINUTE), note('bad', W1, 0)],
     ],
   ])('%s', (_, notes, found, expected) => expect(next(notes, found)).toEqual(expected));
 
-  it('are the same list when only old ones would go', () => {
+  it('are unchanged when the only change would be to expire old entries', () => {
     const notes = [note('start', W1, 60 * MINUTE), note('bad', 'gone', 9)];
     expect(next(notes, {})).toBe(notes);
   });
 
-  it('are 200 at most, the last ones', () => {
+  it('are limited to the latest 200', () => {
     const many = Array.from({ length: 200 }, (_, i) => note('startup', `x${i}`, MINUTE));
     expect(next(many, { bad: W1 })).toEqual([...many.slice(1), note('bad', W1, 0)]);
   });
 
-  it('stay while nobody can tell how it is', () => {
+  it('are retained while the health of the node is unknown', () => {
     const notes = [note('bad', W1, MINUTE)];
     const at = plannersView(base);
     const unknown = nodesIn(withMember(base, W1, { state: 'unknown' }));
@@ -108,7 +113,7 @@ describe('the notes about health', () => {
   });
 });
 
-describe('startups that failed before one', () => {
+describe('the earlier failed startups of a machine', () => {
   const retry = (agoMs: number, kind: Intent['kind'] = 'retry'): Intent => ({
     ...{ id: 'r', kind, by: 'ann', at: START - agoMs, reason: null, until: null },
   });
@@ -121,18 +126,18 @@ describe('startups that failed before one', () => {
   const two = [note('startup', 'a', 9 * MINUTE), note('startup', 'b', MINUTE)];
   it.each<[string, () => number, number]>([
     ['are counted', () => failed(two), 2],
-    ['are not itself', () => failed([note('startup', W1, MINUTE)]), 0],
-    ['are none of another pool', () => failed([note('startup', 'a', MINUTE, 'db')]), 0],
-    ['are nothing else that was noted', () => failed([note('bad', 'a', MINUTE)]), 0],
-    ['count from the last one on that became a node', () => failed(two, [], 5 * MINUTE), 1],
-    ['do not count at that very time', () => failed(two, [], 9 * MINUTE), 1],
-    ['count from the last retry on', () => failed(two, [retry(60 * MINUTE), retry(5 * MINUTE)]), 1],
-    ['count at that very time', () => failed(two, [retry(9 * MINUTE)]), 2],
-    ['count whatever else was said', () => failed(two, [retry(0, 'pause')]), 2],
+    ['exclude the machine itself', () => failed([note('startup', W1, MINUTE)]), 0],
+    ['exclude other pools', () => failed([note('startup', 'a', MINUTE, 'db')]), 0],
+    ['exclude other kinds of entries', () => failed([note('bad', 'a', MINUTE)]), 0],
+    ['are counted from the last successful startup', () => failed(two, [], 5 * MINUTE), 1],
+    ['exclude a failure at exactly the time of that startup', () => failed(two, [], 9 * MINUTE), 1],
+    ['are counted from the last retry', () => failed(two, [retry(60 * MINUTE), retry(5 * MINUTE)]), 1],
+    ['include a failure at exactly the time of the retry', () => failed(two, [retry(9 * MINUTE)]), 2],
+    ['are unaffected by other intents', () => failed(two, [retry(0, 'pause')]), 2],
   ])('%s', (_, found, expected) => expect(found()).toBe(expected));
 });
 
-describe('what is wrong with a machine', () => {
+describe('the symptom of a machine', () => {
   const symptom = (at: Situation, id = W1, health: readonly HealthMarker[] = []) => {
     const view = plannersView(at, { record: { ...at.record, health } });
     const node = view.nodes.find((n) => n.machine.id === id) as Node;
@@ -153,48 +158,52 @@ describe('what is wrong with a machine', () => {
   it.each<[string, () => string | null, string | null]>([
     ['nothing', () => symptom(base), null],
     [
-      'the swarm lost it',
+      'is reported when the swarm lost the node',
       () => symptom(withMember(base, W1, { state: 'disconnected' })),
       'the swarm reports the node as disconnected',
     ],
-    ['it never joined', () => symptom(idle(base)), 'the node never joined (inactive)'],
-    ['it could not join', () => symptom(idle(base, 'timeout')), 'the node never joined (timeout)'],
+    ['is reported when it never joined', () => symptom(idle(base)), 'the node never joined (inactive)'],
+    ['is reported when it could not join', () => symptom(idle(base, 'timeout')), 'the node never joined (timeout)'],
     [
-      'its engine may refuse older managers',
+      'has a hint when its engine may reject older managers',
       () => symptom(engineOf(managedBy('20.10.24'), W1, { version: '28.0.0' })),
       'the node never joined (inactive; Docker 28 and later needs a setting to join older managers: see "Between engine versions" in docs/guides/rollouts.md)',
     ],
     [
-      'its engine is as old as the managers',
+      'has no hint when its engine is as old as the managers',
       () => symptom(engineOf(managedBy('27.5.1'), W1, { version: '27.5.1' })),
       'the node never joined (inactive)',
     ],
     [
-      'its engine and the managers are newer',
+      'has no hint when its engine and the managers are newer',
       () => symptom(engineOf(managedBy('28.0.0'), W1, { version: '29.1.0' })),
       'the node never joined (inactive)',
     ],
     [
-      'its engine never answered',
+      'is reported when its engine never responded',
       () => symptom(withMachine(idle(base), W1, { engine: null })),
       'its engine never answered',
     ],
-    ['nothing before its time is over', () => symptom(late(idle(base), 10 * MINUTE - 1)), null],
-    ['nothing when it was started since', () => symptom(idle(base), W1, [note('start', W1, MINUTE)]), null],
+    ['is absent before the startup timeout', () => symptom(late(idle(base), 10 * MINUTE - 1)), null],
+    ['is absent when it was restarted since', () => symptom(idle(base), W1, [note('start', W1, MINUTE)]), null],
     [
-      'it all the same when another was',
+      'is still reported when another machine was restarted',
       () => symptom(idle(base), W1, [note('start', W2, MINUTE)]),
       'the node never joined (inactive)',
     ],
     [
-      'it joined and is down',
+      'is reported when it joined and is down',
       () => symptom(late(withMember(base, W1, { ...JOINING, state: 'down' }))),
       'the node joined but the swarm reports it as down',
     ],
-    ['nothing when it joined and waits', () => symptom(late(withMember(base, W1, JOINING))), null],
-    ['its engine failed', () => symptom(engineOf(base, W1, { swarm: 'error' })), 'its engine reports: error'],
+    ['is absent when it joined and awaits admission', () => symptom(late(withMember(base, W1, JOINING))), null],
     [
-      'its engine says how',
+      'is reported when its engine failed',
+      () => symptom(engineOf(base, W1, { swarm: 'error' })),
+      'its engine reports: error',
+    ],
+    [
+      'includes the error that its engine reports',
       () => symptom(engineOf(base, W1, { swarm: 'error', error: 'expired' })),
       'its engine reports: expired',
     ],

@@ -65,44 +65,44 @@ function plan(spec: ClusterSpec, down: readonly string[], benched: readonly stri
 const noOther = (name: string): string =>
   `ReplacementHeld: the swarm reports the node as down and the engine of ${name} does not answer, and no standby host is available for web`;
 
-it('a spare takes the place of a host that is lost', () => {
+it('a standby host replaces a lost host', () => {
   expect(plan(aHostsSpec({ spares: ['s1'], more: HEALTH }), ['w1'])).toEqual({
     steps: ['take s1', 'remove w1'],
     holds: [],
   });
 });
 
-it('a host that may come back is not taken out while none stands by', () => {
+it('a host that may return is not removed while no standby is available', () => {
   expect(plan(aHostsSpec({ more: HEALTH }), ['w1'])).toEqual({ steps: [], holds: [noOther('w1')] });
 });
 
-it('of two that are lost as many go as stand by', () => {
+it('only as many lost hosts are removed as there are standbys', () => {
   const { steps, holds } = plan(aHostsSpec({ spares: ['s1'], more: HEALTH }), ['w1', 'w2']);
   expect(steps).toEqual(['take s1', 'remove w1']);
   expect(holds).toEqual([noOther('w2')]);
 });
 
-it('a pool that lacks one takes the spare, but never an excluded one', () => {
+it('a pool below its count takes the standby, but never an excluded host', () => {
   const spec = aHostsSpec({ web: 3, spares: ['s1'], more: HEALTH });
   expect(plan(spec, []).steps).toEqual(['take s1']);
   expect(plan(spec, [], ['s1']).steps).toEqual([]);
 });
 
-it('an excluded one is no stand-in', () => {
+it('an excluded host does not count as a standby', () => {
   expect(plan(aHostsSpec({ spares: ['s1'], more: HEALTH }), ['w1'], ['s1'])).toEqual({
     steps: [],
     holds: [noOther('w1')],
   });
 });
 
-it('a spare that an empty place needs stands by for no other host', () => {
+it('a standby that is needed to fill a vacancy does not cover another host', () => {
   expect(plan(aHostsSpec({ web: 3, spares: ['s1'], more: HEALTH }), ['w1'])).toEqual({
     steps: ['take s1'],
     holds: [noOther('w1')],
   });
 });
 
-it('one spare stands by for one pool, though it could serve any', () => {
+it('one standby covers only one pool, even if it could serve any', () => {
   const one = aHostsSpec({ web: 1, lines: ['w1'], spares: ['w2', 's1'], more: HEALTH });
   const { workers, hosts } = one.spec;
   const machines = (hosts?.machines ?? []).map((line) => (line.name === 'w2' ? { ...line, pool: 'db' } : line));

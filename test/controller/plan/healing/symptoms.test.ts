@@ -16,24 +16,24 @@ const note = (kind: HealthMarker['kind'], agoMs: number, id = 'm1'): HealthMarke
 });
 
 it.each([
-  ['counts as that after five minutes', 5 * MINUTE, [], 'startup'],
-  ['has these five minutes', 5 * MINUTE - 1, [], undefined],
-  ['has them anew from its last start on', 60 * MINUTE, [note('start', 5 * MINUTE - 1)], undefined],
-  ['counts as that five minutes after its last start', 60 * MINUTE, [note('start', 5 * MINUTE)], 'startup'],
-])('a machine that never joined, before there is a swarm, %s', (_, agoMs, health, kind) => {
+  ['is a failed startup after five minutes', 5 * MINUTE, [], 'startup'],
+  ['has five minutes to join', 5 * MINUTE - 1, [], undefined],
+  ['has five minutes from its last start', 60 * MINUTE, [note('start', 5 * MINUTE - 1)], undefined],
+  ['is a failed startup five minutes after its last start', 60 * MINUTE, [note('start', 5 * MINUTE)], 'startup'],
+])('before a swarm exists, a machine that never joined %s', (_, agoMs, health, kind) => {
   const machine = aMachine('m1', { createdAt: START - agoMs });
   const node = { machine, member: null, pool, stage: 'silent' } as const;
   const at = { ...plannersView(aSituation({}, {}), { record: aRecord({ health }) }), swarm: null };
   expect(symptomOf(node, at)?.kind).toBe(kind);
 });
 
-it('starts of a machine count for ten minutes', () => {
+it('the starts of a machine are counted for ten minutes', () => {
   const last = note('start', 10 * MINUTE - 1);
   const notes = [note('start', 10 * MINUTE), last, note('start', 1, 'm2'), note('bad', 1)];
   expect(startsOf(aMachine('m1'), notes, START)).toEqual([last]);
 });
 
-it('a machine has looked bad since that was noted of it, or since now', () => {
+it('a machine is unhealthy since the recorded time, or since now if none is recorded', () => {
   const notes = [note('bad', 9, 'm2'), note('start', 8), note('bad', 7)];
   const since = (id: string) => START - unhealthySince(aMachine(id), notes, START);
   expect([since('m1'), since('m2'), since('m3')]).toEqual([7, 9, 0]);

@@ -15,7 +15,7 @@ const HOUR_MS = 3_600_000;
 const NEVER = new AbortController().signal;
 
 describe('a job', () => {
-  it('runs at its time, in the time zone of the cluster, and says when it ended and when it runs next', async () => {
+  it('runs on schedule in the cluster time zone, and reports when it finished and when it runs next', async () => {
     const { until, starts, job, stack } = await aClusterWithJob('2026-12-01T12:00:00Z');
     await until('2026-12-01T13:00:00Z');
     expect(job()).toEqual({
@@ -34,7 +34,7 @@ describe('a job', () => {
     expect(stack()).toMatchObject({ state: 'Healthy', running: 1, declared: 1 });
   });
 
-  it('runs once in the night in which its hour is skipped, and once in that in which it comes twice', async () => {
+  it('runs once when daylight saving time skips its hour, and once when the hour repeats', async () => {
     const labels = { 'skep.schedule': '30 2 * * *' };
     const spring = await aClusterWithJob('2026-03-28T12:00:00Z', { labels });
     await spring.until('2026-03-30T12:00:00Z');
@@ -54,7 +54,7 @@ describe('a job', () => {
     expect(job()?.because).toMatch(/^100 or more runs were skipped/);
   });
 
-  it('begins late when skep was away for less than an hour; else it is left out, told, and run on request', async () => {
+  it('starts late if skep was down for less than an hour, and is otherwise skipped, reported and run on request', async () => {
     const late = await aClusterWithJob('2026-12-01T12:00:00Z');
     await late.until('2026-12-02T01:00:00Z');
     await late.clock.step(1.5 * HOUR_MS);
@@ -79,7 +79,7 @@ describe('a job', () => {
     expect(keeper.status().status.notices).toBeUndefined();
   });
 
-  it('begins once though the answer to its start was lost', async () => {
+  it('starts once even if the response to the start request was lost', async () => {
     let lost = 0;
     const over = (world: Provider): Provider => ({
       ...world,
@@ -99,7 +99,7 @@ describe('a job', () => {
     expect(job()).toMatchObject({ state: 'Done' });
   });
 
-  it('never runs twice at a time: a run is left out while the one before goes on', async () => {
+  it('skips a run while the previous one is in progress', async () => {
     const labels = { 'skep.schedule': '* * * * *' };
     const { until, starts, keeper, job } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels });
     await until('2026-12-01T12:01:02Z');
@@ -117,7 +117,7 @@ describe('a job', () => {
     expect(job()).toMatchObject({ state: 'Done', because: '' });
   });
 
-  it('that fails is told with its stack, and run again on request', async () => {
+  it('reports a failure with its stack, and runs again on request', async () => {
     const labels = { ...NIGHTLY, 'skep.simulated': 'fails' };
     const { until, starts, job, stack, keeper, clock } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels });
     await until('2026-12-02T12:00:00Z');
@@ -135,7 +135,7 @@ describe('a job', () => {
     expect(starts).toEqual(['12-02T02:00', '12-02T12:00']);
   });
 
-  it('gets its new version when its run is over', async () => {
+  it('is updated after its current run finishes', async () => {
     const { until, starts, declare, services, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z');
     await until('2026-12-02T02:00:02Z');
     declare({ ...services, job: { image: 'job:2', deploy: { labels: NIGHTLY } } });
@@ -148,7 +148,7 @@ describe('a job', () => {
     expect(starts).toEqual(['12-02T02:00', '12-03T02:00']);
   });
 
-  it('that its files no longer have does not run any more', async () => {
+  it('no longer runs once it is removed from the compose files', async () => {
     const { until, starts, declare, services } = await aClusterWithJob('2026-12-01T12:00:00Z');
     await until('2026-12-02T01:59:59Z');
     declare({ web: services.web });
@@ -165,12 +165,12 @@ describe('a job', () => {
   });
 });
 
-describe('a job of swarm-cronjob', () => {
+describe('a swarm-cronjob job', () => {
   const labels = { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '0 3 * * *' };
   const deploy = { replicas: 0, restart_policy: { condition: 'none' } };
   const itself = { image: 'ghcr.io/crazy-max/swarm-cronjob:1.16' };
 
-  it('is started by skep where no swarm-cronjob runs, a little later', async () => {
+  it('is started by skep after a short delay when swarm-cronjob is not running', async () => {
     const { until, starts, job, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
     await until('2026-12-02T01:59:59Z');
     expect(job()).toMatchObject({
@@ -215,7 +215,7 @@ describe('a job of swarm-cronjob', () => {
     expect(job()?.nextAt).toBe(nextAt);
   });
 
-  it('is left to swarm-cronjob where that runs, and its end is told', async () => {
+  it('is left to swarm-cronjob when that is running, and its completion is reported', async () => {
     const { until, starts, job, stack, declare, services, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z', {
       labels,
       deploy,
@@ -237,7 +237,7 @@ describe('a job of swarm-cronjob', () => {
     expect(starts).toEqual(['12-03T02:00']);
   });
 
-  it('is left alone when something starts it that skep does not see', async () => {
+  it('is left alone when an external scheduler starts it', async () => {
     const { until, starts, keeper, job } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
     await until('2026-12-02T02:00:00Z');
     await keeper.worlds.change(keeper.cluster, null, NEVER, ({ world }) => {
@@ -253,7 +253,7 @@ describe('a job of swarm-cronjob', () => {
     expect(job()).toMatchObject({ state: 'Done', because: expect.stringMatching(/^skep starts it/) });
   });
 
-  it('stands in the plan before skep starts it', async () => {
+  it('appears in the plan before skep starts it', async () => {
     const { until, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
     await until('2026-12-01T12:10:00Z');
     const { swarm, machines } = await keeper.world();

@@ -28,17 +28,17 @@ const seen = (run: Partial<RunFacts> | null, seconds = 5, label: string | null =
 });
 const BEGUN = { schedule: '', until: DUE, run: { due: DUE, at: DUE, hasBegun: true as const } };
 
-describe('a run that is noted', () => {
-  it('is not begun again when Docker took the service back to what it was before', () => {
+describe('a recorded run', () => {
+  it('is not started again when Docker rolled the service back', () => {
     expect(nextJobNote(BEGUN, seen({ open: 1 }, 5, null))).toEqual(BEGUN);
   });
 
-  it('has failed when the swarm has no trace of it', () => {
+  it('fails when the swarm lists no tasks for it', () => {
     expect(nextJobNote(BEGUN, seen(null))).toEqual(BEGUN);
     expect(nextJobNote(BEGUN, seen(null, 90)).last?.why).toBe('the swarm lists no tasks for this run');
   });
 
-  it('goes on when Docker starts it again, since its node can pull the image now', () => {
+  it('continues when Docker restarts it because its node can now pull the image', () => {
     const failed = { schedule: '', until: DUE, last: { due: DUE, endedAt: DUE + 1_000, why: 'No such image' } };
     expect(nextJobNote(failed, seen({ ended: 1, why: 'No such image' }))).toEqual(failed);
     const again = nextJobNote(failed, seen({ open: 1 }));
@@ -47,18 +47,18 @@ describe('a run that is noted', () => {
     expect(last).toEqual({ due: DUE, endedAt: DUE + 4_000 });
   });
 
-  it('is left out when the swarm does not begin it for an hour', () => {
+  it('is skipped when the swarm does not start it within an hour', () => {
     const note = { schedule: '', until: DUE, run: { due: DUE, at: DUE } };
     expect(nextJobNote(note, seen(null, 60, null))).toEqual(note);
     expect(nextJobNote(note, seen(null, 3_700, null))).toMatchObject({ missed: { count: 1, why: 'refused' } });
   });
 });
 
-describe('a job that something else is about to start', () => {
+describe('a job that another scheduler is about to start', () => {
   const cronjob = { ...schedule, isCronjobs: true };
   const note = { schedule: '', until: DUE - 1 };
 
-  it('is left to that until its tasks are there, and is begun when none come', () => {
+  it('is left to that scheduler until its tasks appear, and is started if none do', () => {
     const starting = (seconds: number) => ({ ...seen(null, seconds, null), schedule: cronjob });
     expect(nextJobNote(note, starting(5))).toEqual(note);
     expect(nextJobNote(note, { ...seen({ open: 1 }, 6, null), schedule: cronjob })).toMatchObject({ byOthers: true });
@@ -69,14 +69,14 @@ describe('a job that something else is about to start', () => {
   });
 });
 
-describe('a run that skep did not begin', () => {
+describe('a run that skep did not start', () => {
   const note = { schedule: '', until: DUE - 1 };
   const long = seen({ madeAt: DUE - 3_600_000, open: 1 }, 5, null);
 
   it.each([
-    ['a person, or the deployment of a global service', schedule],
-    ['a swarm-cronjob that is gone or that skep does not see', { ...schedule, isCronjobs: true }],
-  ])('is not ended by the next one: %s', (_, of) => {
+    ['an operator, or the deployment of a global service', schedule],
+    ['a swarm-cronjob that is gone or not visible to skep', { ...schedule, isCronjobs: true }],
+  ])('is not stopped by the next run when started by %s', (_, of) => {
     expect(nextJobNote(note, { ...long, schedule: of })).toEqual({
       schedule: '',
       until: DUE,
@@ -84,11 +84,11 @@ describe('a run that skep did not begin', () => {
     });
   });
 
-  it('is ended by the next one where its file allows that', () => {
+  it('is stopped by the next run when the compose file allows that', () => {
     expect(nextJobNote(note, { ...long, schedule: { ...schedule, replaces: true } }).run).toMatchObject({ due: DUE });
   });
 
-  it('is not ended when a person asks for one that was left out', () => {
+  it('is not stopped when an operator requests a skipped run', () => {
     const owed = { schedule: '', until: DUE, missed: { count: 1, due: DUE, why: 'away' } };
     expect(nextJobNote(owed, { ...long, askedAt: DUE + 1_000 })).toEqual(owed);
   });

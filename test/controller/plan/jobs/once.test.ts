@@ -10,7 +10,7 @@ const HOUR_MS = 3_600_000;
 const FROM = Date.parse('2026-12-01T12:00:00Z');
 const LOST: Result<never, Problem> = fail({ kind: 'unreachable', what: 'it', detail: 'timed out' });
 
-it('no run of a job begins twice or too late, whatever is lost, refused or away', async () => {
+it('no job run starts twice or too late, despite lost responses, refused requests and downtime', async () => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 1e6 }), async (seed) => {
       const { next: random } = seededRandom(seed);

@@ -34,7 +34,7 @@ function withMember(seen: Observed, name: string, over: Partial<Member>): Observ
   return { ...seen, swarm: { ok: true, value: { ...swarm, members } } };
 }
 
-it('a swarm that was adopted is whole and as declared: nothing is to be done', () => {
+it('an adopted swarm is complete and matches its spec, so no steps are planned', () => {
   const { batch, holds, waits, asDeclared } = planCluster(
     { kind: 'document', desired },
     adopted(hostsSeen(spec, ALL)),
@@ -43,7 +43,7 @@ it('a swarm that was adopted is whole and as declared: nothing is to be done', (
   expect({ batch, holds, waits, asDeclared }).toEqual({ batch: [], holds: [], waits: [], asDeclared: true });
 });
 
-it('a node that somebody paused stays paused: without its labels skep would take it for one that joins', () => {
+it('a manually paused node stays paused, and is labeled so that skep does not mistake it for a joining node', () => {
   const seen = withMember(hostsSeen(spec, ALL), 'w1', { availability: 'pause' });
   expect(labellingSteps(desired, seen).map(({ hostname, availability }) => `${hostname} ${availability}`)).toContain(
     'w1 pause',
@@ -53,7 +53,7 @@ it('a node that somebody paused stays paused: without its labels skep would take
   expect(drift).toMatchObject([{ difference: 'availability is pause, set by hand' }]);
 });
 
-it('what was labelled for skep is taken off again, and people keep theirs', () => {
+it('releasing a swarm removes the skep labels and preserves user labels', () => {
   const seen = withMember(hostsSeen(spec, ALL), 'w1', { labels: { disk: 'ssd' } });
   const labelled = withLabels(seen, labellingSteps(desired, seen));
   const w1 = swarmOf(labelled).members.find(({ hostname }) => hostname === 'w1');
@@ -66,12 +66,12 @@ it('what was labelled for skep is taken off again, and people keep theirs', () =
   expect(swarmOf(withLabels(labelled, unlabellingSteps(swarmOf(labelled)))).members).toEqual(swarmOf(seen).members);
 });
 
-it('nodes in the middle of a drain of ours are told', () => {
+it('nodes that skep is still draining are reported', () => {
   const seen = withMember(hostsSeen(spec, ALL), 'w1', { labels: { 'skep.intent': 'remove:1' } });
   expect(membersInTransition(swarmOf(seen))).toEqual(['w1']);
 });
 
-it('a node that went down while skep drained it keeps nobody from taking the swarm back, and takes tasks again', () => {
+it('a node that went down during a skep drain does not block releasing the swarm, and is reactivated', () => {
   const labels = { 'skep.intent': 'replace:1' };
   const swarm = swarmOf(withMember(hostsSeen(spec, ALL), 'w1', { labels, state: 'down', availability: 'drain' }));
   expect(membersInTransition(swarm)).toEqual([]);

@@ -30,24 +30,32 @@ function deletesIn(absence: Absence, told: number | null, intents: readonly Inte
 }
 
 it.each<[string, number, number]>([
-  ['when its document was missing for the grace time, as it was told', deletesIn(LONG_GONE, 0), 0],
-  ['the grace time after a first look', deletesIn(missedFor(100), null), GRACE - 100],
-  ['the whole grace time after a first look that came late', deletesIn(missedFor(9_000), null), GRACE],
-  ['the whole grace time after something else held it, e.g. other deletions', deletesIn(LONG_GONE, null), GRACE],
-  ['at the time that was told', deletesIn(LONG_GONE, 12_000), 12_000],
-  ['no sooner than its absence counts', deletesIn(missedFor(5_000), 12_000), GRACE - 5_000],
-  ['the whole grace time after a pause', deletesIn(LONG_GONE, 0, [said('pause', -9_000), said('resume', -100)]), GRACE],
-  ['the whole grace time after a pause that ran out', deletesIn(LONG_GONE, 0, [said('pause', -9e5, -100)]), GRACE],
-  ['as told, when a pause ended before that', deletesIn(LONG_GONE, 0, [said('pause', -9e5, -GRACE)]), 0],
-  ['now, when somebody named it since', deletesIn(LONG_GONE, null, [said('resume', -200), said('confirm', -100)]), 0],
+  ['as announced, when its spec has been missing for the grace period', deletesIn(LONG_GONE, 0), 0],
+  ['one grace period after the first observation', deletesIn(missedFor(100), null), GRACE - 100],
+  ['a full grace period after a late first observation', deletesIn(missedFor(9_000), null), GRACE],
+  ['a full grace period after another hold, such as other deletions', deletesIn(LONG_GONE, null), GRACE],
+  ['at the announced time', deletesIn(LONG_GONE, 12_000), 12_000],
+  ['no sooner than its absence is confirmed', deletesIn(missedFor(5_000), 12_000), GRACE - 5_000],
+  ['a full grace period after a pause', deletesIn(LONG_GONE, 0, [said('pause', -9_000), said('resume', -100)]), GRACE],
+  ['a full grace period after a pause that expired', deletesIn(LONG_GONE, 0, [said('pause', -9e5, -100)]), GRACE],
   [
-    'not by an intent that a pause took back',
+    'as announced, when a pause ended before the announcement',
+    deletesIn(LONG_GONE, 0, [said('pause', -9e5, -GRACE)]),
+    0,
+  ],
+  [
+    'immediately, when an operator has since confirmed it by name',
+    deletesIn(LONG_GONE, null, [said('resume', -200), said('confirm', -100)]),
+    0,
+  ],
+  [
+    'without regard to an intent that a pause revoked',
     deletesIn(LONG_GONE, null, [said('confirm', -9e5), said('pause', -9e4, -1)]),
     GRACE,
   ],
 ])('a cluster is deleted %s', (_, deletesInMs, expected) => expect(deletesInMs).toBe(expected));
 
-it('a cluster is deleted only by a listing that was made when its time was over', () => {
+it('a cluster is deleted only on the basis of a listing taken after its grace period', () => {
   expect(deletesIn(LONG_GONE, -100, [], -5_000)).toBe(-100);
   expect(deletesIn(LONG_GONE, -100, [], -900)).toBe(0);
 });

@@ -25,52 +25,61 @@ const CONFIRM = { deletionPolicy: 'Confirm' };
 const ann = said('confirm', 'ann');
 const bob = said('confirm', 'bob');
 
-describe('a cluster whose document is gone', () => {
+describe('a cluster whose spec was removed', () => {
   it.each<[string, () => unknown, object]>([
-    ['goes under the policy Delete', () => judged(recordOf(DELETE)), { kind: 'allowed' }],
+    ['is deleted under the Delete policy', () => judged(recordOf(DELETE)), { kind: 'allowed' }],
     [
-      'is kept under the policy Retain',
+      'is retained under the Retain policy',
       () => judged(recordOf({ deletionPolicy: 'Retain' }, ann)),
       { kind: 'retained' },
     ],
-    ['is held under the policy Confirm', () => judged(recordOf(CONFIRM)), held(/no operator has confirmed/)],
+    ['is held under the Confirm policy', () => judged(recordOf(CONFIRM)), held(/no operator has confirmed/)],
     [
-      'is held under it whatever else was said',
+      'is held under the Confirm policy regardless of other intents',
       () => judged(recordOf(CONFIRM, said('retry', 'ann'))),
       held(/no operator/),
     ],
     [
-      'goes by the last intent',
+      'is deleted according to the latest intent',
       () => judged(recordOf(CONFIRM, ann, bob)),
       { because: 'spec removed; confirmed by bob' },
     ],
     [
-      'is held when too many went',
+      'is held when too many clusters were deleted',
       () => judged(recordOf(DELETE), {}, { deletionsLastHour: 1 }),
       held(/1 clusters .* 1 allowed/),
     ],
     [
-      'goes then, too, by an intent',
+      'is deleted on confirmation even if too many clusters were deleted',
       () => judged(recordOf(DELETE, ann), {}, { deletionsLastHour: 1 }),
       { kind: 'allowed' },
     ],
-    ['is held when that is suspicious', () => judged(recordOf(DELETE), { suspicion: ALL_GONE }), held(/all are gone/)],
-    ['goes then, too, by an intent', () => judged(recordOf(DELETE, ann), { suspicion: ALL_GONE }), { kind: 'allowed' }],
+    [
+      'is held when the removal is suspicious',
+      () => judged(recordOf(DELETE), { suspicion: ALL_GONE }),
+      held(/all are gone/),
+    ],
+    [
+      'is deleted on confirmation even if the removal is suspicious',
+      () => judged(recordOf(DELETE, ann), { suspicion: ALL_GONE }),
+      { kind: 'allowed' },
+    ],
   ])('%s', (_, verdict, expected) => expect(verdict()).toMatchObject(expected));
 
   it.each([
-    ['nobody confirmed', () => judged(recordOf(CONFIRM)), 'put the document back'],
-    ['too many went', () => judged(recordOf(DELETE), {}, { deletionsLastHour: 1 }), 'put the document back'],
-    ['it is suspicious', () => judged(recordOf(DELETE), { suspicion: ALL_GONE }), 'bring them back'],
-  ])(
-    'names what harms nothing first when it is held because %s, then what a confirmation does',
-    (_, verdict, first) => {
-      const release = `${first}; or delete the cluster: skep confirm ${aRecord().cluster}`;
-      expect(verdict()).toMatchObject({ kind: 'held', hold: { release } });
-    },
-  );
+    ['no operator confirmed', () => judged(recordOf(CONFIRM)), 'put the document back'],
+    [
+      'too many clusters were deleted',
+      () => judged(recordOf(DELETE), {}, { deletionsLastHour: 1 }),
+      'put the document back',
+    ],
+    ['the removal is suspicious', () => judged(recordOf(DELETE), { suspicion: ALL_GONE }), 'bring them back'],
+  ])('suggests the harmless remedy before the confirmation when it is held because %s', (_, verdict, first) => {
+    const release = `${first}; or delete the cluster: skep confirm ${aRecord().cluster}`;
+    expect(verdict()).toMatchObject({ kind: 'held', hold: { release } });
+  });
 
-  it('is held whatever an operator confirmed while skep cannot look where the document was, and nobody is asked to', () => {
+  it('is held despite any confirmation, and requests none, while skep cannot read the spec source', () => {
     const suspicion = { why: 'clusters: permission denied', cure: 'put that right', isBlind: true } as const;
     const hold = { what: 'delete demo', why: suspicion.why, release: suspicion.cure, reason: 'DeletionHeld' };
     for (const intents of [[], [ann]])
@@ -78,40 +87,40 @@ describe('a cluster whose document is gone', () => {
   });
 
   it.each([
-    ['as long as it takes', START + 700, 700],
-    ['a second, when it could have been', START - 700, 1_000],
-    ['a while, when nobody can tell', null, 5_000],
-  ])('waits for the grace to end %s', (_, settlesAt, recheckMs) => {
+    ['when it is due to expire', START + 700, 700],
+    ['after a second when it is overdue', START - 700, 1_000],
+    ['after five seconds when its expiry is unknown', null, 5_000],
+  ])('rechecks the grace period %s', (_, settlesAt, recheckMs) => {
     expect(judged(recordOf(DELETE, ann), { settled: false, settlesAt })).toMatchObject(wait(recheckMs));
   });
 
   it.each<[string, ClusterRecord, RegExp, boolean]>([
     [
-      'is deleted',
+      'will be deleted',
       recordOf(DELETE),
       /^this cluster will be deleted at 2023-11-14 22:13:50 UTC unless its file comes back; to retain it without a spec: skep pause demo$/,
       true,
     ],
     [
-      'is deleted by an intent',
+      'will be deleted after a confirmation',
       recordOf(CONFIRM, ann),
       /^this cluster will be deleted at 2023-11-14 22:13:50 UTC/,
       true,
     ],
     [
-      'is held',
+      'will be held',
       recordOf(CONFIRM),
       /^its file is missing; from 2023-11-14 22:13:50 UTC on its deletion is held.*no operator/,
       false,
     ],
-    ['is kept', recordOf({ deletionPolicy: 'Retain' }), /22:13:50 UTC on skep retains/, false],
-  ])('says meanwhile when it %s', (_, record, what, isDeletion) => {
+    ['will be retained', recordOf({ deletionPolicy: 'Retain' }), /22:13:50 UTC on skep retains/, false],
+  ])('reports during the grace period when it %s', (_, record, what, isDeletion) => {
     const verdict = judged(record, { settled: false, settlesAt: START + 30_000 });
     expect(verdict).toMatchObject({ kind: 'wait', wait: { what: expect.stringMatching(what) } });
     expect(verdict.kind === 'wait' && verdict.wait.deletesAt === START + 30_000).toBe(isDeletion);
   });
 
-  it('names a time until its listing is due, and none that is long over when an intent comes late', () => {
+  it('reports a deletion time until its listing is due, but no past time when an intent arrives late', () => {
     for (const [lateMs, when] of [
       [2_000, /will be deleted in a moment unless/],
       [500, /will be deleted at .* unless/],
@@ -121,7 +130,7 @@ describe('a cluster whose document is gone', () => {
     }
   });
 
-  it('offers no intent while nobody can see whether the document is there, and heeds none', () => {
+  it('neither suggests nor honors a confirmation while it is unknown whether the spec exists', () => {
     for (const record of [recordOf(DELETE), recordOf(DELETE, ann)]) {
       const verdict = judged(record, { settled: false, settlesAt: null, suspicion: ALL_GONE });
       expect(verdict).toMatchObject({ kind: 'held', hold: { why: 'all are gone', release: 'bring them back' } });
@@ -132,17 +141,17 @@ describe('a cluster whose document is gone', () => {
 describe('a pause', () => {
   const pause = (until: number | null) => said('pause', 'ann', { until });
   it.each([
-    ['is in force until somebody resumes', [pause(null)], true],
-    ['is over then', [pause(null), said('resume', 'ann')], false],
-    ['is in force whatever else was said since', [pause(null), said('retry', 'ann')], true],
-    ['is in force again when it is said again', [pause(null), said('resume', 'ann'), pause(null)], true],
-    ['is in force before its time runs out', [pause(START + 1)], true],
-    ['is over when its time ran out', [pause(START)], false],
+    ['is in effect until an operator resumes', [pause(null)], true],
+    ['ends when an operator resumes', [pause(null), said('resume', 'ann')], false],
+    ['stays in effect regardless of other intents', [pause(null), said('retry', 'ann')], true],
+    ['is in effect again when it is requested again', [pause(null), said('resume', 'ann'), pause(null)], true],
+    ['is in effect until it expires', [pause(START + 1)], true],
+    ['ends when it expires', [pause(START)], false],
   ])('%s', (_, intents, isActive) => {
     expect(activePauses(recordOf({}, ...intents), START).length > 0).toBe(isActive);
   });
 
-  it('is not shortened by that of somebody else, and can be by whoever said it', () => {
+  it("can be shortened by the operator who requested it, but not by another operator's pause", () => {
     const bobs = said('pause', 'bob', { until: START + 1 });
     const [longest] = activePauses(recordOf({}, pause(null), bobs), START);
     expect(longest).toMatchObject({ by: 'ann', until: null });
@@ -159,20 +168,20 @@ describe('a deletion', () => {
   };
   it.each([
     ['all machines together', left(2, 3), ['remove-machine', 'remove-machine']],
-    ['what carried them', left(0, 1), ['destroy-carriers']],
+    ['the infrastructure', left(0, 1), ['destroy-carriers']],
     ['the record', left(0, 0), ['forget-record']],
-  ])('takes away %s', (_, infrastructure, kinds) => {
+  ])('removes %s', (_, infrastructure, kinds) => {
     expect(planDeletion(aRecord(), 'ann said so', infrastructure).batch.map((step) => step.kind)).toEqual(kinds);
   });
 
-  it('says why with each machine', () => {
+  it('gives the reason with each machine removal', () => {
     expect(planDeletion(aRecord(), 'ann said so', left(1, 1))).toMatchObject({
       batch: [{ machine: 'm0', why: 'ann said so' }],
       holds: [],
     });
   });
 
-  it('that failed says what stops it, and is tried all the same', () => {
+  it('reports what blocks it after a failure, and is still retried', () => {
     const { shared, ...rest } = left(0, 1);
     const stuck = { why: 'somebody has an interface in its VPC', release: 'take it away' };
     expect(planDeletion(aRecord(), 'ann said so', { ...rest, shared: { ...shared, stuck } })).toMatchObject({
@@ -181,7 +190,7 @@ describe('a deletion', () => {
     });
   });
 
-  it('waits for the operator where nobody knows whether the machines are gone', () => {
+  it('waits for an operator when it is unknown whether the machines are gone', () => {
     const { machines, shared, ...rest } = left(2, 1);
     const stuck = { why: 'the cloud lists none of its machines any more', release: 'correct the credentials' };
     const [one, two] = machines;

@@ -19,7 +19,7 @@ const W1 = 'demo-web-0001';
 const W2 = 'demo-web-0002';
 const textOf = ({ sign, subject, change }: Difference): string => `${sign} ${subject}: ${change}`;
 
-describe('what differs between declared and there', () => {
+describe('the diff between desired and observed state', () => {
   const two = { workers: { web: 2 } };
   const base = aSituation({ managers: 1, web: 2 }, two);
   const found = ({ record, machines, swarm }: Situation, options: SpecWish = two, shared: readonly string[] = []) => {
@@ -30,7 +30,7 @@ describe('what differs between declared and there', () => {
     return differencesOf(desired, seen, view).map(textOf);
   };
 
-  it('is all of a cluster that is not there yet', () => {
+  it('covers everything for a cluster that does not exist yet', () => {
     expect(differencesOf(aDesired(two), anInfrastructure([]), null).map(textOf)).toEqual([
       '+ cluster demo: simulated',
       '+ pool managers: 0 → 1 nodes',
@@ -38,9 +38,9 @@ describe('what differs between declared and there', () => {
     ]);
   });
 
-  it('is nothing when all is as declared', () => expect(found(base)).toEqual([]));
+  it('is empty when the cluster matches its spec', () => expect(found(base)).toEqual([]));
 
-  it('is how many nodes each pool has, of those too that nobody declares any more', () => {
+  it('includes the node count of each pool, including undeclared pools', () => {
     const at = aSituation({ managers: 1, web: 2, none: 1, old: 3 }, two);
     expect(found(at, { managers: 3, workers: { web: 1, none: 0, next: 1 } })).toEqual([
       '~ pool managers: 1 → 3 nodes',
@@ -51,11 +51,11 @@ describe('what differs between declared and there', () => {
     ]);
   });
 
-  it('is how many machines were made from another spec', () => {
+  it('includes the number of machines created from another machine spec', () => {
     expect(found(outdatedIn(base, W2))).toEqual(['~ pool web: 1 of 2 nodes created from another machine spec']);
   });
 
-  it('is what carries the machines, what the swarm and its nodes are set to, and what is refused, in this order', () => {
+  it('lists infrastructure, swarm and node settings, and rejected changes, in that order', () => {
     const tier = { count: 2, nodeLabels: { tier: 'web' } };
     const options = { workers: { web: tier }, spec: { swarm: { taskHistoryLimit: 3, subnetSize: 25 } } };
     const one = withMember(base, W1, { labels: { ...base.swarm.members[1]?.labels, tier: 'web' } });
@@ -67,12 +67,12 @@ describe('what differs between declared and there', () => {
     ]);
   });
 
-  it('is nothing of a node that is still joining', () => {
+  it('ignores a node that is still joining', () => {
     expect(found(withMember(base, W1, JOINING))).toEqual([]);
   });
 });
 
-describe('what a living cluster keeps', () => {
+describe('the immutable settings of a running cluster', () => {
   const refused = (before: SpecWish, after: SpecWish, swarmId: string | null = 'swarm1') =>
     immutableDifferences(aDesired(after), aRecord({ spec: aSpec(before), swarmId: swarmId as SwarmId | null })).map(
       (d) => d.subject,
@@ -85,40 +85,44 @@ describe('what a living cluster keeps', () => {
 
   it.each<[string, () => readonly string[], readonly string[]]>([
     [
-      'what its swarm was made with',
+      'the options that its swarm was initialized with',
       () => refused({}, meshed),
       ['spec.swarm.addressPools', 'spec.swarm.subnetSize', 'spec.swarm.dataPathPort'],
     ],
-    ['none of that before there is a swarm', () => refused({}, meshed, null), []],
-    ['its provider, and no more is said of another one', () => refused({}, { spec: AWS }), ['spec.provider']],
+    ['no swarm options before a swarm exists', () => refused({}, meshed, null), []],
     [
-      'the network of its nodes on local',
+      'its provider, without further differences when that changes',
+      () => refused({}, { spec: AWS }),
+      ['spec.provider'],
+    ],
+    [
+      'its node network on the local provider',
       () => refused(on('local', '172.30.1.0/24'), on('local', '172.30.2.0/24')),
       ['spec.local.subnet'],
     ],
     [
-      'nothing that stands there for another provider',
+      'no settings of another provider',
       () => refused(on('simulated', '172.30.1.0/24'), on('simulated', '172.30.2.0/24')),
       [],
     ],
     [
-      'nothing that stands there for AWS when it is elsewhere',
+      'no AWS settings on another provider',
       () => refused({ spec: { aws: AWS.aws } }, { spec: { aws: { ...AWS.aws, region: 'eu-west-1' } } }),
       [],
     ],
-  ])('is %s', (_, subjects, expected) => expect(subjects()).toEqual(expected));
+  ])('include %s', (_, subjects, expected) => expect(subjects()).toEqual(expected));
 
   const taken = (account: string, name = 'skep') => ({ roleArn: `arn:aws:iam::${account}:role/${name}` });
   it.each<[string, object, object, readonly string[]]>([
     ['its region', {}, { region: 'eu-west-1' }, ['region']],
     ['its table', {}, { tableName: 'other' }, ['tableName']],
-    ['the addresses of its VPC', {}, { network: { cidr: '172.21.0.0/16' } }, ['network.cidr']],
+    ['the address range of its VPC', {}, { network: { cidr: '172.21.0.0/16' } }, ['network.cidr']],
     ['its VPC', {}, { network: { vpcId: 'vpc-0a1b2c3d', subnetIds: ['subnet-0a1b2c3d'] } }, ['network.vpcId']],
-    ['its account, once a role in another one is named', {}, taken('222222222222'), ['roleArn']],
-    ['its account, whatever role', taken('222222222222'), taken('333333333333'), ['roleArn']],
-    ['not the role in that account', taken('222222222222'), taken('222222222222', 'other'), []],
-    ['not who may reach it', {}, { network: { allow: [{ port: 443, from: ['0.0.0.0/0'] }] } }, []],
-  ])('is on AWS %s', (_, before, after, expected) => {
+    ['its account, when a role in another account is specified', {}, taken('222222222222'), ['roleArn']],
+    ['its account, regardless of the role', taken('222222222222'), taken('333333333333'), ['roleArn']],
+    ['no role within that account', taken('222222222222'), taken('222222222222', 'other'), []],
+    ['no access rules', {}, { network: { allow: [{ port: 443, from: ['0.0.0.0/0'] }] } }, []],
+  ])('on AWS include %s', (_, before, after, expected) => {
     const differences = immutableDifferences(expand(anAwsSpec(after), SOURCE), aRecord({ spec: anAwsSpec(before) }));
     expect(differences.map(({ subject }) => subject)).toEqual(expected.map((name) => `spec.aws.${name}`));
   });

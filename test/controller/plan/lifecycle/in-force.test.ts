@@ -29,49 +29,49 @@ function inForce(declared: Declared) {
   return [desired.pools[1]?.count, ...holds.map(({ reason, why }) => `${reason}: ${why}`)];
 }
 
-describe('the spec in force', () => {
+describe('the effective spec', () => {
   it.each<[string, Declared, ReturnType<typeof inForce>]>([
-    ['is that of the document', document(more), [2]],
-    ['is the last one while the document is missing', { kind: 'absent', absence }, [1]],
-    ['is the last one under an older commit', document(more, 'it is older'), [1, 'SourceBehind: it is older']],
+    ['is the declared spec', document(more), [2]],
+    ['is the last accepted one while the spec is missing', { kind: 'absent', absence }, [1]],
+    ['is the last accepted one under an older commit', document(more, 'it is older'), [1, 'SourceBehind: it is older']],
     [
-      'is the last one when the document wants what cannot be',
+      'is the last accepted one when the spec changes an immutable field',
       document(elsewhere),
       [1, 'SpecInvalid: spec.provider: "simulated" → "local" cannot be changed on a running cluster'],
     ],
     [
-      'is the last one while two claim the name, which are both named',
+      'is the last accepted one while two specs claim the name, and both are reported',
       { kind: 'conflict', places: [SOURCE, { ...SOURCE, line: 9 }] },
       [1, 'NameConflict: 2 cluster specs have this name: demo.yaml:1, demo.yaml:9'],
     ],
     [
-      'is the last one while its file has errors',
+      'is the last accepted one while the spec file has errors',
       { kind: 'broken', complaints: [complaint] },
       [1, 'SpecInvalid: the spec file has errors (1), first at demo.yaml:3:5: no such field'],
     ],
   ])('%s', (_, declared, expected) => expect(inForce(declared)).toEqual(expected));
 });
 
-describe('a Docker that harms a swarm', () => {
+describe('a Docker version that is known to damage swarms', () => {
   const engine = (version: string | null, provider: 'simulated' | 'local' = 'simulated'): SpecWish => ({
     spec: { provider, engine: { version } },
   });
   const kept = (from: SpecWish, to: SpecWish) =>
     effectiveSpec(document(to), aRecord({ spec: aSpec(from) })).holds.map(({ why }) => why);
 
-  it('does not come into force, and the last good spec stays', () => {
+  it('is rejected, and the last valid spec stays in effect', () => {
     expect(kept(engine('28.5.2'), engine('29.2.1'))).toEqual([expect.stringMatching(/^spec.engine.version: .*29.7.0/)]);
     expect(kept(engine(null), engine('29.6'))).toHaveLength(1);
     expect(kept(engine('28.5.2'), engine('29.5.3'))).toEqual([]);
   });
 
-  it('stays where it is declared already: the cluster may need more machines', () =>
+  it('is allowed when already in effect, because the cluster may need more machines', () =>
     expect(kept(engine('29.2.1'), { ...engine('29.2.1'), workers: { web: 2 } })).toEqual([]));
 
-  it('is not judged where the image decides', () =>
+  it('is not checked when the image determines the version', () =>
     expect(kept(engine(null, 'local'), engine('29.2.1', 'local'))).toEqual([]));
 
-  it('founds no cluster', () => {
+  it('cannot be used to create a cluster', () => {
     const born = (version: string) =>
       planCluster(document(engine(version)), anObserved({ record: { ok: true, value: null } }), FACTS);
     expect(born('29.2.1')).toMatchObject({ batch: [], holds: [{ reason: 'SpecInvalid' }] });
@@ -82,7 +82,7 @@ describe('a Docker that harms a swarm', () => {
 describe('a pause', () => {
   const held = (declared: Declared) =>
     pauseHold(declared, effectiveSpec(declared, record).desired, record, { facts: FACTS, now: START })?.why;
-  it('that a document declares counts, though the rest of it is not in force', () => {
+  it('declared in a spec applies even if the rest of that spec is rejected', () => {
     const why = 'spec.paused is true in demo.yaml';
     expect(held(document({ spec: { paused: true } }))).toBe(why);
     expect(held(document({ spec: { paused: true } }, 'it is older'))).toBe(why);

@@ -22,7 +22,7 @@ const desired = aDesired({ managers: 3, workers: { web: 1 } });
 const base = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 } });
 const founder = M1 as MachineId;
 
-it('images that an engine lacks are loaded, each by itself', () => {
+it('each image that an engine lacks is loaded in a separate step', () => {
   const lacking = engineOf(base, W1, { missingImages: ['a:1', 'b:2'] });
   expect(planImagePreloads(nodesIn(lacking))).toMatchObject([
     { kind: 'load-image', machine: W1, image: 'a:1' },
@@ -30,12 +30,12 @@ it('images that an engine lacks are loaded, each by itself', () => {
   ]);
 });
 
-describe('a swarm is begun', () => {
+describe('swarm initialization', () => {
   const idle = base.machines.map((m) => ({ ...m, engine: m.engine && { ...m.engine, swarm: 'inactive' as const } }));
   const record = { ...base.record, swarmId: null, founder };
   const begun = (over: Partial<ClusterRecord>, machines = idle) =>
     planInit(desired, { ...record, ...over }, machines).map((s) => s.kind === 'init-swarm' && s.machine);
-  it('on the founder, once, and while every machine was seen', () => {
+  it('runs once, on the founder, and only when every machine was observed', () => {
     expect(begun({})).toEqual([M1]);
     expect(begun({ founder: null })).toEqual([]);
     const [first, ...others] = idle;
@@ -44,7 +44,7 @@ describe('a swarm is begun', () => {
   });
 });
 
-describe('a join that failed', () => {
+describe('a failed join', () => {
   const failed = (error: string | null, id = W1 as string, over: Partial<EngineView> = {}): Situation => {
     const members = base.swarm.members.filter((m) => m.hostname !== id);
     return engineOf({ ...base, swarm: { ...base.swarm, members } }, id, {
@@ -57,18 +57,18 @@ describe('a join that failed', () => {
   const left = (at: Situation, swarm: Situation['swarm'] | null = at.swarm) =>
     planLeaves(at.record, nodesIn(at), swarm).map((s) => s.kind === 'leave' && `${s.machine}: ${s.why}`);
 
-  it('is forgotten, with its reason', () => {
+  it('is reset, with its reason', () => {
     expect(left(failed('timeout'))).toEqual([`${W1}: its join failed: timeout`]);
     expect(left(failed(null))).toEqual([`${W1}: its join failed: no reason given`]);
   });
 
-  it('is none where the engine names its member, or the list has one of its name', () => {
+  it('is not assumed when the engine reports its member ID, or the node list has its name', () => {
     expect(left(failed('x', W1, { nodeId: 'n' as never }))).toEqual([]);
     expect(left({ ...failed('x'), swarm: base.swarm })).toEqual([]);
     expect(left(failed('x', W1, { swarm: 'pending' }))).toEqual([]);
   });
 
-  it('is one where the certificate of a member outside of raft ended, and nobody renews it any more', () => {
+  it('is assumed when the certificate of a member outside Raft has expired and cannot be renewed', () => {
     const ended = 'certificate (1 - abc) not valid after Mon, 21 Dec 2026 04:18:23 UTC: x509: certificate has expired';
     const early = 'certificate (1 - abc) not valid before Mon, 21 Dec 2026 04:18:23 UTC: x509: certificate has expired';
     const at = (error: string, id = W1 as string) => ({ ...failed(error, id), swarm: base.swarm });
@@ -81,7 +81,7 @@ describe('a join that failed', () => {
     expect(left(withMember(at(ended), W1, { labels: { 'skep.hold': 'mine' } }))).toEqual([]);
   });
 
-  it('is forgotten without a swarm only by the founder, and only before there was one', () => {
+  it('is reset without a swarm only on the founder, and only if no swarm ever existed', () => {
     const unborn = (id: string) => withRecord(failed('x', id), { swarmId: null, founder });
     expect(left(unborn(M1), null)).toHaveLength(1);
     expect(left(unborn(W1), null)).toEqual([]);
@@ -95,11 +95,15 @@ describe('a member that joined', () => {
   it.each<[string, () => Situation, number]>([
     ['is admitted', () => joined, 1],
     ['waits for its images', () => engineOf(joined, W1, { missingImages: ['a:1'] }), 0],
-    ['waits while its engine does not answer', () => withMachine(joined, W1, { engine: null }), 0],
-    ['waits when it is to go', () => withMember(base, W1, { ...JOINING, labels: { 'skep.intent': 'remove:1' } }), 0],
+    ['waits while its engine is unreachable', () => withMachine(joined, W1, { engine: null }), 0],
+    [
+      'waits when it is due for removal',
+      () => withMember(base, W1, { ...JOINING, labels: { 'skep.intent': 'remove:1' } }),
+      0,
+    ],
     ['waits with skep.hold', () => withMember(base, W1, { ...JOINING, labels: { 'skep.hold': 'x' } }), 0],
     [
-      'is admitted by an older agent, which tells of no images',
+      'is admitted with an older agent that reports no images',
       () => {
         const machines = joined.machines.map(({ engine, ...m }) => {
           const { missingImages: _, ...older } = engine ?? {};
@@ -112,7 +116,7 @@ describe('a member that joined', () => {
   ])('%s', (_, at, expected) => expect(admitted(at())).toBe(expected));
 });
 
-describe('promoted', () => {
+describe('promotion', () => {
   const CANDIDATE = { ...JOINING, role: 'worker', manager: null } as const;
   const candidate = (at: Situation, id: string, member: Partial<Member> = {}) =>
     withMember(at, id, { ...CANDIDATE, ...member });
@@ -127,23 +131,31 @@ describe('promoted', () => {
   const M2 = 'demo-managers-0002';
 
   it.each<[string, () => readonly unknown[], readonly string[]]>([
-    ['is who is lacking', () => promoted(two), [M3]],
-    ['is one at a time', () => promoted(candidate(two, M2)), [M2]],
-    ['are all before the cluster was first Ready', () => promoted(unborn(candidate(two, M2))), [M2, M3]],
-    ['are no more than declared then', () => promoted(unborn(four)), []],
+    ['fills a manager vacancy', () => promoted(two), [M3]],
+    ['applies to one node at a time', () => promoted(candidate(two, M2)), [M2]],
     [
-      'are then none for whom others are on their way',
+      'applies to all nodes at once before the cluster is first Ready',
+      () => promoted(unborn(candidate(two, M2))),
+      [M2, M3],
+    ],
+    ['does not exceed the declared count before the cluster is first Ready', () => promoted(unborn(four)), []],
+    [
+      'counts promotions in progress before the cluster is first Ready',
       () => promoted(unborn(withMember(four, M3, { manager: null }))),
       [],
     ],
-    ['is nobody beyond the declared count', () => promoted(four), []],
-    ['is who comes for one that retires', () => promoted(four, [M1]), [M4]],
-    ['is nobody whose engine is silent', () => promoted(withMachine(two, M3, { engine: null })), []],
-    ['is nobody who is down', () => promoted(candidate(base, M3, { state: 'down' })), []],
-    ['is nobody with skep.hold', () => promoted(candidate(base, M3, { labels: { 'skep.hold': 'x' } })), []],
-    ['is who comes for one that retires before the cluster was first Ready', () => promoted(unborn(four), [M1]), [M4]],
+    ['does not exceed the declared count', () => promoted(four), []],
+    ['applies to the replacement for a retiring manager', () => promoted(four, [M1]), [M4]],
+    ['skips a node whose engine is unreachable', () => promoted(withMachine(two, M3, { engine: null })), []],
+    ['skips a node that is down', () => promoted(candidate(base, M3, { state: 'down' })), []],
+    ['skips a node with skep.hold', () => promoted(candidate(base, M3, { labels: { 'skep.hold': 'x' } })), []],
     [
-      'is nobody who is being demoted, though one is lacking',
+      'applies to the replacement for a retiring manager before the cluster is first Ready',
+      () => promoted(unborn(four), [M1]),
+      [M4],
+    ],
+    [
+      'skips a node that is being demoted, even with a vacancy',
       () => {
         const at = candidate(base, M3, { manager: { leader: false, reachability: 'reachable' } });
         const members = at.swarm.members.filter((m) => m.hostname !== M2);
@@ -152,7 +164,7 @@ describe('promoted', () => {
       [],
     ],
     [
-      'is nobody who is still in raft',
+      'skips a node that is still in Raft',
       () => promoted(unborn(candidate(four, M3, { manager: { leader: false, reachability: 'reachable' } }))),
       [],
     ],

@@ -15,7 +15,7 @@ const workers = (there: number, maxUnavailable = 0): Situation =>
   aSituation({ managers: 1, web: there }, { workers: { web: { count: 2, rollout: { maxUnavailable } } } });
 const leave = (at: Situation, id: string, leaving = TERMINATING): Situation => withMachine(at, id, { leaving });
 
-describe('of nodes that their provider takes away', () => {
+describe('among nodes that their provider is reclaiming', () => {
   /** Whose drains begin at once, and whose wait for others. */
   const planned = (at: Situation) => {
     const view = plannersView(at);
@@ -26,44 +26,48 @@ describe('of nodes that their provider takes away', () => {
   };
 
   it.each<[string, () => Situation, ReturnType<typeof planned>]>([
-    ['one waits until another serves', () => leave(workers(2), W1), { atOnce: [], later: [W1] }],
+    ['a node waits until another is available', () => leave(workers(2), W1), { atOnce: [], later: [W1] }],
     [
-      'the urgent one goes first, and the other waits for its place too',
+      'the urgent node is drained first, and the other still waits for its replacement',
       () => leave(leave(workers(2, 1), W1), W2, SPOT),
       { atOnce: [W2], later: [W1] },
     ],
     [
-      'one that waits serves on, so that another may go that nobody counted on',
+      'a waiting node stays in service, so that an unneeded node may be removed',
       () => withMember(leave(leave(workers(3), W1), W2), W2, { state: 'unknown' }),
       { atOnce: [W2], later: [W1] },
     ],
     [
-      'one waits that may serve, where too few do',
+      'a node that may be in service waits when too few are available',
       () => withMember(leave(workers(2), W1), W1, { state: 'unknown' }),
       { atOnce: [], later: [W1] },
     ],
     [
-      'one that is stopped waits for nobody',
+      'a stopped node does not wait',
       () => withMachine(leave(workers(2), W1), W1, { state: 'stopped', engine: null }),
       { atOnce: [W1], later: [] },
     ],
     [
-      'nor does one that is down',
+      'a down node does not wait',
       () => withMember(leave(workers(2), W1), W1, { state: 'down' }),
       { atOnce: [W1], later: [] },
     ],
     [
-      'nor one that never joined',
+      'a node that never joined does not wait',
       () => {
         const at = leave(workers(2), W1);
         return { ...at, swarm: { ...at.swarm, members: at.swarm.members.filter((m) => m.hostname !== W1) } };
       },
       { atOnce: [W1], later: [] },
     ],
-    ['only as many go as others serve for', () => leave(leave(workers(3), W1), W3), { atOnce: [W1], later: [W3] }],
+    [
+      'only as many are drained as others can replace',
+      () => leave(leave(workers(3), W1), W3),
+      { atOnce: [W1], later: [W3] },
+    ],
   ])('%s', (_, at, expected) => expect(planned(at())).toEqual(expected));
 
-  it('one is held where only a node that somebody drained by hand could serve in its place', () => {
+  it('a node is held when only a manually drained node could take over', () => {
     const heldIn = (at: Situation) =>
       planCluster(at.declared, seen(at), FACTS).holds.map(({ what, why }) => [what, why.split(' by hand')[0]]);
     const aside = (at: Situation) => withMember(leave(at, W1), W2, { availability: 'drain' });
@@ -75,19 +79,19 @@ describe('of nodes that their provider takes away', () => {
   });
 });
 
-describe('that a node is taken away', () => {
+describe('a termination notice', () => {
   const at = leave(workers(2), W1);
   const heard = (swarm: Situation['swarm'] | null, swarmId: Situation['record']['swarmId'], mayTake = true) =>
     terminatingNodesIn({ ...plannersView(at, { record: { ...at.record, swarmId } }), swarm, mayShrink: mayTake }).map(
       ({ machine }) => machine.id,
     );
 
-  it('counts at once while there is no swarm yet, and not while a known one does not answer', () => {
+  it('applies immediately before a swarm exists, but not while a known swarm is unreachable', () => {
     expect(heard(null, null)).toEqual([W1]);
     expect(heard(null, at.record.swarmId)).toEqual([]);
   });
 
-  it('counts for nothing while nothing may be taken', () => {
+  it('is ignored while removals are not allowed', () => {
     expect(heard(at.swarm, at.record.swarmId)).toEqual([W1]);
     expect(heard(at.swarm, at.record.swarmId, false)).toEqual([]);
   });

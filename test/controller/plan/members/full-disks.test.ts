@@ -85,31 +85,43 @@ const removedIn = (world: World): readonly string[] => planOf(world).removed;
 
 const THREE = [left('a', 8), left('b', 20), left('c', 10)];
 
-describe('images that services left', () => {
+describe('unused service images', () => {
   it.each<[string, World, readonly string[]]>([
-    ['stay when the document says nothing', { care: '', disks: { w1: disk(99, THREE) } }, []],
-    ['stay when the document says nothing any more', { care: '', before: CARE, disks: { w1: disk(99, THREE) } }, []],
-    ['stay on a disk that is not fuller than allowed', { disks: { w1: disk(80, THREE) } }, []],
+    ['are retained unless the spec enables pruning', { care: '', disks: { w1: disk(99, THREE) } }, []],
     [
-      'go until there is a tenth more room, longest unused first',
+      'are retained when the spec no longer enables pruning',
+      { care: '', before: CARE, disks: { w1: disk(99, THREE) } },
+      [],
+    ],
+    ['are retained while disk usage is within the threshold', { disks: { w1: disk(80, THREE) } }, []],
+    [
+      'are removed until another tenth of the disk is free, least recently used first',
       { disks: { w1: disk(79.9 + 0.2, THREE) } },
       ['w1 b c a'],
     ],
     [
-      'go one by one: only as many as needed',
+      'are removed one by one, only as needed',
       { disks: { w1: disk(81, [left('a'), left('b'), left('c'), left('d')]) } },
       ['w1 a b c'],
     ],
-    ['stay while the document is gone', { isAbsent: true, disks: { w1: disk(90, THREE) } }, []],
-    ['go from one server at a time', { disks: { w1: disk(90, [left('a')]), w2: disk(95, [left('a')]) } }, ['w1 a']],
-    ['stay as long as the document says', { disks: { w1: disk(90, [left('a', 6), left('b', 7)]) } }, ['w1 b']],
+    ['are retained while the spec is missing', { isAbsent: true, disks: { w1: disk(90, THREE) } }, []],
     [
-      'stay on all servers while a service names them, now or before',
+      'are removed from one server at a time',
+      { disks: { w1: disk(90, [left('a')]), w2: disk(95, [left('a')]) } },
+      ['w1 a'],
+    ],
+    [
+      'are retained for as long as the spec specifies',
+      { disks: { w1: disk(90, [left('a', 6), left('b', 7)]) } },
+      ['w1 b'],
+    ],
+    [
+      'are retained on all servers while the current or previous spec of a service references them',
       { disks: { w1: disk(90, THREE) }, services: [aService('api', { digests: [digestOf('b'), digestOf('c')] })] },
       ['w1 a'],
     ],
     [
-      'stay when the document names them',
+      'are retained when the cluster spec references them',
       {
         care: `  care: {images: {above: 80%}}\n  local: {preloadImages: ['app@${digestOf('a')}']}`,
         disks: { w1: disk(90, THREE) },
@@ -117,7 +129,7 @@ describe('images that services left', () => {
       ['w1 b c'],
     ],
     [
-      'stay when a declared stack names them that is not deployed yet',
+      'are retained when a declared but undeployed stack references them',
       {
         disks: { w1: disk(90, THREE) },
         stacks: [
@@ -140,7 +152,7 @@ describe('images that services left', () => {
       ['w1 c'],
     ],
     [
-      'go while a service updates and a task prepares: both may wait for this room',
+      'are removed while a service updates and a task is preparing, because both may need the space',
       {
         disks: { w1: disk(90, THREE) },
         services: [aService('api', { updating: true })],
@@ -149,12 +161,12 @@ describe('images that services left', () => {
       ['w1 b c a'],
     ],
     [
-      'stay on a server that does not serve',
+      'are retained on an unavailable server',
       { disks: { w1: disk(90, THREE), w2: disk(90, THREE) }, drained: 'w1' },
       ['w2 b c a'],
     ],
     [
-      'go ten at a time, since the pass waits for them',
+      'are removed ten at a time, because the reconciliation waits for the removal',
       {
         disks: {
           w1: disk(
@@ -168,7 +180,7 @@ describe('images that services left', () => {
   ])('%s', (_, world, removed) => expect(removedIn(world)).toEqual(removed));
 });
 
-it('a disk that stays full is told with its largest volumes, and only when skep has no image to remove there', () => {
+it('a disk that stays full is reported with its largest volumes, but only when skep has no image left to remove', () => {
   const volumes = [
     { name: 'cache', size: 6.4 * GB },
     { name: 'postgres_data', size: 64 * GB },

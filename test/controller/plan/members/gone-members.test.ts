@@ -61,22 +61,22 @@ describe('a worker whose machine is gone', () => {
     expect(planned({ state: 'ready', availability: 'drain' })).toEqual([['remove-member', W2, true]]);
   });
 
-  it('is removed without force once the swarm calls it down', () => {
+  it('is removed without force once the swarm reports it as down', () => {
     expect(planned({ state: 'down' })).toEqual([['remove-member', W2, false]]);
   });
 
   it.each<[string, Partial<Member>, Case]>([
-    ['it carries skep.hold', { labels: { 'skep.pool': 'web', 'skep.hold': 'mine' } }, {}],
-    ['its disk is left and has data', {}, { leftDisks: [aDisk([{ kind: 'volume', name: 'db' }])] }],
-    ['its disk is left and was not looked at', {}, { leftDisks: [aDisk(null)] }],
-    ['more are gone at once than the brake allows', {}, { gone: [W1, W2] }],
+    ['it has skep.hold', { labels: { 'skep.pool': 'web', 'skep.hold': 'mine' } }, {}],
+    ['its disk remains and has data', {}, { leftDisks: [aDisk([{ kind: 'volume', name: 'db' }])] }],
+    ['its disk remains and was not inspected', {}, { leftDisks: [aDisk(null)] }],
+    ['more are gone at once than the circuit breaker allows', {}, { gone: [W1, W2] }],
     ['its provider may only have failed to list it', {}, { spec: { provider: 'hosts' } }],
-    ['its document is missing', {}, { isDocumented: false }],
-    ['its machine is there', {}, { isBack: true }],
-    ['another one looks bad, so that the brake is on', {}, { other: { state: 'down' } }],
+    ['the spec is missing', {}, { isDocumented: false }],
+    ['its machine exists', {}, { isBack: true }],
+    ['another unhealthy node trips the circuit breaker', {}, { other: { state: 'down' } }],
     ['it is a manager', asManager(), {}],
-    ['it was demoted, and is still in raft', { ...asManager(), role: 'worker' }, {}],
-  ])('waits for the word of the swarm when %s', (_, member, at) => {
+    ['it was demoted, and is still in Raft', { ...asManager(), role: 'worker' }, {}],
+  ])('is not removed until the swarm reports it as down when %s', (_, member, at) => {
     expect(planned({ state: 'ready', ...member }, at)).toEqual([]);
   });
 });
@@ -98,10 +98,10 @@ function plannedOff(
   return planGoneMembers(situationOf(aDesired(wish), at.record, infrastructure, seen, FACTS, true)).steps;
 }
 
-describe('a worker that its cloud calls off, and that does not answer', () => {
+describe('an unreachable worker that its cloud reports as powered off', () => {
   const marked = { ...ADMITTED('web'), 'skep.intent': 'replace:1' };
 
-  it('is removed by force, and drained before under a mark by which skep ends the drain if it comes back', () => {
+  it('is drained and then removed by force, with a label that lets skep undo the drain if it returns', () => {
     expect(plannedOff()).toEqual([
       expect.objectContaining({
         kind: 'remove-member',
@@ -116,14 +116,14 @@ describe('a worker that its cloud calls off, and that does not answer', () => {
   });
 
   it.each<[string, Partial<Member>, Partial<Machine>, (readonly string[])?]>([
-    ['nothing but its silence tells that', {}, { isDead: undefined as never }],
+    ['the only evidence is that it is unreachable', {}, { isDead: undefined as never }],
     ['its disk has data', {}, { things: [{ kind: 'volume', name: 'db' }] }],
-    ['nobody knows what its disk has', {}, { things: null }],
-    ['more are off at once than the brake allows', {}, {}, [W1, W2]],
-    ['people wrote labels on it', { labels: { ...ADMITTED('web'), ssd: 'yes' } }, {}],
-    ['people drained it', { availability: 'drain' }, {}],
-    ['it carries skep.hold', { labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } }, {}],
-    ['the swarm calls it down', { state: 'down' }, {}],
+    ['its disk contents are unknown', {}, { things: null }],
+    ['more are off at once than the circuit breaker allows', {}, {}, [W1, W2]],
+    ['it has user labels', { labels: { ...ADMITTED('web'), ssd: 'yes' } }, {}],
+    ['it was drained manually', { availability: 'drain' }, {}],
+    ['it has skep.hold', { labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } }, {}],
+    ['the swarm reports it as down', { state: 'down' }, {}],
     ['it is a manager', asManager(), {}],
   ])('is left to the swarm when %s', (_, member, machine, off) => {
     expect(plannedOff(member, machine, off)).toEqual([]);
@@ -138,15 +138,15 @@ describe('a worker that its cloud calls off, and that does not answer', () => {
     swarm: { ...at.swarm, members: at.swarm.members.filter(({ hostname }) => hostname !== W1) },
   });
   it.each<[string, (at: Situation) => Situation]>([
-    ['a task with data began there after its disk was looked at', running({ localData: ['db'] })],
-    ['a service is bound to its id, which it would lose', running({ constraints: [`node.id==n-${W2}`] })],
-    ['another one looks bad, so that the brake is on', (at) => withMember(at, W1, { state: 'down' })],
-    ['another one was taken out a moment ago, so that the brake is on', takenOutBefore],
+    ['a task with data started there after its disk was inspected', running({ localData: ['db'] })],
+    ['a service is pinned to its node ID, which it would lose', running({ constraints: [`node.id==n-${W2}`] })],
+    ['another unhealthy node trips the circuit breaker', (at) => withMember(at, W1, { state: 'down' })],
+    ['another node was just removed, which trips the circuit breaker', takenOutBefore],
   ])('is left to the swarm when %s', (_, change) => {
     expect(plannedOff({}, {}, [W2], change)).toEqual([]);
   });
 
-  it('is removed though a service is bound to its name, which it keeps', () => {
+  it('is removed even if a service is pinned to its hostname, which it retains', () => {
     expect(plannedOff({}, {}, [W2], running({ constraints: [`node.hostname==${W2}`] }))).toHaveLength(1);
   });
 });

@@ -19,7 +19,7 @@ const demoted = (at: Situation, facts = FACTS) =>
   planCluster(at.declared, seen(at), facts).batch.flatMap((step) => (step.kind === 'demote' ? step.hostname : []));
 
 describe('the demotion of the leader', () => {
-  it.each([1_000, 9_999, -3_000])('waits for a manager that joined %i ms ago, and says so', (agoMs) => {
+  it.each([1_000, 9_999, -3_000])('waits for a manager that joined %i ms ago, and reports the wait', (agoMs) => {
     const at = replacing(OLD, agoMs);
     expect(demoted(at)).toEqual([]);
     expect(planCluster(at.declared, seen(at), FACTS).waits.map(({ what }) => what)).toContain(
@@ -27,11 +27,11 @@ describe('the demotion of the leader', () => {
     );
   });
 
-  it.each([10_000, -3_600_000])('goes on when that was %i ms ago by the clock of the swarm', (agoMs) => {
+  it.each([10_000, -3_600_000])('proceeds when the manager joined %i ms ago by the swarm clock', (agoMs) => {
     expect(demoted(replacing(OLD, agoMs))).toEqual([OLD]);
   });
 
-  it('is the only one that waits', () => {
+  it('is the only demotion that waits', () => {
     expect(demoted(replacing(OTHER, 1_000))).toEqual([OTHER]);
   });
 

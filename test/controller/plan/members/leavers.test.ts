@@ -7,7 +7,7 @@ import { ADMITTED, aNode, JOINING } from '../../../support/planner/worlds.ts';
 
 const intent = (what: string) => ({ labels: { ...ADMITTED('web'), 'skep.intent': what } });
 
-describe('who is taken away first', () => {
+describe('the removal order', () => {
   /** In their order; each is made a moment before the one after it, so that age alone would turn them around. */
   const order = [
     { ...aNode('web', 1, { member: intent('remove:1') }), name: 'one that leaves' },
@@ -19,7 +19,7 @@ describe('who is taken away first', () => {
   ].map((node, i) => ({ ...node, machine: { ...node.machine, createdAt: START + i } }));
   const names = (nodes: readonly object[]) => nodes.map((n) => (n as { name: string }).name);
 
-  it('is who serves least', () => {
+  it('starts with the least available node', () => {
     expect(names(sortByRemovalOrder([...order].reverse(), new Set()))).toEqual(names(order));
   });
 
@@ -28,8 +28,8 @@ describe('who is taken away first', () => {
     ['stopped', {}, { machine: { state: 'stopped' } }],
     ['disconnected', { state: 'disconnected' }, { member: { state: 'down' } }],
     ['unknown', { state: 'unknown' }, {}],
-    ['held back by us', { availability: 'pause', ...intent('hold-back:1') }, {}],
-  ])('counts one that is %s as it should', (what, member, like) => {
+    ['held back by skep', { availability: 'pause', ...intent('hold-back:1') }, {}],
+  ])('correctly ranks a node that is %s', (what, member, like) => {
     const one = aNode('web', 1, { member });
     const machine = { ...one.machine, ...(what === 'stopped' && { state: 'stopped' as const }), createdAt: START + 1 };
     const other = what === 'stopped' ? { ...aNode('web', 2), member: null } : aNode('web', 2, like);
@@ -40,13 +40,13 @@ describe('who is taken away first', () => {
     expect(sortByRemovalOrder([older, other], new Set())[0]?.machine.id).toBe(other.machine.id);
   });
 
-  it('is an outdated one before all others', () => {
+  it('puts an outdated node before all others', () => {
     const serving = order[5] as (typeof order)[number];
     expect(names(sortByRemovalOrder(order, new Set([serving])))[0]).toBe('one that serves');
   });
 });
 
-it('tasks are found by their node, in order, those without one by none', () => {
+it('tasks are indexed by node, in order, and unassigned tasks belong to no node', () => {
   const tasks = ['3', '1', '2'].map((id) => aTask('x', 'a', { id })).concat(aTask('x', null), aTask('x', 'b'));
   const swarm = aSwarm({ tasks });
   expect(tasksOn('a' as never, swarm).map(({ id }) => id)).toEqual(['1', '2', '3']);

@@ -39,13 +39,13 @@ const badFor = (at: Situation, ...ids: readonly MachineId[]): Situation =>
   });
 
 describe('a dead manager', () => {
-  it('is demoted, and nothing is held for it', () => {
+  it('is demoted without a hold', () => {
     const plan = planned(without(three, M3));
     expect(plan.batch).toMatchObject([{ kind: 'grow-pool' }, { kind: 'demote', why: 'its machine is gone' }]);
     expect(plan.holds).toEqual([]);
   });
 
-  it('stays in raft while a new leader counts on one that is silent: that may be the dead one', () => {
+  it('stays in Raft while a new leader counts on an unreachable manager, which may be the dead one', () => {
     const back = badFor(withMember(three, M2, DOWN), M2);
     expect(kinds(planned(back))).toContain('demote');
     const elected = withMember(withMachine(back, M3, { engine: null }), M3, { state: 'unknown' });
@@ -56,13 +56,13 @@ describe('a dead manager', () => {
     );
   });
 
-  it('that is demoted already is waited for, and is not demoted again', () => {
+  it('is awaited and not demoted again when it is already demoted', () => {
     const plan = planned(withMember(without(three, M3), M3, { role: 'worker', ...DOWN }));
     expect(kinds(plan)).not.toContain('demote');
     expect(plan.waits.map(({ what }) => what).filter((what) => what.startsWith(M3))).toEqual([`${M3} leaves raft`]);
   });
 
-  it('stays in raft beside one that somebody demoted while it was needed: that one is named, with the way back', () => {
+  it('stays in Raft when a needed manager was demoted manually, and that manager is reported with a remedy', () => {
     const needed = withMember(withMember(without(three, M3), M3, DOWN), M2, { role: 'worker' });
     const { holds, waits } = planned(needed);
     expect(holds).toMatchObject([
@@ -75,7 +75,7 @@ describe('a dead manager', () => {
     expect(planned(withMember(three, M2, { role: 'worker' })).holds).toEqual([]);
   });
 
-  it('that was promoted and never reached raft is removed by force: it cannot be demoted', () => {
+  it('is removed by force when it was promoted but never joined Raft, because it cannot be demoted', () => {
     const promoted = withMember(without(three, M3), M3, { manager: null, state: 'down' });
     expect(planned(promoted).batch).toMatchObject([
       { kind: 'grow-pool' },
@@ -83,7 +83,7 @@ describe('a dead manager', () => {
     ]);
   });
 
-  it('that never reached raft is held where a person wants it left alone, or made it: with it nobody is promoted', () => {
+  it('that never joined Raft is held when an operator protects or created it, and blocks promotions', () => {
     const promoted = withMember(without(three, M3), M3, { manager: null, state: 'down' });
     const kept = withMember(promoted, M3, { labels: { ...ADMITTED('managers'), 'skep.hold': 'mine' } });
     expect(planned(kept).holds).toMatchObject([{ reason: 'Paused', what: `take ${M3} out of raft` }]);
@@ -98,12 +98,12 @@ describe('a dead manager', () => {
     expect(planned(withMore(three, { ...theirs, state: 'unknown' })).holds).toEqual([]);
   });
 
-  it('is not the one that is removed by force when another is being promoted', () => {
+  it('is not removed by force when another node is the one being promoted', () => {
     const promoting = withMember(withMember(without(three, M3), M3, DOWN), M2, { manager: null });
     expect(kinds(planned(promoting))).not.toContain('remove-member');
   });
 
-  it('is no matter of the brake: two of five leave, one after the other', () => {
+  it('is exempt from the circuit breaker, so two of five are removed one at a time', () => {
     const five = aSituation({ managers: 5 }, { managers: 5 });
     const plan = planned(badFor(withMember(withMember(five, M4, DOWN), M5, DOWN), M4, M5));
     expect(kinds(plan)).toEqual(['grow-pool', 'demote']);
@@ -111,8 +111,8 @@ describe('a dead manager', () => {
   });
 });
 
-describe('a manager that is dead and that its provider takes away as well', () => {
-  it('is taken away once', () => {
+describe('a dead manager that its provider is also reclaiming', () => {
+  it('is removed only once', () => {
     const four = aSituation({ managers: 4 }, { managers: 3 });
     const leaving = withMachine(four, M4, { leaving: { cause: 'terminating', at: null } });
     const demoted = withMember(leaving, M4, { role: 'worker', manager: null, state: 'down' });
@@ -120,22 +120,22 @@ describe('a manager that is dead and that its provider takes away as well', () =
   });
 });
 
-describe('a manager that looks bad and still answers', () => {
-  it('is not called dead', () => {
+describe('an unhealthy manager that still responds', () => {
+  it('is not considered dead', () => {
     const { waits } = planned(badFor(withMember(three, M3, { state: 'down' }), M3));
     expect(waits.filter(({ what }) => what.includes('dead'))).toEqual([]);
   });
 });
 
-describe('a member that skep did not make', () => {
-  it('holds nothing as long as it is no manager', () => {
+describe('a member that skep did not create', () => {
+  it('causes no hold unless it is a manager', () => {
     for (const state of ['down', 'ready'] as const)
       expect(planned(withMore(three, aMember('laptop', { state }))).holds).toEqual([]);
   });
 });
 
 describe('a manager with skep.hold', () => {
-  it('stays in raft, and the next outdated one retires', () => {
+  it('stays in Raft, and the next outdated manager is retired', () => {
     const rollout = { startedAt: START, state: 'moving', since: START, weak: [] } as const;
     const four = outdatedIn(aSituation({ managers: 4 }, { managers: 3 }, { rollout }), M1, M2, M3);
     const keep = (at: Situation, id: string) =>
@@ -148,21 +148,21 @@ describe('a manager with skep.hold', () => {
   });
 });
 
-describe('peers that the list lacks', () => {
+describe('Raft peers that are missing from the node list', () => {
   const ghost = ['ghost' as NodeId];
-  it('are those that the asked manager tells of', () => {
+  it('are those that the queried manager reports', () => {
     const asked = { ...three, swarm: { ...three.swarm, through: M2 } };
     expect(planned(engineOf(asked, M2, { peers: ghost })).holds).toMatchObject([{ reason: 'MembershipUnsettled' }]);
     expect(planned(engineOf(asked, M1, { peers: ghost })).holds).toEqual([]);
   });
 
-  it('are unknown when its engine fell silent since', () => {
+  it('are unknown when the engine of that manager has since become unreachable', () => {
     expect(planned(withMachine(three, M1, { engine: null })).holds).toEqual([]);
   });
 });
 
-describe('an outdated manager that somebody drained by hand', () => {
-  it('is left alone, and named while no other may be replaced', () => {
+describe('an outdated manager that was drained manually', () => {
+  it('is left alone, and reported while no other manager may be replaced', () => {
     const rollout = { startedAt: START, state: 'well', since: START - 3_600_000, weak: [] } as const;
     const one = outdatedIn(aSituation({ managers: 1 }, { managers: 1 }, { rollout }), M1);
     const held = (at: Situation) => planned(at).holds.map(({ what }) => what);
@@ -173,12 +173,12 @@ describe('an outdated manager that somebody drained by hand', () => {
   });
 });
 
-describe('a node that is to be a manager', () => {
+describe('a node that is due for promotion', () => {
   const joined = withMember(three, M3, { ...JOINING, role: 'worker', manager: null });
   const large = { ...joined, swarm: { ...joined.swarm, stateBytes: 3_900_000 } };
   const on = (engineVersion: string, at: Situation) => withMember(at, M1, { engineVersion });
 
-  it('stays a worker while a manager has a Docker that would spoil the large state that it gets', () => {
+  it('stays a worker while a manager runs a Docker version that corrupts large state transfers', () => {
     const plan = planned(on('29.4.3', large));
     expect(kinds(plan)).not.toContain('promote');
     expect(plan.holds).toMatchObject([
@@ -186,7 +186,7 @@ describe('a node that is to be a manager', () => {
     ]);
   });
 
-  it('becomes one when the state is small, or all managers have another Docker', () => {
+  it('is promoted when the state is small, or no manager runs that Docker version', () => {
     const small = { ...large, swarm: { ...large.swarm, stateBytes: 1_000_000 } };
     for (const at of [on('29.4.3', joined), on('29.4.3', small), on('29.5.0', large)])
       expect(kinds(planned(at))).toContain('promote');

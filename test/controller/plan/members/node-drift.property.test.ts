@@ -41,8 +41,8 @@ const writes = (batch: readonly Step[]) =>
 const planned = (at: Situation, now = START) => planCluster(at.declared, seen(at, { now }), FACTS);
 const w1 = (at: Situation) => at.swarm.members.find((m) => m.hostname === W1) as Member;
 
-describe('a node that somebody changed by hand', () => {
-  it('never loses a label that is not ours, and keeps every drain unless the spec says otherwise', () => {
+describe('a node that was changed manually', () => {
+  it('never loses a label that skep does not own, and stays drained unless the spec specifies otherwise', () => {
     fc.assert(
       fc.property(hand, (change) => {
         const at = touched(change);
@@ -57,7 +57,7 @@ describe('a node that somebody changed by hand', () => {
     );
   });
 
-  it('is not touched while it carries skep.hold, nor while the swarm does not know it', () => {
+  it('is not updated while it has skep.hold or its state is unknown', () => {
     fc.assert(
       fc.property(hand, (change) => {
         if (change.labels['skep.hold'] === undefined && change.state === 'ready') return;
@@ -66,7 +66,7 @@ describe('a node that somebody changed by hand', () => {
     );
   });
 
-  it('is as it should be after one update, and then left alone', () => {
+  it('matches the spec after one update, and is then left alone', () => {
     fc.assert(
       fc.property(hand, (change) => {
         const at = touched(change);
@@ -80,7 +80,7 @@ describe('a node that somebody changed by hand', () => {
     );
   });
 
-  it('is put right at most once in a second, ever rarer, however often it is changed back and looked at', () => {
+  it('is corrected at most once per second, with backoff, however often it is changed and observed', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 10, max: 20_000 }), { minLength: 5, maxLength: 60 }), (pauses) => {
         const base = touched({
@@ -106,19 +106,19 @@ describe('a node that somebody changed by hand', () => {
     );
   });
 
-  it('gets one update, not two, when a drain of ours is taken back at the same time', () => {
+  it('gets one update, not two, when a skep drain is undone at the same time', () => {
     const base = aSituation({ managers: 1, web: 1 }, { workers: { web: { count: 1, nodeLabels: { tier: 'web' } } } });
     const drained = withMember(base, W1, draining('web'));
     expect(writes(planned(drained).batch)).toMatchObject([{ hostname: W1, availability: 'active' }]);
   });
 
-  it('stays drained when a drain of ours is taken back where the document wants it drained', () => {
+  it('stays drained when a skep drain is undone and the spec declares it drained', () => {
     const wish = { workers: { web: 1 }, spec: { managers: { count: 1, availability: 'Drain' } } };
     const at = withMember(aSituation({ managers: 1, web: 1 }, wish), 'demo-managers-0001', draining('managers'));
     expect(writes(planned(at).batch)).toMatchObject([{ hostname: 'demo-managers-0001', availability: 'drain' }]);
   });
 
-  it('is not labelled as a manager before it is one: what is labelled is never promoted again', () => {
+  it('is not labeled as a manager before its promotion, because a labeled node is never promoted', () => {
     const at = withMember(aSituation({ managers: 3 }, { managers: 3 }), 'demo-managers-0003', {
       labels: {},
       availability: 'active',
@@ -128,7 +128,7 @@ describe('a node that somebody changed by hand', () => {
     expect(writes(planned(at).batch).map((s) => s.hostname)).not.toContain('demo-managers-0003');
   });
 
-  it('is no concern of ours when it is not ours', () => {
+  it('is ignored when skep does not manage it', () => {
     const at = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } });
     const laptop = aMember('laptop', { labels: { tier: 'db' }, availability: 'drain' });
     const strange = { ...at, swarm: { ...at.swarm, members: [...at.swarm.members, laptop] } };

@@ -28,9 +28,9 @@ function changed(...args: Parameters<typeof upkeep>) {
 }
 
 describe('a node', () => {
-  it('is left alone when it is as declared', () => expect(upkeep({})).toEqual(NOTHING));
+  it('is left alone when it matches the spec', () => expect(upkeep({})).toEqual(NOTHING));
 
-  it('gets its labels back, in one step that says what differs, by key', () => {
+  it('has its labels restored in one step that lists the differences by key', () => {
     const why = 'skep.zone is missing, declared a, tier is db, declared web';
     const { 'skep.zone': _, ...others } = MINE;
     expect(upkeep({ labels: { ...others, tier: 'db', rack: '7' } })).toEqual({
@@ -46,10 +46,10 @@ describe('a node', () => {
     });
   });
 
-  it('says of a label that is declared without a value that it is', () =>
+  it('reports a label that is declared with an empty value as such', () =>
     expect(changed({}, { nodeLabels: { tier: '' } })?.[0]).toBe('tier is web, declared empty'));
 
-  it('loses labels that its pool declares no more, and keeps what others put there', () => {
+  it('loses labels that its pool no longer declares, and retains labels that others added', () => {
     const labels = { ...MINE, ssd: 'yes', rack: '7' };
     expect(changed({ labels }, {}, { web: ['ssd', 'tier'] })).toEqual([
       ...['ssd is yes, not declared', 'active'],
@@ -57,7 +57,7 @@ describe('a node', () => {
     ]);
   });
 
-  it('is left alone when somebody wants that, which a hold says', () => {
+  it('is left alone on request, and a hold reports that', () => {
     const labels = { ...MINE, tier: 'db', 'skep.hold': 'mine' };
     const { holds, ...others } = upkeep({ labels });
     expect(others).toEqual({ steps: [], waits: [], drift: [], corrected: [] });
@@ -65,25 +65,25 @@ describe('a node', () => {
   });
 });
 
-describe('a node that somebody drained', () => {
+describe('a manually drained node', () => {
   const difference = 'availability is drain, set by hand';
   const shown = [{ what: `node ${W1}`, difference, answer: expect.stringContaining(W1), count: 0 }];
 
-  it('stays so, and it is shown', () => {
+  it('stays drained, and the drift is reported', () => {
     expect(upkeep({ availability: 'drain' })).toEqual({ ...NOTHING, drift: shown });
   });
 
-  it('is shown as well when other things are held', () => {
+  it('is also reported when there are other holds', () => {
     const labels = { ...MINE, tier: 'db', 'skep.hold': 'mine' };
     expect(upkeep({ availability: 'drain', labels })).toMatchObject({ holds: [{ reason: 'Paused' }], drift: shown });
   });
 
-  it('keeps that when its labels are put right', () => {
+  it('stays drained when its labels are corrected', () => {
     const labels = { ...MINE, tier: 'db' };
     expect(changed({ availability: 'drain', labels })).toEqual(['tier is db, declared web', 'drain', MINE]);
   });
 
-  it('is made active again where its pool says so', () => {
+  it('is reactivated when its pool specifies that', () => {
     expect(changed({ availability: 'drain' }, { health: { undoManualDrain: true } })).toEqual([
       ...['availability is drain, declared active', 'active'],
       MINE,
@@ -91,7 +91,7 @@ describe('a node that somebody drained', () => {
   });
 });
 
-describe('managers that are to take no tasks', () => {
+describe('managers that are declared unschedulable', () => {
   const M1 = 'demo-managers-0001';
   const managers = (availability: 'Active' | 'Drain', member: Partial<Member>) => {
     const spec = { workers: { web: 1 }, spec: { managers: { count: 1, availability } } };
@@ -102,31 +102,31 @@ describe('managers that are to take no tasks', () => {
   };
   const drained = { availability: 'drain', labels: { ...ADMITTED('managers'), 'skep.availability': 'drain' } } as const;
 
-  it('are drained, with a label that says that it was not by hand', () => {
+  it('are drained, with a label that distinguishes this from a manual drain', () => {
     expect(managers('Drain', {})).toEqual([
       'skep.availability is missing, declared drain, availability is active, declared drain',
     ]);
     expect(managers('Drain', drained)).toEqual([]);
   });
 
-  it('are active again once that is declared', () => {
+  it('are reactivated once the spec declares them active', () => {
     expect(managers('Active', drained)).toEqual([
       'skep.availability is drain, not declared, availability is drain, declared active',
     ]);
   });
 });
 
-describe('a node is kept as declared', () => {
+describe('node drift is corrected', () => {
   const [managers, web] = aDesired(wish()).pools as readonly [DesiredPool, DesiredPool];
   const lost = { labels: {} };
   it.each<[string, DesiredPool, Partial<Member>, boolean]>([
-    ['once it was admitted', web, { labels: MINE }, true],
-    ['not while it is down', web, { labels: MINE, state: 'down' }, false],
-    ['not while it is on its way out', web, draining('web'), false],
-    ['not before it was admitted', web, JOINING, false],
-    ['when somebody paused it', web, { labels: MINE, availability: 'pause' }, true],
-    ['when it works and only lost its label', web, lost, true],
-    ['when it lost that as a manager', managers, { ...lost, ...asManager() }, true],
-    ['not when it is still to be a manager', managers, lost, false],
+    ['once the node is admitted', web, { labels: MINE }, true],
+    ['not while the node is down', web, { labels: MINE, state: 'down' }, false],
+    ['not while the node is being removed', web, draining('web'), false],
+    ['not before the node is admitted', web, JOINING, false],
+    ['when the node was paused manually', web, { labels: MINE, availability: 'pause' }, true],
+    ['when the node is in service and only lost its label', web, lost, true],
+    ['when a manager lost its label', managers, { ...lost, ...asManager() }, true],
+    ['not when the node awaits promotion', managers, lost, false],
   ])('%s', (_, pool, member, expected) => expect(isSettled(pool, aMember('n', member))).toBe(expected));
 });

@@ -34,7 +34,7 @@ const rotating = (at: Situation) => ({ ...at, swarm: { ...at.swarm, rootRotation
 
 const ROWS: readonly Row[] = [
   {
-    guard: 'nothing is changed while a machine manages a swarm that does not know it',
+    guard: 'changes nothing while a machine is a manager of a swarm that does not list it',
     at: engineOf(aSituation({ managers: 1, web: 2 }, { workers: { web: 1 } }), W1, {
       ...{ isManager: true, nodeId: 'elsewhere' as NodeId },
     }),
@@ -42,47 +42,56 @@ const ROWS: readonly Row[] = [
     held: 'IdentityConflict',
   },
   {
-    guard: 'a worker that somebody promoted and nobody reaches has its time, though it is too many',
+    guard: 'gives an unreachable, manually promoted worker its grace period, even though it is surplus',
     at: withMember(aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 0 } }), W1, {
       ...{ role: 'manager', manager: { leader: false, reachability: 'unreachable' } },
     }),
     never: 'demote',
   },
-  { guard: 'images are loaded while the swarm is silent', at: lacking, look: silent, steps: ['load-image'] },
-  { guard: 'a swarm that is not there yet is not gone', at: unborn(steady), look: noSwarm, steps: ['init-swarm'] },
+  { guard: 'loads images while the swarm is unreachable', at: lacking, look: silent, steps: ['load-image'] },
   {
-    guard: 'nobody is called mute before there is a swarm',
+    guard: 'does not treat a swarm that does not exist yet as lost',
+    at: unborn(steady),
+    look: noSwarm,
+    steps: ['init-swarm'],
+  },
+  {
+    guard: 'reports no engine as unreachable before a swarm exists',
     at: withMachine(unborn(steady), M1, { engine: null, createdAt: 1 }),
     look: noSwarm,
     never: 'init-swarm',
     waits: /./,
   },
-  { guard: 'what left with its machine leaves the list', at: withMore(steady, gone()), steps: ['remove-member'] },
   {
-    guard: 'a dead manager leaves raft first',
+    guard: 'removes a member that left with its machine from the node list',
+    at: withMore(steady, gone()),
+    steps: ['remove-member'],
+  },
+  {
+    guard: 'removes a dead manager from Raft first',
     at: withMore(steady, gone({ manager: { leader: false, reachability: 'unreachable' } })),
     never: 'remove-member',
   },
   {
-    guard: 'while the authority is rotated the down leave',
+    guard: 'removes down members during a CA rotation',
     at: rotating(withMore(steady, gone())),
     steps: ['remove-member'],
     held: 'MembershipUnsettled',
   },
   {
-    guard: 'so do those that are managers by role only: a swarm that went on with one manager still lists the others',
+    guard: 'removes managers by role only during a CA rotation, which a swarm still lists after force-new-cluster',
     at: rotating(withMore(steady, gone({ role: 'manager', manager: null }))),
     steps: ['remove-member'],
     held: 'MembershipUnsettled',
   },
   {
-    guard: 'one that is in raft does not',
+    guard: 'does not remove a Raft member during a CA rotation',
     at: rotating(withMore(steady, gone({ role: 'manager', manager: { leader: false, reachability: 'unreachable' } }))),
     steps: [],
     held: 'MembershipUnsettled',
   },
   {
-    guard: 'nor one that somebody wants to keep',
+    guard: 'does not remove a held member during a CA rotation',
     at: rotating(
       withMore(steady, gone({ role: 'manager', manager: null, labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } })),
     ),
@@ -90,18 +99,18 @@ const ROWS: readonly Row[] = [
     held: 'MembershipUnsettled',
   },
   {
-    guard: 'not in a swarm that is another',
+    guard: 'does not remove members of another swarm during a CA rotation',
     at: withRecord(withMore(steady, gone()), { swarmId: 'other' as never }),
     steps: [],
     held: 'IdentityConflict',
   },
   {
-    guard: 'one that is too many and has just joined is demoted, not admitted too',
+    guard: 'demotes a surplus manager that has just joined, and does not also admit it',
     at: withMember(aSituation({ managers: 2 }, { managers: 1 }), 'demo-managers-0002', JOINING),
     steps: ['demote'],
   },
   {
-    guard: 'what is stopped is started before it is put right',
+    guard: 'starts a stopped machine before correcting its drift',
     at: withMember(withMachine(steady, W1, STOPPED), W1, draining('web')),
     steps: ['write-record', 'start-machine'],
   },
@@ -110,18 +119,18 @@ const ROWS: readonly Row[] = [
 describe('a batch', () => {
   it.each(ROWS)('$guard', checkRow);
 
-  it('holds nothing while there is no swarm yet', () => {
+  it('has no holds before a swarm exists', () => {
     const mute = withMachine(unborn(steady), M1, { engine: null, createdAt: 1 });
     for (const at of [unborn(steady), mute])
       expect(planCluster(at.declared, seen(at, noSwarm), FACTS).holds).toEqual([]);
   });
 
-  it('takes the swarm for ours that the record does not name yet', () => {
+  it('treats a swarm that is not on the record yet as its own', () => {
     const at = withRecord(steady, { swarmId: null });
     expect(planCluster(at.declared, seen(at), FACTS).holds).toEqual([]);
   });
 
-  it('takes no manager for a stranger whose engine cannot say who it is', () => {
+  it('does not treat a manager as unmanaged when its engine cannot report its ID', () => {
     const mute = engineOf(aSituation({ managers: 3 }, { managers: 3 }), 'demo-managers-0003', {
       ...{ isManager: true, nodeId: null, swarm: 'pending' },
     });
@@ -129,7 +138,7 @@ describe('a batch', () => {
     expect(planCluster(at.declared, seen(at), FACTS).holds).toEqual([]);
   });
 
-  it('removes without force who left with its machine', () => {
+  it('removes a member without force when it left with its machine', () => {
     const at = withMore(steady, gone());
     const plan = planCluster(at.declared, seen(at), FACTS);
     expect(plan).toMatchObject({
@@ -138,7 +147,7 @@ describe('a batch', () => {
     });
   });
 
-  it('does not change one member twice: the second change would meet another version of it', () => {
+  it('does not update a member twice, because the second update would have a stale version', () => {
     const three = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 } });
     const promoted = { role: 'manager', manager: { leader: false, reachability: 'reachable' }, labels: {} } as const;
     const wrong = { ...promoted, labels: { ...ADMITTED('web'), 'skep.zone': 'wrong' } };
@@ -151,7 +160,7 @@ describe('a batch', () => {
   });
 });
 
-it('a member whose machine is gone is named as what a rotation waits for, also while a new leader has not heard of it', () => {
+it('a member whose machine is gone is reported as blocking a CA rotation, even before a new leader knows its state', () => {
   const at = rotating(withMore(steady, gone({ state: 'unknown' })));
   const { holds } = planCluster(at.declared, seen(at), FACTS);
   expect(holds).toMatchObject([{ release: expect.stringContaining('if demo-web-gone never returns') }]);

@@ -15,15 +15,15 @@ const on = (over: Partial<ClusterRecord>) => plannersView(aSituation({}, {}), { 
 const again = (count: number, agoMs: number) =>
   correctWithBackoff(difference, on({ applied, corrections: { 'node x': { count, at: START - agoMs } } }));
 
-describe('what differs', () => {
-  it('is put right at once, and told', () => {
+describe('drift', () => {
+  it('is corrected immediately, and reported', () => {
     expect(correctWithBackoff(difference, on({ applied }))).toEqual({
       ...{ steps: [step], holds: [], waits: [], corrected: ['node x'] },
       drift: [{ what: 'node x', difference: 'tier is db, rack is 7', answer: 'put right', count: 0 }],
     });
   });
 
-  it('is no drift before all was as declared', () => {
+  it('is not reported as drift before the cluster first matched its spec', () => {
     expect(correctWithBackoff(difference, on({ applied: { specHash: 'another', labels: {} } }))).toMatchObject({
       steps: [step],
       drift: [],
@@ -36,7 +36,7 @@ describe('what differs', () => {
     [1, 300, 700],
     [3, 1_000, 3_000],
     [20, 60_000, 240_000],
-  ])('that was put right %i times, the last time %i ms ago, waits %i ms', (count, agoMs, recheckMs) => {
+  ])('that was corrected %i times, most recently %i ms ago, waits %i ms', (count, agoMs, recheckMs) => {
     const found = again(count, agoMs);
     expect(found).toMatchObject({ steps: [], corrected: [], waits: [{ recheckMs }], drift: [{ count }] });
     expect(found.drift[0]?.answer).toMatch(`it came back ${count} times`);
@@ -47,13 +47,13 @@ describe('what differs', () => {
     [3, 4_000],
     [20, 300_000],
     [20, -1],
-  ])('that was put right %i times is so again after %i ms', (count, agoMs) => {
+  ])('that was corrected %i times is corrected again after %i ms', (count, agoMs) => {
     expect(again(count, agoMs)).toMatchObject({ steps: [step], waits: [] });
   });
 });
 
-describe('the count of corrections', () => {
-  it('rises, and is forgotten after ten minutes without one', () => {
+describe('the correction count', () => {
+  it('increases, and resets after ten minutes without a correction', () => {
     const before = { a: { count: 2, at: START - 5 }, b: { count: 9, at: START - 600_000 }, c: { count: 1, at: START } };
     expect(correctionsAfter(before, ['a', 'd'], START)).toEqual({
       ...{ a: { count: 3, at: START }, c: { count: 1, at: START }, d: { count: 1, at: START } },

@@ -53,7 +53,7 @@ const ended = (at: Situation): Situation => {
   return { ...at, swarm: { ...at.swarm, tasks } };
 };
 
-describe('a node that has to go', () => {
+describe('a node that is due for removal', () => {
   it.each<[string, () => string, string]>([
     ['is drained first', () => leaving(base, W1), 'set-node'],
     [
@@ -62,55 +62,59 @@ describe('a node that has to go', () => {
       `${W1} is removed once it is out of raft`,
     ],
     [
-      'leaves the list by force when it was promoted and went down before it reached raft',
+      'is removed from the node list by force when it was promoted and went down before joining Raft',
       () => leaving(withMember(base, W1, { ...PROMOTED, ...DOWN }), W1),
       'remove-member',
     ],
     [
-      'is then left alone where a person wants that',
+      'is left alone after a failed promotion when it has skep.hold',
       () => leaving(withMember(base, W1, { ...PROMOTED, ...DOWN, labels: { 'skep.hold': 'mine' } }), W1),
       'Paused',
     ],
     [
-      'is then kept for the data on it',
+      'is retained for its local data after a failed promotion',
       () => leaving(holding(withMember(base, W1, { ...PROMOTED, ...DOWN }), ['/data']), W1),
       'LocalDataHeld',
     ],
     [
-      'is then not kept where data may be discarded',
+      'is not retained after a failed promotion when its data may be discarded',
       () => leaving(holding(withMember(base, W1, { ...PROMOTED, ...DOWN }), ['/data']), W1, {}, careless),
       'remove-member',
     ],
-    ['goes when it joined and was never admitted', () => leaving(withMember(base, W1, JOINING), W1), 'remove-machine'],
     [
-      'is drained when somebody made it active before',
+      'is removed when it joined and was never admitted',
+      () => leaving(withMember(base, W1, JOINING), W1),
+      'remove-machine',
+    ],
+    [
+      'is drained when it was activated manually before admission',
       () => leaving(withMember(base, W1, { labels: {} }), W1),
       'set-node',
     ],
     [
-      'goes when all that ran there before it was admitted has ended',
+      'is removed when all tasks that ran there before admission have exited',
       () => leaving(ended(holding(withMember(base, W1, JOINING), [])), W1),
       'remove-machine',
     ],
     [
-      'is drained when it works already, before it was admitted',
+      'is drained when it already runs tasks before admission',
       () => leaving(holding(withMember(base, W1, JOINING), []), W1),
       'set-node',
     ],
     [
-      'goes when its engine fell silent and the swarm calls it down',
+      'is removed when its engine is unreachable and the swarm reports it as down',
       () => leaving(withMember(withMachine(base, W1, { engine: null }), W1, { ...draining('web'), ...DOWN }), W1),
       'remove-machine',
     ],
     [
-      'goes when it stopped after its drain',
+      'is removed when it stopped after its drain',
       () => leaving(withMember(withMachine(base, W1, STOPPED), W1, draining('web')), W1),
       'remove-machine',
     ],
   ])('%s', (_, done, expected) => expect(done()).toBe(expected));
 });
 
-describe('a machine that has to go and names no member', () => {
+describe('a machine that is due for removal and reports no member ID', () => {
   const aged = (minutes: number) => withMachine(base, W1, { createdAt: START - minutes * 60_000 });
   /** How long a startup of a worker, and of others, may take. */
   const patient = (web: number, others: number): Desired =>
@@ -124,39 +128,55 @@ describe('a machine that has to go and names no member', () => {
   it.each<[string, () => string, string]>([
     ['stays while it joins', () => leaving(pending(base), W1), `${W1} is still joining`],
     [
-      'goes when that took longer than its pool may',
+      'is removed when its join exceeds the startup timeout of its pool',
       () => leaving(pending(aged(5)), W1, {}, patient(5, 60)),
       'remove-machine',
     ],
-    ['stays until then', () => leaving(pending(aged(5)), W1, {}, patient(6, 1)), `${W1} is still joining`],
     [
-      'stays as long as a manager may, where its pool is gone',
+      'stays until the startup timeout',
+      () => leaving(pending(aged(5)), W1, {}, patient(6, 1)),
+      `${W1} is still joining`,
+    ],
+    [
+      'stays until the startup timeout of the managers when its pool is gone',
       () => leaving(pending(aged(9)), W1, {}, aDesired({ managers: 3 })),
       `${W1} is still joining`,
     ],
-    ['goes then', () => leaving(pending(aged(10)), W1, {}, aDesired({ managers: 3 })), 'remove-machine'],
-    ['goes when that is why it is replaced', () => leaving(pending(base), W1, replaced), 'remove-machine'],
-    ['goes when it left', () => leaving(unnamed(DOWN), W1), 'remove-machine'],
-    ['stays until the one of its name is down', () => leaving(unnamed({}), W1), `a member named ${W1} is not down yet`],
     [
-      'stays while it is silent and two bear its name',
+      'is removed after the startup timeout of the managers when its pool is gone',
+      () => leaving(pending(aged(10)), W1, {}, aDesired({ managers: 3 })),
+      'remove-machine',
+    ],
+    [
+      'is removed when the failed join is why it is replaced',
+      () => leaving(pending(base), W1, replaced),
+      'remove-machine',
+    ],
+    ['is removed when it left the swarm', () => leaving(unnamed(DOWN), W1), 'remove-machine'],
+    [
+      'stays until the member with its name is down',
+      () => leaving(unnamed({}), W1),
+      `a member named ${W1} is not down yet`,
+    ],
+    [
+      'stays while it is unreachable and two members have its name',
       () => leaving(withMore(withMachine(base, W1, { engine: null }), aMember('twin', { hostname: W1 })), W1),
       `the engine of ${W1} does not answer`,
     ],
     [
-      'stays while one of its name is in raft',
+      'stays while a member with its name is in Raft',
       () => leaving(unnamed({ ...DOWN, ...UNREACHABLE }), W1),
       'MembershipUnsettled',
     ],
     [
-      'stays while it takes itself for a manager',
+      'stays while it considers itself a manager',
       () => leaving(engineOf({ ...base, swarm: { ...base.swarm, members: [] } }, W1, { isManager: true }), W1),
       'MembershipUnsettled',
     ],
   ])('%s', (_, done, expected) => expect(done()).toBe(expected));
 });
 
-describe('a node that is replaced', () => {
+describe('a node that is being replaced', () => {
   const demoted = withMember(base, M3, { ...DEMOTED, ...DOWN });
   const full = withMember(aSituation({ managers: 4, web: 2 }, {}), M3, { ...DEMOTED, ...DOWN });
   const weak = withMember(full, 'demo-managers-0002', UNREACHABLE);
@@ -168,25 +188,29 @@ describe('a node that is replaced', () => {
       'LocalDataHeld',
     ],
     [
-      'goes with it where its pool discards that',
+      'is removed with its local data when its pool discards that',
       () => leaving(holding(withMember(base, W1, DOWN), ['pg']), W1, replaced, careless),
       'remove-machine',
     ],
     [
-      'goes when it is a worker, whatever managers lack',
+      'is removed when it is a worker, even if managers are missing',
       () => leaving(withMember(weak, W1, DOWN), W1, replaced),
       'remove-machine',
     ],
-    ['stays as a manager until there are as many as declared', () => leaving(demoted, M3, replaced), wait],
-    ['goes then', () => leaving(full, M3, replaced), 'remove-machine'],
+    ['stays as a manager until the declared number of managers exist', () => leaving(demoted, M3, replaced), wait],
+    [
+      'is removed as a manager once the declared number of managers exist',
+      () => leaving(full, M3, replaced),
+      'remove-machine',
+    ],
     ['stays as a manager while another is unreachable', () => leaving(weak, M3, replaced), wait],
     [
-      'stays while the machine of another is stopped, which the swarm may not know yet',
+      'stays while the machine of another manager is stopped, which the swarm may not know yet',
       () => leaving(withMachine(full, 'demo-managers-0002', STOPPED), M3, replaced),
       wait,
     ],
     [
-      'goes as a manager that never joined',
+      'is removed as a manager that never joined',
       () =>
         leaving(
           engineOf({ ...base, swarm: { ...base.swarm, members: [] } }, M3, {
@@ -200,14 +224,14 @@ describe('a node that is replaced', () => {
       'remove-machine',
     ],
     [
-      'goes as a manager that was never admitted',
+      'is removed as a manager that was never admitted',
       () => leaving(withMember(base, M3, { ...DEMOTED, ...JOINING }), M3, replaced),
       'remove-machine',
     ],
   ])('%s', (_, done, expected) => expect(done()).toBe(expected));
 });
 
-it('of two replaced managers both go when only one place is free: the last server may be one of them', () => {
+it('two replaced managers are both removed when only one slot is free, because one of them may be the last available server', () => {
   const ids = ['demo-managers-0002', M3];
   const out = (managers: number): string => {
     const at = ids.reduce((each, id) => withMember(each, id, DEMOTED), aSituation({ managers, web: 2 }, {}));
@@ -224,11 +248,11 @@ it('of two replaced managers both go when only one place is free: the last serve
   expect(out(5)).toMatch(/^(demo-managers-000. is removed once another manager has replaced it,?){2}$/);
 });
 
-describe('a drain that nobody wants any more', () => {
+describe('a drain that is no longer needed', () => {
   const undone = (member: Partial<Member>, wish = desired) =>
     planDrainCancellations(nodes(withMember(base, W1, member), wish));
 
-  it('is undone: the node is as its pool has it, without our marks', () => {
+  it('is undone, which restores the pool settings and removes the skep drain labels', () => {
     const labels = { ...draining('web').labels, mine: 'yes' };
     expect(undone({ availability: 'drain', labels })).toMatchObject([
       { kind: 'set-node', node: `n-${W1}`, availability: 'active' },
@@ -238,17 +262,17 @@ describe('a drain that nobody wants any more', () => {
   });
 
   it.each<[string, Partial<Member>, Desired]>([
-    ['none of ours', { availability: 'drain' }, desired],
+    ['not a skep drain', { availability: 'drain' }, desired],
     [
-      'of a node with skep.hold',
+      'on a node with skep.hold',
       { ...draining('web'), labels: { ...draining('web').labels, 'skep.hold': 'mine' } },
       desired,
     ],
-    ['of a pool that is not declared any more', draining('web'), aDesired({ managers: 3 })],
+    ['in a pool that is no longer declared', draining('web'), aDesired({ managers: 3 })],
   ])('is left alone when it is %s', (_, member, wish) => expect(undone(member, wish)).toEqual([]));
 });
 
-it('pauses nodes that go together before it drains them, where a task could use up its restart attempts by moving twice', () => {
+it('nodes that are removed together are paused before the drain when moving twice could exhaust the restart attempts of a task', () => {
   const W2 = 'demo-web-0002';
   const drains = (restartMaxAttempts: number, at = aSituation({ managers: 3, web: 3 }, {})) => {
     const services = [aService('shop', { restartMaxAttempts })];

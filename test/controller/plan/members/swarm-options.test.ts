@@ -10,7 +10,7 @@ const desired = aDesired({ spec: { swarm: { taskHistoryLimit: 3, dispatcherHeart
 const optionsOf = (swarm: SwarmView) =>
   planOptions(plannersView(aSituation({}, {}), { desired, record: aRecord(), swarm }), swarm);
 
-it('options of the living swarm are put right all at once, at the version seen, and it is said what differed', () => {
+it('swarm options are corrected in one update at the observed version, and the differences are reported', () => {
   const why =
     'taskHistoryLimit is 5, declared 3, dispatcherHeartbeat is 5s, declared 7s, certExpiry is 90d, declared 30d';
   expect(optionsOf(aSwarm({ version: 12 }))).toEqual({
@@ -26,7 +26,7 @@ it('options of the living swarm are put right all at once, at the version seen, 
   });
 });
 
-it('options that are as declared are left alone', () => {
+it('swarm options that match the spec are left alone', () => {
   const { steps, corrected } = optionsOf(aSwarm({ options: desired.swarmOptions }));
   expect([steps, corrected]).toEqual([[], []]);
 });

@@ -15,25 +15,25 @@ function takenFor(over: Partial<Member>, change: (at: Situation) => Situation = 
 
 const withoutMachine = (id: string) => (at: Situation) => ({ ...at, machines: at.machines.filter((m) => m.id !== id) });
 
-describe('a member that the swarm calls unknown', () => {
-  it('is taken for down when its machine is gone', () => {
+describe('a member that the swarm reports as unknown', () => {
+  it('is treated as down when its machine is gone', () => {
     expect(takenFor({ state: 'unknown' })).toBe('down');
   });
 
-  it('stays unknown while its machine is there, or was not seen into', () => {
+  it('stays unknown while its machine exists or could not be inspected', () => {
     expect(takenFor({ state: 'unknown' }, (at) => at)).toBe('unknown');
     const silent = (at: Situation) => ({ ...at, machines: at.machines.map((m) => ({ ...m, engine: null })) });
     expect(takenFor({ state: 'unknown' }, silent)).toBe('unknown');
   });
 
-  it('stays unknown as a manager, in raft or wanted there: raft has its own word', () => {
+  it('stays unknown when it is a manager or being promoted, because Raft tracks its reachability', () => {
     const manager = { leader: false, reachability: 'unreachable' } as const;
     expect(takenFor({ state: 'unknown', role: 'manager', manager })).toBe('unknown');
     expect(takenFor({ state: 'unknown', role: 'worker', manager })).toBe('unknown');
     expect(takenFor({ state: 'unknown', role: 'manager', manager: null })).toBe('unknown');
   });
 
-  it('is the only one that is taken so: what is ready and gone stays ready until the swarm says otherwise', () => {
+  it('is the only kind treated as down: a ready member without a machine stays ready until the swarm reports otherwise', () => {
     expect(takenFor({ state: 'ready' })).toBe('ready');
     const other = (at: Situation) => withMember(withoutMachine(W2)(at), 'demo-web-0001', { state: 'unknown' });
     expect(takenFor({ state: 'ready' }, other)).toBe('ready');

@@ -56,7 +56,7 @@ async function aDatabase(failpoint: Failpoint = noFailpoint, sharers: readonly s
 }
 
 describe('a move', () => {
-  it('ends where it began when somebody calls it off, or the new node takes no tasks', async () => {
+  it('returns to the source node when it is canceled or the destination is unschedulable', async () => {
     const { keeper, w1, w2, ask, until, service, told } = await aDatabase();
     const here = { replicas: 1, constraints: [`node.hostname==${w1}`] };
     ask(w2);
@@ -100,7 +100,7 @@ describe('a move', () => {
     expect(await service()).toMatchObject({ replicas: 0 });
   });
 
-  it('repeats the final copy as new work when the service was updated meanwhile', async () => {
+  it('repeats the final copy as a new operation when the service was updated meanwhile', async () => {
     const { keeper, w1, w2, ask, until } = await aDatabase();
     const workId = async () => (await recordOf(keeper)).backups?.work?.id;
     ask(w2);
@@ -113,7 +113,7 @@ describe('a move', () => {
     expect(await workId()).not.toBe(first);
   });
 
-  it('leaves no service stopped when somebody pauses skep', async () => {
+  it('leaves no service stopped when the cluster is paused', async () => {
     const { keeper, w1, w2, ask, until, service } = await aDatabase();
     ask(w2);
     await until('last-copy');
@@ -145,7 +145,7 @@ describe('a move', () => {
     expect(volumeOn(w2)?.hasUntil).toBeGreaterThanOrEqual(volumeOn(w1)?.wroteAt ?? Number.POSITIVE_INFINITY);
   });
 
-  it('is told once in the history, with the time that the service was away', async () => {
+  it('is reported once in the history, with the downtime of the service', async () => {
     const { keeper, w1, w2, ask, until, told } = await aDatabase();
     ask(w2);
     await until('over');
@@ -154,7 +154,7 @@ describe('a move', () => {
     expect(told()).toEqual({ done: [said], logged: [said] });
   });
 
-  it('takes along who uses the same volume, and never lets two nodes write, though the controller is killed at each step', async () => {
+  it('includes services that share the volume, and never lets two nodes write, even if the controller is killed at each step', async () => {
     const deaths = new Set<string>();
     let phase = (): string | undefined => undefined;
     const { keeper, w1, w2, ask, until, services } = await aDatabase(
@@ -185,7 +185,7 @@ describe('a move', () => {
     expect(volumeOn(w2)?.hasUntil).toBeGreaterThanOrEqual(volumeOn(w1)?.wroteAt ?? Number.POSITIVE_INFINITY);
   });
 
-  it('gives all of them back to the old node when it is called off', async () => {
+  it('returns all services that share the volume to the source node when it is canceled', async () => {
     const { keeper, w1, w2, ask, until, services } = await aDatabase(noFailpoint, ['cron']);
     ask(w2);
     await until('last-bring');
@@ -197,7 +197,7 @@ describe('a move', () => {
     expect(await services()).toMatchObject([here, here]);
   });
 
-  it('is called off when another service begins to use the volume', async () => {
+  it('is canceled when another service starts using the volume', async () => {
     const { keeper, w1, w2, ask, until, services } = await aDatabase();
     ask(w2);
     await until('bring');
@@ -210,7 +210,7 @@ describe('a move', () => {
     ]);
   });
 
-  it('that is called off puts what the new node had of its own where no later move builds on it', async () => {
+  it("sets aside the destination's own data when it is canceled, so that no later move builds on it", async () => {
     const { keeper, w1, w2, ask, until } = await aDatabase();
     const constraints = [`node.hostname==${w2}`];
     await keeper.acts.deployService(keeper.cluster, { name: 'old', replicas: 1, localData: ['pg'], constraints });
@@ -227,7 +227,7 @@ describe('a move', () => {
     expect(work).toMatchObject({ machine: w2, act: { kind: 'aside', mark: expect.stringMatching(/^_before_/) } });
   });
 
-  it('does not begin the standstill without its store', async () => {
+  it('does not stop the service while the repository is unavailable', async () => {
     const { store, w2, ask, until, service } = await aDatabase();
     store.isSilent = true;
     ask(w2);
@@ -236,13 +236,13 @@ describe('a move', () => {
   });
 });
 
-describe('a service that somebody sends to the new node by hand', () => {
+describe('a service that is manually rescheduled to the destination node', () => {
   const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
   const move: Move = { ...common, phase: 'copy', since: 0, roundAt: 0, rounds: 0, failures: 0 };
   const service = { version: 2, home: 'w2', replicas: 1 };
   const sight = { now: 1, service, others: {}, tasks: [], result: null, obstacle: null };
 
-  it('keeps its data where it was', () => {
+  it('leaves its data on the source node', () => {
     expect(planMove(move, sight).next).toMatchObject({
       phase: 'over',
       why: 'the service was pinned to w2 during the move',
@@ -250,15 +250,15 @@ describe('a service that somebody sends to the new node by hand', () => {
     expect(planMove({ ...move, phase: 'start', isWhole: true }, sight).next.phase).toBe('aside');
   });
 
-  it('is kept on the new node once it runs there, when somebody lets it run anywhere', () => {
+  it('stays pinned to the destination once it runs there, even if its constraint is removed', () => {
     const anywhere = { ...sight, service: { ...service, home: null } };
     expect(planMove({ ...move, phase: 'aside', isWhole: true }, anywhere).place).toEqual({ home: 'w2' });
     expect(planMove({ ...move, phase: 'start', isWhole: true }, anywhere).place).toEqual({ home: 'w1' });
   });
 });
 
-describe('a last copy that ends well and does not say which it is', () => {
-  it('is made again: the one before it lacks the last rows', () => {
+describe('a final copy that succeeds without reporting its snapshot', () => {
+  it('is repeated, because the previous copy lacks the latest rows', () => {
     const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
     const copied = { id: 'while-it-ran', bytes: 1 };
     const move: Move = {
@@ -277,7 +277,7 @@ describe('a last copy that ends well and does not say which it is', () => {
   });
 });
 
-describe('a volume that a move put aside', () => {
+describe('a volume that a move set aside', () => {
   const { member, machine } = aNode('web', 1);
   const thing = { kind: 'volume', name: 'pg' } as const;
   const seen = anInfrastructure([{ ...aMachine(machine.id), ...machine, things: [thing] }]);
@@ -287,7 +287,7 @@ describe('a volume that a move put aside', () => {
     return withoutOutdated(seen, swarm, record).machines[0]?.things?.[0]?.kind;
   };
 
-  it('keeps no node, as long as its service has its home elsewhere', () => {
+  it('does not block node removal while its service is pinned elsewhere', () => {
     expect(kindWith(['node.hostname==w9'])).toBe('free');
     expect(kindWith([`node.hostname==${member.hostname}`])).toBe('volume');
     expect(kindWith([]), 'it may come back').toBe('volume');

@@ -230,8 +230,8 @@ function aWorld(seed: number, names: readonly string[]) {
 describe('a move of a service with its data', () => {
   it.each([
     ['alone', ['shop_db']],
-    ['with others that use its volume', ['shop_db', 'shop_cron', 'shop_web']],
-  ])('loses no row and never lets two nodes write, whatever dies, is late or comes twice: %s', (_, names) => {
+    ['with other services that share its volume', ['shop_db', 'shop_cron', 'shop_web']],
+  ])('loses no row and never lets two nodes write, despite crashes, delays and duplicates: %s', (_, names) => {
     let moved = 0;
     for (let seed = 1; seed <= 150; seed += 1) {
       const world = aWorld(seed, names);

@@ -41,17 +41,17 @@ function done(at: Situation, ...faults: readonly TrackedFault[]): readonly (read
 }
 const answerTo = (at: Situation, fault: TrackedFault) => planWith(at, { faults: [fault] }).unreached?.[0]?.answer;
 
-describe('a service whose name is lost', () => {
+describe('a service whose DNS record is missing', () => {
   const api = lostName('api');
   const RESTARTED = [[], ['restart api']];
 
-  it('restarts once that is on the record, and no other one with it', () => {
+  it('is restarted once the restart is recorded, and no other service is', () => {
     expect(done(aShop(), api, lostName('a'))).toEqual(RESTARTED);
     expect(done(restarted(aShop(), 61, 'api', 'a', 'b'), api)).toEqual(RESTARTED);
     expect(done(restarted(aShop(), 5, 'a', 'b'), api)).toEqual(RESTARTED);
   });
 
-  it('waits for a window, unless no node finds any task of it', () => {
+  it('waits for a maintenance window, unless no node resolves any of its tasks', () => {
     const everywhere = { servers: aShop().swarm.members.map(({ id }) => id) };
     expect(done(aShop(CLOSED), lostName('api', everywhere)).flat()).toEqual([]);
     expect(answerTo(aShop(CLOSED), api)).toMatch(/in the next maintenance window/);
@@ -60,39 +60,39 @@ describe('a service whose name is lost', () => {
 
   const others = (over: Partial<TrackedFault> = {}) => ['a', 'b', 'c'].map((name) => lostName(name, over));
   it.each<[string, Situation, (readonly TrackedFault[])?]>([
-    ['the document does not say Mend', aShop({})],
-    ['too few looks have shown that', aShop(), [lostName('api', { looks: 2 })]],
-    ['its servers have not answered the last look', aShop(), [lostName('api', { isUnheard: true })]],
-    ['it has data on a disk', aShop(MEND, { api: { localData: ['data'] } })],
-    ['it carries skep.drain=wait', aShop(MEND, { api: { labels: { 'skep.drain': 'wait' } } })],
+    ['the spec does not specify Mend', aShop({})],
+    ['too few probes have confirmed the fault', aShop(), [lostName('api', { looks: 2 })]],
+    ['its servers did not respond to the last probe', aShop(), [lostName('api', { isUnheard: true })]],
+    ['it has local data', aShop(MEND, { api: { localData: ['data'] } })],
+    ['it has skep.drain=wait', aShop(MEND, { api: { labels: { 'skep.drain': 'wait' } } })],
     ['it is being updated', aShop(MEND, { api: { updating: true } })],
     ['it is a job', aShop(MEND, { api: { mode: 'replicated-job' } })],
     ['it restarted within the hour', restarted(aShop(), 59, 'api')],
     ['three others restarted within the hour', restarted(aShop(), 59, 'a', 'b', 'c')],
-    ['the one before still restarts', restarted(aShop(MEND, { a: { updating: true } }), 5, 'a')],
-    ['Docker does not say yet that the one before restarts', restarted(aShop(), 0.01, 'a')],
-    ['four services have lost their names', aShop(), [api, ...others()]],
-    ['three more have begun to lose theirs', aShop(), [api, ...others(YOUNG)]],
-    ['packets get lost', aShop(), [api, aFault('PacketsLost', [W2])]],
-    ['packets have begun to get lost', aShop(), [api, aFault('PacketsLost', [W2], YOUNG)]],
-    ['a node is away', withMember(aShop(), W1, { state: 'down' })],
+    ['the previous service is still restarting', restarted(aShop(MEND, { a: { updating: true } }), 5, 'a')],
+    ['Docker does not report the restart of the previous service yet', restarted(aShop(), 0.01, 'a')],
+    ['four services have missing DNS records', aShop(), [api, ...others()]],
+    ['three more services have started losing DNS records', aShop(), [api, ...others(YOUNG)]],
+    ['there is packet loss', aShop(), [api, aFault('PacketsLost', [W2])]],
+    ['packet loss has just started', aShop(), [api, aFault('PacketsLost', [W2], YOUNG)]],
+    ['a node is down', withMember(aShop(), W1, { state: 'down' })],
   ])('does not restart when %s', (_, at, faults = [api]) => {
     expect(done(at, ...faults).flat()).toEqual([]);
   });
 
-  it('is left to a person, with the command, when its restart did not help', () => {
+  it('is left to an operator, with the command to run, when its restart did not help', () => {
     expect(answerTo(restarted(aShop(), 5, 'api'), api)).toMatch(
       /^restart the service's tasks.* service update --force api$/,
     );
   });
 
-  it('is left to a person too when its restart was noted, and skep was away before it began', () => {
+  it('is left to an operator when its restart was recorded but skep went down before starting it', () => {
     const noted = withRecord(aShop(), { renewals: [{ service: 'service-api', forceUpdate: 0, at: START - MINUTE }] });
     expect(done(noted, api).flat()).toEqual([]);
     expect(answerTo(noted, api)).toMatch(/^restart the service's tasks/);
   });
 
-  it('is bound to its data before a person restarts it', () => {
+  it('is pinned to its data before an operator restarts it', () => {
     const data = { localData: ['data'] };
     expect(answerTo(aShop(MEND, { api: data }), api)).toMatch(
       /--constraint-add node.hostname==demo-web-0002 api; then restart the service's tasks.* --force api$/,
@@ -102,25 +102,25 @@ describe('a service whose name is lost', () => {
   });
 });
 
-describe('a way that is lost', () => {
+describe('a missing FDB entry', () => {
   const entry = { network: 'shop', address: '10.0.1.3', server: nodeOf(W2), via: '192.0.2.3', is: 'no-way' } as const;
   const way = aFault('WayLost', [W1], { entries: [{ ...entry, on: nodeOf(W1) }] });
   const held = withMember(aShop(), W1, { labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } });
 
-  it('is put right at once, also outside of windows, and not again before the next look', () => {
+  it('is repaired immediately, even outside maintenance windows, and not again before the next probe', () => {
     expect(done(aShop(CLOSED), way)).toEqual([[`mend ${W1}`], []]);
   });
 
   it.each<[string, Situation, TrackedFault?]>([
-    ['the document does not say Mend', aShop({})],
-    ['too few looks have shown that', aShop(), { ...way, looks: 2 }],
-    ['its server does not answer', withMachine(aShop(), W1, { engine: null })],
-    ['its server carries skep.hold', held],
-  ])('stays so when %s', (_, at, fault = way) => {
+    ['the spec does not specify Mend', aShop({})],
+    ['too few probes have confirmed the fault', aShop(), { ...way, looks: 2 }],
+    ['its server is unreachable', withMachine(aShop(), W1, { engine: null })],
+    ['its server has skep.hold', held],
+  ])('is not repaired when %s', (_, at, fault = way) => {
     expect(done(at, fault).flat()).toEqual([]);
   });
 
-  it('is left to a person on a server that carries skep.hold', () => {
+  it('is left to an operator on a server with skep.hold', () => {
     expect(answerTo(aShop(), way)).toBe('skep puts that right');
     expect(answerTo(held, way)).toMatch(/^restart the tasks/);
   });

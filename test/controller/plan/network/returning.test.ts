@@ -19,21 +19,21 @@ const changes = (at: Situation, network: Partial<NetworkView>): readonly string[
     step.kind === 'set-node' ? `${step.hostname} ${step.availability}` : [],
   );
 
-describe('a server that is up to date, and still drained', () => {
+describe('an upgraded server that is still drained', () => {
   const labels = { ...ADMITTED('web'), 'skep.intent': 'replace:1' };
   const back = inRollout(withMember(threeServers(), W1, { availability: 'drain', labels }));
   const closed = aFault('PacketsLost', [W1]);
 
   it.each<[string, Situation, Partial<NetworkView>]>([
-    ['its network carries', back, {}],
-    ['packets get lost between others', back, { faults: [aFault('PacketsLost', [M1, W2])] }],
-    ['its packets got lost before the rollout', inRollout(back, closed.key), { faults: [closed] }],
-    ['an operator says so', withNow(back), { faults: [closed] }],
-  ])('takes tasks when %s', (_, at, network) => {
+    ['its network works', back, {}],
+    ['there is packet loss only between other servers', back, { faults: [aFault('PacketsLost', [M1, W2])] }],
+    ['it had packet loss before the rollout', inRollout(back, closed.key), { faults: [closed] }],
+    ['an operator requests it', withNow(back), { faults: [closed] }],
+  ])('is reactivated when %s', (_, at, network) => {
     expect(changes(at, network)).toEqual([`${W1} active`]);
   });
 
-  it('takes none before it was asked, nor after a single look that its packets did not pass', () => {
+  it('is not reactivated before it is probed, or after a single probe with packet loss', () => {
     expect(changes(back, { asked: [] })).toEqual([]);
     expect(changes(back, { faults: [{ ...closed, ...YOUNG }] })).toEqual([]);
     expect(planWith(back, { faults: [{ ...closed, ...YOUNG }] }).holds).toEqual([]);
@@ -53,13 +53,13 @@ describe('the next server of a rollout', () => {
   const begins = (at: Situation, network: Partial<NetworkView>): boolean =>
     changes(at, network).includes(`${W2} drain`);
 
-  it('waits while a service is not reached, unless that was so before', () => {
+  it('waits while a service is unreachable, unless it already was before the rollout', () => {
     expect(begins(stale, {})).toBe(true);
     expect(begins(stale, { faults: [api] })).toBe(false);
     expect(begins(inRollout(stale, api.key), { faults: [api] })).toBe(true);
   });
 
-  it('waits for the one before, until that takes tasks', () => {
+  it('waits until the previous server is reactivated', () => {
     const labels = { ...ADMITTED('web'), 'skep.intent': 'replace:1' };
     expect(changes(withMember(stale, W1, { availability: 'drain', labels }), { asked: [] })).toEqual([]);
   });

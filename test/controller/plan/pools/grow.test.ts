@@ -16,26 +16,26 @@ const zones = (over: Partial<GrowthRequest>) =>
   grown({ ...over, machines: [...managers, ...(over.machines ?? [])] }).flatMap((s) => s.machines.map((m) => m.zone));
 const first = 'demo-managers-first' as MachineId;
 
-describe('machines that pools lack', () => {
-  it('are made all at once', () => {
+describe('missing machines', () => {
+  it('are all created at once', () => {
     expect(grown({}).map(({ pool, count, machines }) => [pool, count, machines.length])).toEqual([
       ['managers', 3, 3],
       ['web', 4, 4],
     ]);
   });
 
-  it('go where the fewest of their pool are, the first zone first', () => {
+  it('are placed in the zone with the fewest machines of their pool, preferring the first zone', () => {
     expect(zones({})).toEqual(['a', 'b', 'a', 'b']);
     expect(zones({ machines: [web('w1', 'a'), web('w2', 'a')] })).toEqual(['b', 'b']);
     expect(zones({ machines: [web('w1', 'b')] })).toEqual(['a', 'a', 'b']);
   });
 
-  it('goes without zones where the provider knows none', () => {
+  it('have no zone when the provider has none', () => {
     const pools = desired.pools.map((pool) => ({ ...pool, zones: [] }));
     expect(zones({ pools })).toEqual(['', '', '', '']);
   });
 
-  it('are more than declared while outdated ones are replaced, which is said', () => {
+  it('exceed the declared count while outdated machines are replaced, and the reason reports that', () => {
     const machines = [...managers, ...['1', '2', '3', '4'].map((id) => web(id, 'a'))];
     expect(grown({ machines })).toEqual([]);
     const more = grown({ machines, surge: new Map([['web', 2]]) });
@@ -44,12 +44,12 @@ describe('machines that pools lack', () => {
     expect(grown({ machines: managers })[0]?.why).toBe('web: 4 declared, 0 there');
   });
 
-  it('are counted beside those of their own pool that go', () => {
+  it('are counted together with the leaving machines of their own pool', () => {
     const going = [web('w1', 'a'), aMachine('m9')];
     expect(grown({ machines: managers, going })).toMatchObject([{ pool: 'web', count: 5 }]);
   });
 
-  it('have the founder among them as long as its name is free', () => {
+  it('include the founder while its name is unused', () => {
     const names = (over: Partial<GrowthRequest>) => grown(over).map(({ machines }) => machines.map((m) => m.id));
     const [named = [], others = []] = names({ founder: first });
     expect([named[0], named.length, others.length]).toEqual([first, 3, 4]);
@@ -58,7 +58,7 @@ describe('machines that pools lack', () => {
     expect(names({})).toEqual(names({ founder: first, taken: new Set([first]) }));
   });
 
-  it('are called after their pool where their provider names them, each by another number', () => {
+  it('get numbered placeholder names from their pool when the provider assigns names', () => {
     const provider = { ...desired, namedBy: 'provider' } as const;
     const taken = new Set(['new web 2', 'another']);
     const [step] = grown({ desired: provider, machines: managers, taken });

@@ -59,7 +59,7 @@ const change = (digest: string): HeldChange => ({
 });
 const holds = (at: Awaited<ReturnType<typeof heldWorld>>) => at.status().status.holds.map((hold) => hold.change);
 
-it('a change that takes something away is held, and nothing is asked of what carries the machines', async () => {
+it('a destructive change is held, and no infrastructure update is requested', async () => {
   const at = await heldWorld(change('a1'));
   await at.pass();
   expect(at.status().status).toMatchObject({
@@ -77,7 +77,7 @@ it('a change that takes something away is held, and nothing is asked of what car
   expect(at.asked).toEqual([]);
 });
 
-it('the intent about a change lets that one through and no other; it is kept while it goes on, and spent then', async () => {
+it('a confirmation allows only its own change, is retained while that runs, and then expires', async () => {
   const at = await heldWorld(change('a1'), change('b2'));
   at.confirm('a1');
   await at.pass();
@@ -94,21 +94,21 @@ it('the intent about a change lets that one through and no other; it is kept whi
   expect([at.asked.length, holds(at)]).toEqual([1, ['a1']]);
 });
 
-it('an intent about another change than the one that is there is none', async () => {
+it('a confirmation for a different change is ignored', async () => {
   const at = await heldWorld(change('a1'));
   at.confirm('a0');
   await at.pass();
   expect([at.asked, holds(at), await at.words()]).toEqual([[], ['a1'], []]);
 });
 
-it('what differs besides is put right meanwhile', async () => {
+it('other differences are corrected while a change is held', async () => {
   const at = await heldWorld();
   at.world({ held: [change('a1')], others: ['AZRebalance not suspended'] });
   await at.pass();
   expect([at.asked, holds(at)]).toEqual([[[]], ['a1']]);
 });
 
-it('a confirmed change is no confirmed deletion, nor the other way round', async () => {
+it('confirming a change does not confirm a deletion, or vice versa', async () => {
   const at = await heldWorld(change('a1'));
   const deletion: Intent = { ...anIntent('a1'), kind: 'confirm' };
   at.intents.push(deletion);

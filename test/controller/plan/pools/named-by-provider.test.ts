@@ -38,8 +38,8 @@ const unborn = aRecord({
   hashInputs: Object.fromEntries(desired.pools.map((p) => [p.machineHash, p.hashInputs])),
 });
 
-describe('a cluster whose machines their provider names', () => {
-  it('is born without a founder, and grows by numbers', () => {
+describe('a cluster whose provider names the machines', () => {
+  it('is created without a founder, and grows by count', () => {
     expect(written(at(null, []))[0]?.founder).toBeNull();
     const steps = plan(at(unborn, [])).batch;
     expect(steps).toMatchObject([
@@ -49,7 +49,7 @@ describe('a cluster whose machines their provider names', () => {
     expect(steps.map(describeStep)[1]).toBe('make 2 machines in web: new web 1, new web 2');
   });
 
-  it('names the founder when a manager is seen, before a swarm is begun there', () => {
+  it('records the founder once a manager is observed, before the swarm is initialized on it', () => {
     const first = at(unborn, [idle('i-0a'), idle('i-0b', { pool: 'web' })]);
     expect(written(first)[0]?.founder).toBe('i-0a');
     expect(kinds(first)).toEqual(['write-record']);
@@ -57,21 +57,21 @@ describe('a cluster whose machines their provider names', () => {
     expect(written(at(unborn, [idle('i-0b', { pool: 'web' })]))).toEqual([]);
   });
 
-  it('names another founder when that one is gone and no swarm came of it', () => {
+  it('picks another founder when the first is gone and never initialized a swarm', () => {
     const lost = at({ ...unborn, founder: 'i-0a' as MachineId }, [idle('i-0c')]);
     expect(written(lost)[0]?.founder).toBe('i-0c');
     const founded = { ...unborn, founder: 'i-0a' as MachineId, swarmId: 's' as SwarmId };
     expect(written(at(founded, [idle('i-0c')])).map((r) => r.founder)).not.toContain('i-0c');
   });
 
-  it('makes no machine while what makes them is not as declared', () => {
+  it('creates no machine while the infrastructure does not match the spec', () => {
     expect(kinds(at(unborn, [], { state: 'partial', differences: ['x'] }))).toEqual(['ensure-carriers']);
     const busy = at(unborn, [], { state: 'partial', underWay: 'stack web is being updated' });
     expect(kinds(busy)).toEqual([]);
     expect(plan(busy).waits).toContainEqual(expect.objectContaining({ what: 'stack web is being updated' }));
   });
 
-  it('is held for a person, and still fills the places of machines that are gone', () => {
+  it('still replaces lost machines while it is held for an operator', () => {
     const stuck = at(unborn, [], { state: 'partial', stuck: { why: 'it says so', release: 'do this' } });
     expect(kinds(stuck)).toEqual(['grow-pool', 'grow-pool']);
     expect(plan(stuck).holds).toContainEqual({
@@ -82,14 +82,14 @@ describe('a cluster whose machines their provider names', () => {
     });
   });
 
-  it('has no machine made of a pool that nothing carries yet while a person is waited for', () => {
+  it('creates no machine in a pool without infrastructure while it waits for an operator', () => {
     const stuck = { why: 'it says so', release: 'do this' };
     const half = at(unborn, [], { state: 'partial', stuck, growable: ['managers'] });
     expect(plan(half).batch.flatMap((step) => (step.kind === 'grow-pool' ? step.pool : []))).toEqual(['managers']);
     expect(kinds(at(unborn, [], { state: 'partial', stuck, growable: [] }))).toEqual([]);
   });
 
-  it('counts machines on their way out into the number that is wanted', () => {
+  it('includes leaving machines in the desired capacity', () => {
     const machines = ['i-0a', 'i-0b', 'i-0c'].map((id) => idle(id));
     const ask = { desired, pools: desired.pools, salt: 1, taken: new Set<string>(), surge: new Map(), founder: null };
     const grown = planGrowth({ ...ask, machines: machines.slice(1), going: machines.slice(0, 1) });
@@ -100,7 +100,7 @@ describe('a cluster whose machines their provider names', () => {
     expect(refilled[0]).toMatchObject({ pool: 'managers', count: 3, machines: [{ id: 'new managers 1' }] });
   });
 
-  it('has a forecast to its end', () => {
+  it('has a complete forecast', () => {
     const forecast = makeForecast(declared, at(unborn, [], { state: 'absent' }), FACTS);
     const steps = forecast.batches.flat();
     expect(forecast.isCut).toBe(false);
@@ -108,7 +108,7 @@ describe('a cluster whose machines their provider names', () => {
     expect(steps.filter(({ kind }) => kind === 'promote')).toHaveLength(2);
   });
 
-  it('has nothing taken away before what makes machines is as declared', () => {
+  it('removes nothing until the infrastructure matches the spec', () => {
     const many = aSituation({ managers: 1, web: 2 }, { workers: { web: 1 } });
     const observed = seen(many);
     if (!observed.infrastructure.ok) throw new Error('no look');

@@ -29,19 +29,23 @@ const without = (at: Situation, ...ids: readonly string[]): Situation => ({
   machines: at.machines.filter((m) => !ids.includes(m.id)),
 });
 
-describe('what carries the machines', () => {
+describe('the shared infrastructure', () => {
   it.each<[string, Partial<SharedInfrastructure>, readonly string[]]>([
     ['is left alone when it is ready', {}, []],
-    ['is made', { state: 'absent' }, ['the shared infrastructure does not exist yet']],
-    ['is mended', { state: 'partial', differences: ['no network', 'no volume'] }, ['no network; no volume']],
-    ['is mended when nobody says what is missing', { state: 'partial' }, ['part of the infrastructure is missing']],
+    ['is created', { state: 'absent' }, ['the shared infrastructure does not exist yet']],
+    ['is repaired', { state: 'partial', differences: ['no network', 'no volume'] }, ['no network; no volume']],
+    [
+      'is repaired when the provider does not report what is missing',
+      { state: 'partial' },
+      ['part of the infrastructure is missing'],
+    ],
   ])('%s', (_, shared, whys) => expect(planned(base, shared).steps.map((s) => s.why)).toEqual(whys));
 
-  it('names changes that somebody confirmed only where there are such', () => {
+  it('lists confirmed changes only when there are any', () => {
     expect(planned(base, { state: 'absent' }).steps[0]).not.toHaveProperty('confirmed');
   });
 
-  describe('and would lose something by a change', () => {
+  describe('with a destructive change', () => {
     const held = ['a1', 'b2'].map((digest) => ({ digest, what: 'x', why: 'y', differences: [digest] }));
     const told = (differences: readonly string[], ...words: readonly Pick<Intent, 'kind' | 'change'>[]) => {
       const intents = words.map((intent, id) => ({
@@ -58,13 +62,13 @@ describe('what carries the machines', () => {
       return [asked, holds.map(({ change }) => change)];
     };
 
-    it('is left alone until somebody lets that through', () => {
+    it('is left alone until an operator confirms the change', () => {
       expect(told(['a1', 'b2'])).toEqual([[], ['a1', 'b2']]);
       expect(told(['a1', 'b2'], { kind: 'confirm-change', change: 'a1' })).toEqual([[['a1']], ['b2']]);
       expect(told(['a1', 'b2'], { kind: 'confirm', change: 'a1' })).toEqual([[], ['a1', 'b2']]);
     });
 
-    it('is mended in what differs besides', () => {
+    it('has its other differences repaired', () => {
       expect(told(['a1', 'b2', 'no volume'])).toEqual([[[]], ['a1', 'b2']]);
     });
   });
@@ -80,7 +84,7 @@ describe('what carries the machines', () => {
     ['ready nodes', () => base, BOTH],
     ['no drained node', () => member({ availability: 'drain' }), ['10.88.0.1']],
     ['no node that is down', () => member({ state: 'down' }), ['10.88.0.1']],
-    ['nobody who was not admitted', () => member(JOINING), ['10.88.0.1']],
+    ['no node that was not admitted', () => member(JOINING), ['10.88.0.1']],
     [
       'no machine without a member',
       () => ({ ...base, swarm: { ...base.swarm, members: base.swarm.members.slice(0, 1) } }),
@@ -93,13 +97,13 @@ describe('what carries the machines', () => {
     expect(publish(at(), [...forwardTo].reverse())).toEqual([]);
   });
 
-  it('goes on forwarding as before while the swarm does not answer: its tasks go on too', () => {
+  it('retains its forwarding targets while the swarm is unreachable, because the tasks still run', () => {
     const silent = { desired: aDesired({ ...SPEC, spec: LOCAL }), swarm: null };
     expect(planned(base, { forwardTo: ['10.88.0.1', '10.88.0.0'] }, silent).steps).toEqual([]);
     expect(planned(base, { state: 'partial', forwardTo: BOTH }, silent).steps).toMatchObject([{ forwardTo: BOTH }]);
   });
 
-  it('forwards to nobody before there is a swarm, and where nothing is published', () => {
+  it('has no forwarding targets before a swarm exists, or when no port is published', () => {
     expect(publish(base, ['elsewhere'], { provider: 'local' })).toEqual([]);
     expect(publish(base, ['elsewhere'], {})).toEqual([]);
     expect(publish(base, ['elsewhere'], { local: LOCAL.local })).toEqual([]);
@@ -111,21 +115,21 @@ describe('missing machines', () => {
   const names = (at: Situation, over: Over = {}) =>
     planned(at, {}, over).steps.flatMap((s) => (s.kind === 'grow-pool' ? s.machines.map((m) => m.id) : []));
 
-  it('never bear the name of one that is there, or that the swarm remembers', () => {
+  it('never reuse the name of an existing machine or swarm member', () => {
     const [name] = names(without(base, W1));
     const there = { ...(base.machines[1] as Machine), id: name as MachineId, pool: 'other' };
     expect(names({ ...without(base, W1), machines: [...without(base, W1).machines, there] })).not.toContain(name);
     expect(names(without(withMember(base, W1, { hostname: name as string }), W1))).not.toContain(name);
   });
 
-  it('have the founder among them only before there is a swarm', () => {
+  it('include the founder only before a swarm exists', () => {
     const founder = 'demo-managers-first' as MachineId;
     const born = without({ ...base, record: { ...base.record, founder, firstReadyAt: null } }, 'demo-managers-0001');
     expect(names(born)).not.toContain(founder);
     expect(names({ ...born, record: { ...born.record, swarmId: null } })).toContain(founder);
   });
 
-  it('wait for the quorum, and for what carries them', () => {
+  it('wait for the quorum and the infrastructure', () => {
     const three = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 } });
     const desired = aDesired({ managers: 3, workers: { web: 1 } });
     expect(names(without(three, W1), { desired })).toHaveLength(1);
@@ -133,7 +137,7 @@ describe('missing machines', () => {
     expect(planned(without(base, W1), { state: 'absent' }).steps.map((s) => s.kind)).toEqual(['ensure-carriers']);
   });
 
-  it('are counted beside those that go', () => {
+  it('are counted together with leaving machines', () => {
     const spec = { managers: 1, workers: { web: 3 } } as const;
     const three = aSituation({ managers: 1, web: 3 }, spec);
     const nodes = nodesOf(anInfrastructure(three.machines), three.swarm);
@@ -143,7 +147,7 @@ describe('missing machines', () => {
   });
 });
 
-it('a provider that makes machines by itself makes and removes none before what carries them is as declared', () => {
+it('a provider that creates machines itself creates and removes none until the infrastructure matches the spec', () => {
   const provider = { ...aDesired(SPEC), namedBy: 'provider' } as const;
   const partial = { ...anInfrastructure([]).shared, state: 'partial' } as const;
   const at = anInfrastructure([], { shared: partial });

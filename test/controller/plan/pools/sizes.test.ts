@@ -71,8 +71,8 @@ const waiting = (service: string, n: number, over: Partial<TaskView> = {}): read
 const FULL = [aTask('old', web(1)), aTask('old', web(2))];
 const OLD = large('old', { replicas: 2 });
 
-describe('a pool with a range grows', () => {
-  it('for tasks that find no room, all at once, up to its max', () => {
+describe('an autoscaled pool scales up', () => {
+  it('for all tasks that lack capacity at once, up to its maximum', () => {
     expect(counts(world({ services: [OLD, large('new')], tasks: [...FULL, ...waiting('new', 1)] }))).toEqual({
       web: 3,
     });
@@ -84,18 +84,18 @@ describe('a pool with a range grows', () => {
   it.each<[string, Partial<ServiceView>, Partial<TaskView>]>([
     ['larger than a node', { reservations: { nanoCpus: 0, memoryBytes: 5 * GIB } }, {}],
     ['that may not run there', { constraints: ['node.labels.tier==gpu'] }, {}],
-    ['that follows its node', { mode: 'global' }, {}],
+    ['of a global service', { mode: 'global' }, {}],
     ['that needs a GPU', { hasDevices: true }, {}],
-    ['made for other machines', { platforms: [{ os: 'linux', arch: 'arm64' }] }, {}],
+    ['built for another platform', { platforms: [{ os: 'linux', arch: 'arm64' }] }, {}],
     ['that waits for its predecessor to stop', {}, { desired: 'ready' }],
-    ['that Docker refuses though there is room', { reservations: { nanoCpus: 0, memoryBytes: GIB } }, {}],
+    ['that Docker rejects despite free capacity', { reservations: { nanoCpus: 0, memoryBytes: GIB } }, {}],
   ])('not for a task %s', (_, service, task) => {
     expect(
       counts(world({ services: [OLD, large('new', service)], tasks: [...FULL, ...waiting('new', 1, task)] })),
     ).toEqual({ web: 2 });
   });
 
-  it('for a task whose image is made for its machines too', () => {
+  it('for a task whose image also supports its platform', () => {
     const platforms = [
       { os: 'linux', arch: 'arm64' },
       { os: 'linux', arch: 'amd64' },
@@ -104,7 +104,7 @@ describe('a pool with a range grows', () => {
     expect(counts(at)).toEqual({ web: 3 });
   });
 
-  it('no further than its max, and says how to allow more', () => {
+  it('no further than its maximum, and reports how to raise the limit', () => {
     const there = { managers: 1, web: 4 };
     const tasks = [1, 2, 3, 4].map((n) => aTask('old', web(n)));
     const at = world({ there, services: [OLD, large('new')], tasks: [...tasks, ...waiting('new', 2)] });
@@ -113,7 +113,7 @@ describe('a pool with a range grows', () => {
     );
   });
 
-  it('not again for tasks that a coming node will hold', () => {
+  it('not again for tasks that will fit on a pending node', () => {
     const tasks = [...FULL, ...waiting('new', 2)];
     const at = world({
       services: [OLD, large('new')],
@@ -124,7 +124,7 @@ describe('a pool with a range grows', () => {
     expect(counts(withMember(at, 'demo-web-0003', JOINING))).toEqual({ web: 4 });
   });
 
-  it('by one while nobody knows how large its nodes are', () => {
+  it('by one while its node size is unknown', () => {
     const empty = { there: { managers: 1, web: 0 }, workers: { web: { count: { min: 0, max: 4 } } } };
     const ask = { ...empty, services: [large('new')], tasks: waiting('new', 3) };
     expect(counts(world(ask))).toEqual({ web: 1 });
@@ -138,7 +138,7 @@ describe('a pool with a range grows', () => {
     expect(counts(world({ ...ask, sizes: { web: size(0, { node }) } }))).toEqual({ web: 3 });
   });
 
-  it('in the order of the file, past a pool whose machines do not come', () => {
+  it('in spec order, skipping a pool whose machines are overdue', () => {
     const two = { there: { managers: 1, web: 1, dear: 1 }, workers: { web: RANGE, dear: RANGE } };
     const tasks = [aTask('old', web(1)), aTask('old', 'n-demo-dear-0001'), ...waiting('new', 1)];
     const ask = { ...two, services: [OLD, large('new')], tasks };
@@ -148,7 +148,7 @@ describe('a pool with a range grows', () => {
     expect(counts(world(late(START - 600_000)))).toEqual({ web: 2, dear: 2 });
   });
 
-  it('on servers of its own as far as there are free ones', () => {
+  it('on self-hosted servers only while unused ones are available', () => {
     const names = ['demo-managers-0001', 'demo-web-0001', 'demo-web-0002', 'spare'];
     const machines = names.map((name, i) => ({
       ...{ name, ssh: `root@10.0.0.${i + 1}` },
@@ -159,13 +159,13 @@ describe('a pool with a range grows', () => {
     expect(counts(at)).toEqual({ web: 3 });
   });
 
-  it('not while its document is missing', () => {
+  it('not while its spec is missing', () => {
     const at = world({ services: [OLD, large('new')], tasks: [...FULL, ...waiting('new', 1)] });
     const absence = { firstMissedAt: START, settled: false, settlesAt: START + 1, suspicion: null };
     expect(counts({ ...at, declared: { kind: 'absent', absence } })).toEqual({ web: 2 });
   });
 
-  it('as an operator asks, until then', () => {
+  it("on an operator's request, until the request expires", () => {
     const intent: Intent = {
       id: 'x',
       kind: 'scale',
@@ -182,11 +182,11 @@ describe('a pool with a range grows', () => {
   });
 });
 
-describe('a pool with a range shrinks', () => {
+describe('an autoscaled pool scales down', () => {
   /** Fewer were enough for the whole of `idleAfter`. */
   const IDLE = { web: size(2, { most: 1, since: START - 600_000 }) };
 
-  it('when fewer nodes were enough for idleAfter, and not before', () => {
+  it('when fewer nodes have been sufficient for idleAfter, and not before', () => {
     expect(sizesIn(plan(world()))).toMatchObject({ web: { count: 2, most: 1, since: START } });
     expect(counts(world({ sizes: IDLE }), START - 1)).toEqual({ web: 2 });
     expect(counts(world({ sizes: IDLE }))).toEqual({ web: 1 });
@@ -204,7 +204,7 @@ describe('a pool with a range shrinks', () => {
 
   it.each<[string, Wish, number]>([
     [
-      'its tasks find room on the others',
+      'its tasks fit on the other nodes',
       {
         services: [small()],
         tasks: [...both.tasks, aTask('db', web(1), { id: '3' }), aTask('db', web(2), { id: '4' })],
@@ -221,7 +221,7 @@ describe('a pool with a range shrinks', () => {
       1,
     ],
     [
-      'a maintenance window is open, though a service stops for a moment',
+      'a maintenance window is open, even if a service has a brief outage',
       {
         services: [small(), small({ id: 'service-b', name: 'b' })],
         tasks: SINGLES,
@@ -240,19 +240,19 @@ describe('a pool with a range shrinks', () => {
       /db has its only task on demo-web-0001 \(label it skep.drain=surge\)/,
     ],
     [
-      'a service reserves nothing',
+      'a service has no reservations',
       { services: [small({ reservations: { nanoCpus: 0, memoryBytes: 0 } })], tasks: both.tasks },
       /has no reservations/,
     ],
     ['a job runs', { services: [small({ mode: 'replicated-job' })], tasks: both.tasks }, /job db is running on/],
     [
-      'data is there',
+      'the node has local data',
       { services: [small({ localData: ['vol'] })], tasks: both.tasks },
       /demo-web-0001 stays, since its disk has data that no other node has: volume vol of service db \(skep docker demo -- node update --label-add skep.data=discard demo-web-0001 gives it up\)/,
     ],
-    ['the tasks find no room', { services: [OLD], tasks: FULL }, /lack capacity for another node's tasks/],
-    ['tasks would not run again', { services: [small({ restart: 'none' })], tasks: both.tasks }, /would not restart/],
-  ])('not when %s, and says so', (_, wish, why) => {
+    ['the tasks do not fit elsewhere', { services: [OLD], tasks: FULL }, /lack capacity for another node's tasks/],
+    ['tasks would not restart', { services: [small({ restart: 'none' })], tasks: both.tasks }, /would not restart/],
+  ])('not when %s, and reports why', (_, wish, why) => {
     const at = world({ ...wish, sizes: IDLE });
     expect(counts(at)).toEqual({ web: 2 });
     expect(plan(at).sizes?.web).toMatch(why);
@@ -260,7 +260,7 @@ describe('a pool with a range shrinks', () => {
 
   it.each<[string, Situation]>([
     [
-      'a node carries skep.hold',
+      'a node has skep.hold',
       ['0001', '0002'].reduce(
         (at, n) =>
           withMember(at, `demo-web-${n}`, {
@@ -269,17 +269,20 @@ describe('a pool with a range shrinks', () => {
         world({ sizes: IDLE }),
       ),
     ],
-    ['one still joins', withMember(world({ sizes: IDLE }), 'demo-web-0001', JOINING)],
-    ['an operator drained one', withMember(world({ sizes: IDLE }), 'demo-web-0001', { availability: 'drain' })],
-    ['the swarm has not heard of one yet', withMember(world({ sizes: IDLE }), 'demo-web-0001', { state: 'unknown' })],
+    ['a node is still joining', withMember(world({ sizes: IDLE }), 'demo-web-0001', JOINING)],
+    ['an operator drained a node', withMember(world({ sizes: IDLE }), 'demo-web-0001', { availability: 'drain' })],
+    [
+      'the swarm has no heartbeat from a node yet',
+      withMember(world({ sizes: IDLE }), 'demo-web-0001', { state: 'unknown' }),
+    ],
     [
       'no maintenance window is open',
       world({ sizes: IDLE, spec: { maintenance: { windows: [{ start: '0 3 * * 1', duration: '1h' }] } } }),
     ],
     ['nodes are outdated', withMachine(world({ sizes: IDLE }), 'demo-web-0001', { hash: 'v1:old' })],
-    ['a task waits that one could hold', world({ sizes: IDLE, services: [small()], tasks: waiting('db', 1) })],
+    ['a pending task could fit on a node', world({ sizes: IDLE, services: [small()], tasks: waiting('db', 1) })],
     [
-      'the document is missing',
+      'the spec is missing',
       {
         ...world({ sizes: IDLE }),
         declared: {
@@ -290,7 +293,7 @@ describe('a pool with a range shrinks', () => {
     ],
   ])('not while %s', (_, at) => expect(counts(at)).toEqual({ web: 2 }));
 
-  it('by the node that was judged, and by none if tasks came meanwhile', () => {
+  it('by the node that was evaluated, and not at all if new tasks arrived meanwhile', () => {
     const lowered = { there: { managers: 1, web: 2 }, sizes: { web: size(1, { since: START }) } };
     const drained = (at: Situation) => plan(at).batch.flatMap((s) => (s.kind === 'set-node' ? s.hostname : []));
     expect(drained(world({ ...lowered, services: [small()], tasks: [aTask('db', web(1))] }))).toEqual([
@@ -306,14 +309,14 @@ describe('a pool with a range shrinks', () => {
   });
 });
 
-describe('a range', () => {
-  it('that is new begins with the machines that are there, before anything else is done', () => {
+describe('an autoscaling range', () => {
+  it('starts from the existing machine count when it is new, before any other step', () => {
     const at = world({ there: { managers: 1, web: 3 }, record: { sizes: {} } });
     expect(plan(at).batch.map(({ kind }) => kind)).toEqual(['write-record']);
     expect(counts(at)).toEqual({ web: 3 });
   });
 
-  it('that was made smaller holds at once', () => {
+  it('applies immediately when it is narrowed', () => {
     const at = world({ there: { managers: 1, web: 3 }, workers: { web: { count: { min: 1, max: 2 } } } });
     expect(counts(at)).toEqual({ web: 2 });
     const then = { ...at, record: { ...at.record, sizes: { web: size(2) } } };

@@ -6,7 +6,7 @@ import { aSituation, FACTS, seen } from '../../../support/planner/worlds.ts';
 
 const W2 = 'demo-web-0002';
 
-it('a machine of a cloud that its swarm forgot leaves it, to join anew, and no other one is made', () => {
+it('a cloud machine that was removed from the node list leaves the swarm to rejoin, and no replacement is created', () => {
   const wish = { managers: 1, workers: { web: 2 }, spec: { provider: 'cloud', cloud: { program: 'paper' } } } as const;
   const at = aSituation({ managers: 1, web: 2 }, wish);
   const machines = at.machines.map((machine) => {

@@ -20,15 +20,15 @@ const unborn = (founder: MachineId, over: Partial<ClusterRecord> = {}): Situatio
 const batch = (at: Situation, look = {}) => planCluster(at.declared, seen(at, look), FACTS).batch;
 const recordOf = (at: Situation, look = {}) => batch(at, look).find((step) => step.kind === 'write-record')?.next;
 
-describe('what counts no more when a swarm is founded', () => {
-  it('is every founder that went before a swarm was known', () => {
+describe('the list of abandoned founders', () => {
+  it('contains every founder that was lost before a swarm was known', () => {
     const gone = 'demo-managers-0009' as MachineId;
     expect(recordOf(unborn(gone), noSwarm)).toMatchObject({ founder: M1, givenUp: [gone] });
     const again = unborn(gone, { givenUp: ['demo-managers-0008'] });
     expect(recordOf(again, noSwarm)).toMatchObject({ founder: M1, givenUp: ['demo-managers-0008', gone] });
   });
 
-  it('is said to whoever founds it', () => {
+  it('is passed to the step that initializes the swarm', () => {
     expect(batch(unborn(M2, { givenUp: ['s-old'] }), noSwarm)[0]).toMatchObject({
       kind: 'init-swarm',
       machine: M2,
@@ -38,13 +38,13 @@ describe('what counts no more when a swarm is founded', () => {
     expect(batch(unborn(M2), noSwarm)[0]).not.toHaveProperty('options.givenUp');
   });
 
-  it('is nothing any more once the swarm is known', () => {
+  it('is empty once the swarm is known', () => {
     const next = recordOf(withRecord(three, { swarmId: null, givenUp: ['s-old' as SwarmId] }));
     expect(next?.swarmId).toBe(three.swarm.id);
     expect(next).not.toHaveProperty('givenUp');
   });
 
-  it('is no founder that is there, and none of a swarm that is known', () => {
+  it('excludes an existing founder, and the founder of a known swarm', () => {
     expect(recordOf(unborn(M1), noSwarm) ?? {}).not.toHaveProperty('givenUp');
     expect(recordOf(withRecord(three, { founder: 'demo-managers-0009' as MachineId })) ?? {}).not.toHaveProperty(
       'givenUp',

@@ -50,28 +50,28 @@ const planned = (at: Situation, intents: readonly Intent[], look = {}) => {
 const agreed = (at: Situation, recovery: Recovery, over: Partial<Intent> = {}) =>
   planned(at, [intent('recover', { recovery, ...over })], silent);
 
-describe('what was agreed about a swarm', () => {
+describe('a recovery approval', () => {
   it.each<[string, Recovery, SwarmId | null, boolean]>([
-    ['is about that one', SURVIVOR, SWARM, true],
-    ['is about no other', SURVIVOR, OTHER, false],
-    ['is about the one that a backup brings back, too', { ...RESTORE, restored: OTHER }, OTHER, true],
-    ['is about no third one then', { ...RESTORE, restored: OTHER }, 'swarm3' as SwarmId, false],
+    ['applies to the swarm that it names', SURVIVOR, SWARM, true],
+    ['applies to no other swarm', SURVIVOR, OTHER, false],
+    ['also applies to the swarm that a backup restores', { ...RESTORE, restored: OTHER }, OTHER, true],
+    ['applies to no third swarm after a restore', { ...RESTORE, restored: OTHER }, 'swarm3' as SwarmId, false],
   ])('%s', (_, recovery, swarmId, expected) =>
     expect(isRecoveryForSwarm(recovery, { ...three.record, swarmId })).toBe(expected),
   );
 
-  it('counts until it is done where no end was named, and for nothing when it does not say what', () => {
+  it('is valid until completion when it has no expiry, and is ignored when it specifies no action', () => {
     expect(agreed(only(three, M1, W1), SURVIVOR, { until: null }).batch).toMatchObject([{ kind: 'force-new-cluster' }]);
     const { batch } = planned(only(three, M1, W1), [intent('recover')], silent);
     expect(batch).toMatchObject([{ why: 'the approved recovery was for another swarm', next: { intents: [] } }]);
   });
 
-  it('is not begun so late that old managers would be started before the swarm answers', () => {
+  it('is not acted on so late that old managers would be started before the swarm responds', () => {
     const late = agreed(only(three, M1, W1), SURVIVOR, { until: START + 59_999 });
     expect(late).toEqual({ batch: [], said: [expect.stringContaining('too late')] });
   });
 
-  it('goes off the record when it is over, and what else was said stays there', () => {
+  it('is removed from the record on completion, and other intents remain', () => {
     const retry = intent('retry', { until: null });
     expect(planned(three, [retry, intent('recover', { recovery: SURVIVOR })]).batch).toMatchObject([
       { why: 'the swarm is reachable', next: { intents: [retry], recoveredAt: START } },
@@ -79,7 +79,7 @@ describe('what was agreed about a swarm', () => {
   });
 });
 
-it('a node that the recovered swarm does not list is kept while skep does not know what is on its disk', () => {
+it('a node that the recovered swarm does not list is retained while its disk contents are unknown', () => {
   const createdAt = START - 3_600_000;
   const health = [{ kind: 'bad', machine: W1, pool: 'web', at: START - 60_000 }] as const;
   const unlisted = {
@@ -93,7 +93,7 @@ it('a node that the recovered swarm does not list is kept while skep does not kn
   expect(after(START).said).toContainEqual(expect.stringContaining('LocalDataHeld'));
 });
 
-it('of each old manager it is said why it may come back', () => {
+it('the hold explains why each old manager may return', () => {
   const at = (change: Partial<Machine>) => splitBrainRisks(nodesIn(only(withMachine(three, M1, change), M1)), []);
   expect(at({})).toEqual([]);
   expect(at({ engine: null })).toEqual([`${M1} runs and its engine does not answer`]);
@@ -105,12 +105,12 @@ describe('the survivor', () => {
   it.each<[string, Situation, string]>([
     ['is gone', only(three, W1), `QuorumLost: ${M1} was to be the only manager, and it no longer exists`],
     [
-      'is no manager',
+      'is not a manager',
       engineOf(only(three, M1, W1), M1, { isManager: false }),
       `QuorumLost: ${M1} was to be the only manager, and it is not a manager`,
     ],
-    ['does not answer', withMachine(only(three, M1, W1), M1, { engine: null }), `the engine of ${M1} does not answer`],
-  ])('that %s is told of', (_, at, expected) => {
+    ['is unreachable', withMachine(only(three, M1, W1), M1, { engine: null }), `the engine of ${M1} does not answer`],
+  ])('is reported when it %s', (_, at, expected) => {
     expect(agreed(at, SURVIVOR)).toEqual({ batch: [], said: [expected] });
   });
 });
@@ -119,20 +119,20 @@ describe('the machine for a backup', () => {
   const workers = only(three, W1);
   const made = (change: Partial<Machine>): Situation => withMachine(only(three, M1, W1), M1, change);
 
-  it('is made as managers are, where the workers look for one', () => {
+  it('is created like a manager, at the address where the workers expect one', () => {
     const [pool] = aDesired({ managers: 3 }).pools;
     const options = { id: M1, pool: 'managers', zone: 'a', hash: pool.machineHash, address: '10.88.0.13' };
     expect(agreed(workers, RESTORE).batch).toMatchObject([{ kind: 'grow-pool', count: 3, machines: [options] }]);
   });
 
-  it('needs what carries it, of which nothing else is changed', () => {
+  it('requires its infrastructure, which is otherwise left unchanged', () => {
     const shared = { ...anInfrastructure([]).shared, state: 'partial', forwardTo: ['10.88.0.5'] } as const;
     const infrastructure = { ok: true, value: anInfrastructure(workers.machines, { shared }) } as const;
     const { batch } = planned(workers, [intent('recover', { recovery: RESTORE })], { ...silent, infrastructure });
     expect(batch).toMatchObject([{ kind: 'ensure-carriers', forwardTo: ['10.88.0.5'] }]);
   });
 
-  it('is started once, and its engine awaited, before it is stopped', () => {
+  it('is started once, and is stopped only after its engine responds', () => {
     const fresh = made({ state: 'stopped', engine: null, neverStarted: true });
     expect(agreed(fresh, RESTORE).batch).toMatchObject([{ kind: 'start-machine', machine: M1 }]);
     expect(agreed(made({ engine: null }), RESTORE)).toEqual({
@@ -149,27 +149,27 @@ describe('a new swarm', () => {
   };
   const out = (at: Situation, id: string) => engineOf(at, id, OUT);
 
-  it('is begun on a manager that is there, else on one that is named by the record that gives up the old one', () => {
+  it('is initialized on an existing manager, or else on one named in the record that abandons the old swarm', () => {
     expect(begun(out(out(only(three, M2, W1), M2), W1))?.founder).toBe(M2);
     const next = begun(out(only(three, W1), W1));
     expect(next?.founder).toBe(founderName(aDesired(), next?.revision ?? 0, new Set()));
     expect(next).toMatchObject({ givenUp: [SWARM], recoveredAt: START });
   });
 
-  it('waits for a machine that could not be looked at', () => {
+  it('waits for a machine that could not be observed', () => {
     const at = withMachine(only(three, W1), W1, { state: 'unknown', engine: null });
     expect(agreed(at, START_OVER)).toEqual({ batch: [], said: [`${W1} does not answer yet`] });
   });
 });
 
-describe('the stop for a backup', () => {
+describe('stopping a manager for a backup', () => {
   const stop = (at: Situation, machine: MachineId, over: Partial<Intent> = {}) =>
     planned(at, [intent('backup', { machine, ...over })]).batch[0];
   const one = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } });
   const second = aNode('managers', 2, { member: { ...JOINING, role: 'worker', manager: null } });
 
   it.each<[string, () => unknown, string]>([
-    ['one without an end', () => stop(three, M2, { until: null }), 'the backup finished or timed out'],
+    ['a request without an expiry', () => stop(three, M2, { until: null }), 'the backup finished or timed out'],
     ['a worker', () => stop(three, W1), `${W1} is the swarm leader, or is not a manager`],
     [
       'a manager that never joined',
@@ -182,17 +182,17 @@ describe('the stop for a backup', () => {
       `${M2} is the swarm leader, or is not a manager`,
     ],
     [
-      'the only manager while a worker is in raft with it',
+      'the only manager while a worker is in Raft with it',
       () => stop(withMember(one, W1, { role: 'manager', manager: { leader: false, reachability: 'reachable' } }), M1),
       'stopping a manager would lose the quorum',
     ],
     [
-      'the only one in raft while a second one joins',
+      'the only Raft member while a second manager joins',
       () => {
         const swarm = { ...one.swarm, members: [...one.swarm.members, second.member] };
         return stop({ ...one, machines: [...one.machines, second.machine], swarm }, M1);
       },
       'stopping a manager would lose the quorum',
     ],
-  ])('is not begun for %s', (_, found, why) => expect(found()).toMatchObject({ why, next: { intents: [] } }));
+  ])('is refused for %s', (_, found, why) => expect(found()).toMatchObject({ why, next: { intents: [] } }));
 });

@@ -58,26 +58,26 @@ const intent = (recovery: Recovery) =>
     intents: [{ id: 'i', kind: 'recover', by: 'ann', at: START, reason: null, until: START + 900_000, recovery }],
   }) as const;
 
-describe('a manager that was given up for lost and comes back', () => {
+describe('a manager that returns after it was declared lost', () => {
   const back = (as: ReturnedMachine['as'], look?: Partial<Observed>) =>
     planned({ record: { lost: LOST }, returned: [{ id: M2, as }], ...(look && { look }) });
 
-  it('leaves the swarm that it knew at once, and keeps skep from nothing else, should it be unable to leave', () => {
+  it('leaves its old swarm immediately, and blocks nothing else if it cannot leave', () => {
     const steps = ['make w1 active, with its labels', 'take m2 out of the swarm'];
     expect(back('member').map(describeStep)).toEqual(expect.arrayContaining(steps));
     expect(back('stopped').map(describeStep)).toEqual(expect.arrayContaining(steps));
   });
 
-  it('is only stopped while the swarm that went on is silent: its disk may hold the last that is left', () => {
+  it('is only stopped while the recovered swarm is unreachable, because its disk may hold the last copy of the state', () => {
     expect(back('member', silent)).toMatchObject([{ kind: 'stop-machine', machine: M2 }]);
     expect(back('stopped', silent)).toEqual([]);
   });
 
-  it('counts as any other once nothing of the old swarm is left in it', () => {
+  it('is treated like any other machine once it has no state of the old swarm', () => {
     expect(back('free')).toMatchObject([{ kind: 'write-record', next: { lost: [{ machine: M3 }] } }]);
   });
 
-  it('joins anew, and is a manager again', () => {
+  it('rejoins, and becomes a manager again', () => {
     const { batches } = makeForecast(
       declared,
       world({ record: { lost: LOST }, returned: [{ id: M2, as: 'member' }] }),
@@ -93,7 +93,7 @@ describe('a manager that was given up for lost and comes back', () => {
   });
 });
 
-describe('a swarm that was given up whole, while none has begun in its place', () => {
+describe('an abandoned swarm that has no successor yet', () => {
   const word1 = intent({ how: 'start-over', swarmId: SWARM, removes: [M1, M2, M3] });
   const NONE = { swarm: { ok: true, value: null } } as const;
   /** All managers were silent when the operator agreed. */
@@ -110,7 +110,7 @@ describe('a swarm that was given up whole, while none has begun in its place', (
   }
 
   it.each(['member', 'stopped'] as const)(
-    'is taken back when one of its managers is back (%s): none is stopped',
+    'is reinstated when one of its managers returns (%s), and none is stopped',
     (as) => {
       const batch = planNow([{ id: M2, as }]);
       expect(batch).toMatchObject([{ kind: 'write-record', next: { swarmId: SWARM, intents: [] } }]);
@@ -121,26 +121,26 @@ describe('a swarm that was given up whole, while none has begun in its place', (
     },
   );
 
-  it('is taken back also from a record on which the agreement is over', () => {
+  it('is reinstated even after the approval on the record has expired', () => {
     const lost = [M1, M2, M3].map((machine) => ({ machine, swarm: SWARM }));
     expect(planNow([{ id: M3, as: 'stopped' }], { intents: [], lost })).toMatchObject([
       { kind: 'write-record', next: { swarmId: SWARM } },
     ]);
   });
 
-  it('is neither taken back nor stopped while a new one may have begun out of sight', () => {
+  it('is neither reinstated nor stopped while a new swarm may have been initialized unobserved', () => {
     const steps = planNow([{ id: M2, as: 'member' }], { founder: 'm4' as MachineId }, silent);
     expect(steps.filter(({ kind }) => kind === 'stop-machine' || kind === 'leave')).toEqual([]);
     expect(steps.filter((step) => step.kind === 'write-record' && step.next.swarmId !== null)).toEqual([]);
   });
 
-  it('is taken back though a worker that did not hear of its end is still in it', () => {
+  it('is reinstated even if a worker that missed its abandonment is still in it', () => {
     expect(planNow([{ id: M2, as: 'member' }], {}, silent)).toMatchObject([
       { kind: 'write-record', next: { swarmId: SWARM } },
     ]);
   });
 
-  it('is left by such a worker only when a new one can begin, so that what it runs goes on until then', () => {
+  it('retains such a worker until a new swarm can be initialized, so that its tasks continue to run', () => {
     const late = (founder: Machine['engine']) => {
       const record = { ...word1, swarmId: null, givenUp: [SWARM], founder: M1, recoveredAt: START } as const;
       const lost = { ...record, intents: [], lost: LOST };
@@ -161,17 +161,17 @@ describe('a swarm that was given up whole, while none has begun in its place', (
     expect(late({ ...engine, swarm: 'active', isManager: true })).toEqual([]);
   });
 
-  it('gives back a server in which nothing of it is left, so that a new one can begin there', () => {
+  it('frees a server that has none of its state, so that a new swarm can be initialized there', () => {
     expect(planNow([{ id: M2, as: 'free' }])).toMatchObject([
       { kind: 'write-record', next: { swarmId: null, intents: [{ recovery: { removes: [M1, M3] } }] } },
     ]);
   });
 });
 
-describe('a swarm that goes on without servers that are silent', () => {
+describe('recovery without unreachable servers', () => {
   const agreed = { how: 'survivor', survivor: M1, swarmId: SWARM, removes: [M2, M3] } as const;
 
-  it('is held while nobody said that they are lost, and the way out names them', () => {
+  it('is held until they are declared lost, and the remedy names them', () => {
     const at = world({ look: silent });
     const { holds, batch } = planCluster(declared, at, FACTS);
     expect(batch).toEqual([]);
@@ -185,7 +185,7 @@ describe('a swarm that goes on without servers that are silent', () => {
     [{ kind: 'host-key-changed' }, /^skep refuses to log in to m3/, 'skep trust demo m3'],
     [{ kind: 'no-way', through: 'ops@b' }, /^there is no way to m3 but through ops@b/, 'start ops@b'],
     [{ kind: 'docker-silent' }, /^Docker does not answer on m3/, 'start Docker on m3'],
-  ])('says first what ssh found, and speaks of no loss: %j', (silence, why, release) => {
+  ])('reports the SSH error first, and does not suggest a loss: %j', (silence, why, release) => {
     const seen = world({ look: silent });
     const { value } = seen.infrastructure as { readonly value: InfrastructureView };
     const machines = value.machines.map((m) => (m.id === M3 ? { ...m, detail: 'no', silence } : m));
@@ -195,7 +195,7 @@ describe('a swarm that goes on without servers that are silent', () => {
     expect(hold?.release).not.toContain('--lost');
   });
 
-  it('names all managers that are silent, also one that was started a moment ago', () => {
+  it('names all unreachable managers, including one that was just started', () => {
     const seen = world({ look: { swarm: { ok: true, value: null } } });
     const { value } = seen.infrastructure as { readonly value: InfrastructureView };
     const machines = value.machines.flatMap((m) =>
@@ -206,13 +206,13 @@ describe('a swarm that goes on without servers that are silent', () => {
     expect(releases).toContainEqual(expect.stringContaining('skep recover demo --lost m1,m2,m3'));
   });
 
-  it('notes first that they are left behind; nobody tries to stop what does not answer', () => {
+  it('first records them as lost, and does not try to stop them', () => {
     expect(planned({ record: intent(agreed), look: silent })).toMatchObject([
       { kind: 'write-record', next: { intents: [{ recovery: { isBegun: true } }] } },
     ]);
   });
 
-  it('is begun anew then, and not before one that is back is stopped', () => {
+  it('then forces a new cluster, but only after stopping a server that has returned', () => {
     const begun = intent({ ...agreed, isBegun: true });
     expect(planned({ record: begun, returned: [], look: silent })).toMatchObject([
       { kind: 'force-new-cluster', machine: M1 },
@@ -222,7 +222,7 @@ describe('a swarm that goes on without servers that are silent', () => {
     ]);
   });
 
-  it('says what to type when the only one that was to go on is lost too', () => {
+  it('prints the command to run when the survivor is lost too', () => {
     const { intents } = intent({ ...agreed, isBegun: true });
     const seen = world({ record: { intents: intents.map((one) => ({ ...one, until: START - 1 })) }, returned: [] });
     const { value } = seen.infrastructure as { readonly value: InfrastructureView };
@@ -234,7 +234,7 @@ describe('a swarm that goes on without servers that are silent', () => {
     );
   });
 
-  it('goes on with one that was given up before, when that one is lost too', () => {
+  it('continues from a manager that was declared lost earlier when the survivor is lost too', () => {
     const first = intent({ ...agreed, isBegun: true }).intents;
     const second = { how: 'survivor', survivor: M2, swarmId: SWARM, removes: [M1] } as const;
     const seen = world({ returned: [{ id: M3, as: 'stopped' }], look: silent });
@@ -267,13 +267,13 @@ describe('a swarm that goes on without servers that are silent', () => {
     expect(step).toMatchObject({ next: { intents: [], lost: [{ machine: M3 }, { machine: M1 }] } });
   });
 
-  it('remembers them when it answers', () => {
+  it('remembers the lost servers once the swarm responds', () => {
     expect(planned({ record: intent({ ...agreed, isBegun: true }), returned: [] })).toMatchObject([
       { kind: 'write-record', next: { intents: [], recoveredAt: START, lost: LOST } },
     ]);
   });
 
-  it('has lost nobody when the old managers came back before it was begun anew', () => {
+  it('records no loss when the old managers return before a new cluster is forced', () => {
     const [step] = planned({ record: intent(agreed) });
     expect(step).toMatchObject({ kind: 'write-record', next: { intents: [] } });
     expect(step?.kind === 'write-record' && step.next.lost).toBeUndefined();

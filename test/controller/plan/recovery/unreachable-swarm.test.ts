@@ -36,7 +36,7 @@ function madeOf(
   return plan.holds.length > 0 ? plan.holds.map(({ reason }) => reason) : plan.waits.length > 0 && 'waits';
 }
 
-describe('a swarm of which no manager answers', () => {
+describe('a swarm in which no manager responds', () => {
   it.each<readonly [readonly Engine[], unknown, string]>([
     [['manager', 'manager', 'manager'], 'waits', 'an election'],
     [['manager', 'manager', 'stopped'], 'waits', 'a majority can elect'],
@@ -55,7 +55,7 @@ describe('a swarm of which no manager answers', () => {
     expect(madeOf(engines)).toEqual(expected);
   });
 
-  it('is waited for while it is being made, until a start may take no longer', () => {
+  it('is awaited during creation, until the startup timeout', () => {
     const unborn = { firstReadyAt: null };
     expect(madeOf(['manager', 'worker', 'worker'], unborn, { createdAt: START })).toBe('waits');
     const late = { createdAt: START - 600_000 };
@@ -64,7 +64,7 @@ describe('a swarm of which no manager answers', () => {
     expect(madeOf(['manager', 'worker', 'worker'], {}, { createdAt: START })).toEqual(['QuorumLost']);
   });
 
-  it('is held when those that answer have elected nobody for five minutes', () => {
+  it('is held when the responding managers have elected no leader for five minutes', () => {
     const elects = (minutes: number) => madeOf(['manager', 'manager', 'stopped'], {}, {}, START - minutes * 60_000);
     expect(elects(4)).toBe('waits');
     expect(elects(5)).toEqual(['QuorumLost']);
@@ -74,7 +74,7 @@ describe('a swarm of which no manager answers', () => {
   });
 });
 
-describe('managers of which none answers for the swarm', () => {
+describe('managers that cannot serve the swarm API', () => {
   const three = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 } });
   /** What each manager's engine says of itself; null: it does not answer. As many as are given are there. */
   const held = (engines: readonly (Partial<EngineView> | null)[], silentSince: number | null = null) => {
@@ -92,7 +92,7 @@ describe('managers of which none answers for the swarm', () => {
   const knows = (...ns: readonly number[]) => ({ peers: ns.map((n) => `n-demo-managers-000${n}` as NodeId) });
   const worker = { isManager: false };
 
-  it('are not waited for in a cluster that was never Ready, where most that had a vote are gone', () => {
+  it('are not awaited in a cluster that was never Ready when most voters are gone', () => {
     const unborn = { ...three, record: { ...three.record, firstReadyAt: null } };
     const reasons = (gone: number, made: number) => {
       const managers = three.machines.slice(0, 3).map((m, i): Machine => {
@@ -112,11 +112,11 @@ describe('managers of which none answers for the swarm', () => {
     expect([reasons(2, 0), reasons(2, 2)]).toEqual([['QuorumLost'], ['QuorumLost']]);
   });
 
-  it('are unlocked first, where one is locked', () => {
+  it('are unlocked first when one is locked', () => {
     expect(held([{}, {}, { swarm: 'locked' }])?.reason).toBe('Locked');
   });
 
-  it('are waited for where nobody answers: what is left of the swarm may be on their disks', () => {
+  it('are awaited when none responds, because their disks may hold the remaining swarm state', () => {
     const machines = three.machines.map((m) => ({ ...m, engine: null, createdAt: START - 600_000 }));
     const { holds } = planCluster(
       three.declared,
@@ -129,7 +129,7 @@ describe('managers of which none answers for the swarm', () => {
     expect(holds[0]?.release).not.toMatch(/remove|--start-over/);
   });
 
-  it('elect one where most of those agree who votes, though one was put out of raft and does not know', () => {
+  it('can elect a leader when most agree on the voters, even if one is unaware of its removal from Raft', () => {
     expect(held([knows(1, 2), knows(1, 2), knows(1, 2, 3)])).toBeUndefined();
     expect(held([knows(1, 2, 3), { ...knows(1, 2, 3), nodeId: null }])).toBeUndefined();
     expect(held([knows(1, 2), knows(2, 3), knows(1, 3)])?.reason).toBe('QuorumLost');
@@ -137,41 +137,41 @@ describe('managers of which none answers for the swarm', () => {
 
   it.each<[string, Parameters<typeof held>, string, string]>([
     [
-      'one that answers may go on alone',
+      'a responding manager can be the survivor',
       [[{}, worker, worker]],
       '1 of 3 managers respond and the swarm has no quorum',
       'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo --survivor demo-managers-0001',
     ],
     [
-      'none can where all answer as workers',
+      'there is no survivor when all respond as workers',
       [[worker, worker, worker]],
       '0 of 3 managers respond and the swarm has no quorum',
       'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo',
     ],
     [
-      'there is none to go on with',
+      'no manager is left to recover from',
       [[]],
       '0 of 3 managers respond and the swarm has no quorum',
       'the managers return with their disks; if they are permanently lost: skep recover demo --from BACKUP --key-file FILE, or without a backup: skep recover demo --start-over',
     ],
     [
-      'they elect nobody',
+      'they elect no leader',
       [[{}, {}, {}], START - 300_000],
       '3 of 3 managers respond and no manager leads since 2023-11-14 22:08:20 UTC',
       'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo --survivor demo-managers-0001',
     ],
-  ])('are held with the way out: %s', (_, given, why, release) => {
+  ])('are held with a remedy: %s', (_, given, why, release) => {
     expect(held(...given)).toEqual({ reason: 'QuorumLost', what: 'every change to the swarm', why, release });
   });
 });
 
-it('managers that can elect a leader are said to do so', () => {
+it('managers that can elect a leader are reported as doing so', () => {
   const { declared, ...at } = aSituation({ managers: 3 }, { managers: 3 });
   const { waits } = planCluster(declared, seen({ declared, ...at }, { swarm: NO_LEADER }), FACTS);
   expect(waits).toMatchObject([{ what: 'the managers elect a leader' }]);
 });
 
-it('managers that somebody paused are held with the one command that ends it', () => {
+it('managers whose containers were paused are held with a single command that resumes them', () => {
   const base = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 } });
   const [m1, m2] = base.machines.map(({ id }) => id);
   const machines = base.machines.map((m) =>
@@ -181,7 +181,7 @@ it('managers that somebody paused are held with the one command that ends it', (
   expect(holds).toMatchObject([{ reason: 'SwarmUnreachable', release: `docker unpause ${m1} ${m2}` }]);
 });
 
-describe('a swarm that no machine says it is in', () => {
+describe('a swarm that no machine reports membership in', () => {
   const LATE = START - 3_600_000;
   const [M1, M2, M3] = ['demo-managers-0001', 'demo-managers-0002', 'demo-managers-0003'];
   const OUT = { swarm: 'inactive', nodeId: null, isManager: false } as const;
@@ -200,25 +200,25 @@ describe('a swarm that no machine says it is in', () => {
   };
   const silent = { engine: null };
 
-  it('may be that of managers whose engines say nothing: those are named, and nobody else', () => {
+  it('may exist on managers with unreachable engines, and only those are named', () => {
     expect(held(({ id }) => (id === M1 || id === M2 ? silent : {}))).toEqual([
       expect.stringMatching(`^SwarmUnreachable: the engine of ${M1}, ${M2} does not answer`),
     ]);
     expect(held(({ id }) => (id === M3 ? {} : silent))[0]).toMatch(` of ${M1}, ${M2} does`);
   });
 
-  it('is none of those that are stopped or that only start', () => {
+  it('is not attributed to managers that are stopped or still starting', () => {
     expect(held(({ id }) => (id === M1 ? { ...silent, state: 'stopped' } : {}))).toEqual([]);
     expect(held(({ id }) => (id === M1 ? { ...silent, createdAt: START } : {}))).toEqual([]);
   });
 
-  it('is gone when all managers answer', () => {
+  it('is considered gone when all managers respond', () => {
     expect(held(() => ({}))).toHaveLength(1);
     expect(held(() => ({}))[0]).not.toMatch(/does not answer/);
   });
 });
 
-it('managers of which one is locked say what unlocks them, and what to do when the others are lost', () => {
+it('the hold for a locked manager explains how to unlock it, and what to do if the others are lost', () => {
   const at = aSituation({ managers: 3 }, { managers: 3 });
   const machines = at.machines.map((m): Machine => ({ ...m, engine: m.engine && { ...m.engine, swarm: 'locked' } }));
   const { holds } = planCluster(at.declared, seen({ ...at, machines }, { swarm: NO_LEADER }), FACTS);

@@ -116,12 +116,12 @@ const only =
 const labels = { 'skep.pool': 'web', 'skep.intent': 'replace:1', 'skep.since': String(START) };
 const drained = only<Member>('w1', { availability: 'drain', labels });
 
-describe('servers that need a restart', () => {
-  it('are only told while the document says nothing', () => {
+describe('servers that need a reboot', () => {
+  it('are only reported unless the spec enables reboots', () => {
     expect(forecastOf({ care: '' })).toEqual({ steps: [], holds: [] });
   });
 
-  it('restart one after the other: workers first, the leader last, each drained and active again', () => {
+  it('reboot one at a time, workers first and the leader last, and each is drained and reactivated', () => {
     const { steps, holds } = forecastOf({});
     expect(holds).toEqual([]);
     expect(steps.flat().filter((step) => step.startsWith('restart'))).toEqual(
@@ -130,14 +130,14 @@ describe('servers that need a restart', () => {
     expect(steps.slice(0, 3)).toEqual([['drain w1'], ['restart w1'], ['make w1 active, with its labels']]);
   });
 
-  it('restart when an operator says so, also without need and outside of windows', () => {
+  it('reboot on request, even when not needed and outside maintenance windows', () => {
     const never = "  maintenance: {windows: [{start: '0 0 29 2 *', duration: 1m}]}";
     expect(restartsIn({ care: never, asking: [], intents: [asked(['w2'])] })).toEqual(['restart w2']);
     const closed = planOf({ care: `${CARE}\n${never}` });
     expect(closed).toMatchObject({ steps: [], holds: [{ reason: 'OutsideWindow' }] });
   });
 
-  it('do not restart for what an operator wanted an hour ago, or has called off', () => {
+  it('do not reboot for a request that is an hour old or was canceled', () => {
     const late = { ...asked(['w2']), until: START - 1 };
     expect(restartsIn({ care: '', intents: [late] })).toEqual([]);
     const abort: Intent = { id: 'a', kind: 'abort', by: 'ops', at: START, reason: null, until: null };
@@ -145,8 +145,8 @@ describe('servers that need a restart', () => {
   });
 });
 
-describe('a server restarts once for a reason', () => {
-  it('and not again when it still asks after its restart', () => {
+describe('a server that has rebooted', () => {
+  it('does not reboot again when it still reports the same reason', () => {
     expect(restartsIn({ asking: ['w1'], restarts: [note('w1', 'over', START - 30 * HOUR)] })).toEqual(['restart w1']);
     const sinceBoot = { signs: [{ ...needed, since: START - 30 * HOUR + 60_000 }] };
     const restarts = [{ ...note('w1', 'over', START - 30 * HOUR), needed: needed.what }];
@@ -156,34 +156,34 @@ describe('a server restarts once for a reason', () => {
     expect(restartsIn({ asking: [], machine: only('w1', other), restarts })).toEqual(['restart w1']);
   });
 
-  it('and at most once a day, unless an operator asks', () => {
+  it('reboots at most once a day, unless an operator requests it', () => {
     const restarts = [note('w1', 'over', START - 2 * HOUR)];
     expect(restartsIn({ asking: ['w1'], restarts })).toEqual([]);
     expect(restartsIn({ asking: ['w1'], restarts, intents: [asked(['w1'])] })).toEqual(['restart w1']);
   });
 });
 
-describe('the record says first what is done', () => {
-  it('a server is named before it restarts, and again when it is drained', () => {
+describe('recording a reboot before it starts', () => {
+  it('records the server before the reboot, and again when it is drained', () => {
     expect(planOf({ asking: ['w1'] })).toMatchObject({ written: [{ machine: 'w1', state: 'drains' }] });
     const before = { asking: ['w1'], restarts: [note('w1', 'drains')], member: drained };
     expect(planOf(before)).toMatchObject({ steps: [], written: [{ machine: 'w1', state: 'restarts' }] });
     expect(planOf({ ...before, restarts: [note('w1', 'restarts')] }).steps).toEqual(['restart w1']);
   });
 
-  it('a server that was named is not drained when its pool cannot spare it any more', () => {
+  it('does not drain a recorded server when its pool can no longer spare it', () => {
     const noted = { asking: ['w1'], restarts: [note('w1', 'drains')] };
     expect(planOf(noted).steps).toEqual(['drain w1']);
     expect(planOf({ ...noted, member: only<Member>('w2', { availability: 'drain' }) }).steps).toEqual([]);
   });
 
-  it('a controller that begins in the middle goes on, though it does not know yet what the server needs', () => {
+  it('lets a new controller continue before it knows what the server needs', () => {
     const begun = { asking: [], restarts: [note('w1', 'drains')] };
     expect(planOf(begun).steps).toEqual(['drain w1']);
     expect(planOf({ ...begun, care: '' })).toMatchObject({ steps: [], written: [] });
   });
 
-  it('a server that restarts is left alone until it is back, and then its engine is tried', () => {
+  it('leaves a rebooting server alone until it returns, and then tests its engine', () => {
     const restarts = [note('w1', 'restarts', START - 60_000)];
     const down = (m: Member): Partial<Member> => ({ ...drained(m), ...only<Member>('w1', { state: 'down' })(m) });
     const off = planOf({ restarts, machine: only('w1', { engine: null }), member: down });
@@ -199,7 +199,7 @@ describe('the record says first what is done', () => {
 
 const retriedAt = (at: number): Intent => ({ id: 'r', kind: 'retry', by: 'ops', at, reason: null, until: null });
 
-it('a swarm that is silent while skep restarts its managers is waited for, and nobody is told to give it up', () => {
+it('a swarm that is unreachable while skep reboots its managers is awaited, and no recovery is suggested', () => {
   const gone = (m: Machine): Partial<Machine> => (m.pool === 'managers' ? { engine: null } : {});
   const planAt = (since: number, look: Partial<Observed>) => {
     const { declared, observed } = worldOf({ restarts: [note('m1', 'restarts', since)], machine: gone });
@@ -213,15 +213,15 @@ it('a swarm that is silent while skep restarts its managers is waited for, and n
   }
 });
 
-describe('a server that somebody else changed while skep was to restart it', () => {
+describe('a server that was changed externally while its reboot was pending', () => {
   const restarts = [note('w1', 'restarts', START - 60_000)];
 
-  it('does not restart while it takes tasks', () => {
+  it('does not reboot while it is schedulable', () => {
     const { steps } = planOf({ asking: [], restarts, member: only<Member>('w1', { availability: 'active', labels }) });
     expect(steps).toEqual(['make w1 active, with its labels']);
   });
 
-  it('does not restart when it was installed anew', () => {
+  it('does not reboot after it was reinstalled', () => {
     const machine = ({ id, engine }: Machine): Partial<Machine> =>
       id === 'w1' && engine ? { engine: { ...engine, swarm: 'inactive', nodeId: null } } : {};
     const { steps, written } = planOf({ restarts, machine });
@@ -230,10 +230,10 @@ describe('a server that somebody else changed while skep was to restart it', () 
   });
 });
 
-describe('no other server restarts', () => {
+describe('no other server reboots', () => {
   const restarts = [note('w1', 'restarts', START - 11 * 60_000)];
 
-  it('while one does not come back, and the hold says where to look', () => {
+  it('while one has not returned, and the hold reports what to check', () => {
     const down = (m: Member): Partial<Member> => ({ ...drained(m), ...only<Member>('w1', { state: 'down' })(m) });
     const lost = { restarts, member: down, machine: only<Machine>('w1', { engine: null }) };
     const { steps, holds } = planOf(lost);
@@ -244,13 +244,13 @@ describe('no other server restarts', () => {
     expect(planOf({ ...lost, intents: [retriedAt(START)] }).written).toMatchObject([{ machine: 'w1', state: 'over' }]);
   });
 
-  it('while the engine of one starts no container', () => {
+  it('while the engine of one cannot start containers', () => {
     const restart = { at: restarts[0]?.at ?? 0, is: 'back', failed: 'its engine does not start' } as const;
     const { steps, holds } = planOf({ restarts, member: drained, machine: only<Machine>('w1', { restart }) });
     expect([steps, holds]).toMatchObject([['restart w1'], [{ reason: 'CanaryFailed', what: 'restart w1' }]]);
   });
 
-  it('after one was lost, until an operator says so', () => {
+  it('after one was lost, until an operator allows it', () => {
     const lost = { restarts: [note('gone', 'restarts', START - 11 * 60_000)] };
     expect(planOf(lost)).toMatchObject({ steps: [], holds: [{ reason: 'CanaryFailed' }] });
     // What an operator said before it was late was about something else.
@@ -258,19 +258,19 @@ describe('no other server restarts', () => {
     expect(planOf({ ...lost, intents: [retriedAt(START)] }).holds).toEqual([]);
   });
 
-  it('while too few nodes of its pool serve', () => {
+  it('while too few nodes of its pool are available', () => {
     const aside = only<Member>('w1', { availability: 'drain' });
     const { steps, holds } = planOf({ asking: ['w2'], member: aside });
     expect([steps, holds]).toMatchObject([[], [{ reason: 'Paused', what: 'restart w2' }]]);
   });
 
-  it('and no engine is brought up to date, while one is away', () => {
+  it('and no engine is upgraded while one server is down', () => {
     const stale = { stale: { what: 'its engine is 27', hindrance: null } };
     const asked = { asking: [], restarts: [note('w1', 'restarts', START - 60_000)], member: drained };
     expect(planOf({ ...asked, machine: () => stale }).steps).toEqual(['restart w1']);
   });
 
-  it('of the managers while another manager is not reachable', () => {
+  it('among the managers while another manager is unreachable', () => {
     const alone = only<Member>('m3', { manager: { leader: false, reachability: 'unreachable' } });
     expect(restartsIn({ asking: ['m2'], member: alone })).toEqual([]);
     const inHand = { restarts: [note('m2', 'restarts')], asking: ['m2'] };
@@ -282,8 +282,8 @@ describe('no other server restarts', () => {
   });
 });
 
-describe('a server that would not come back does not restart, and the others do', () => {
-  it('when something there prevents it', () => {
+describe('a server that would not return is skipped while the others reboot', () => {
+  it('when a host condition prevents its reboot', () => {
     const signs: readonly HostCondition[] = [needed, { sign: 'RebootBarred', what: 'docker does not start at boot' }];
     const { steps, holds } = forecastOf({ asking: ['w1', 'w2'], machine: only('w1', { signs }) });
     expect(steps.flat()).toContain('restart w2');
@@ -291,7 +291,7 @@ describe('a server that would not come back does not restart, and the others do'
     expect(holds).toMatchObject([{ what: 'restart w1', why: expect.stringContaining('at boot') }]);
   });
 
-  it('when it would wait for a passphrase, unless an operator asks for it', () => {
+  it('when it would wait for a passphrase, unless an operator requests the reboot', () => {
     const signs: readonly HostCondition[] = [
       needed,
       { sign: 'RebootBarred', what: 'at boot it asks', atConsole: true },
@@ -301,7 +301,7 @@ describe('a server that would not come back does not restart, and the others do'
     expect(restartsIn({ ...locked, intents: [asked(['w1'])] })).toEqual(['restart w1']);
   });
 
-  it('also when that is found after the drain, and an operator may call it off', async () => {
+  it('when the problem is found after the drain, and an operator can cancel the reboot', async () => {
     const restart = { at: START - 1, is: 'asked', failed: 'apt is at work there' } as const;
     const refused = {
       ...{ asking: ['w1'], restarts: [note('w1', 'restarts', START - 1)], member: drained },
@@ -327,7 +327,7 @@ describe('a server that would not come back does not restart, and the others do'
   });
 });
 
-describe('services on a server that restarts', () => {
+describe('services on a rebooting server', () => {
   const on = (over: Partial<ServiceView>) => ({
     asking: ['w1'],
     services: [aService('db', { constraints: ['node.hostname==w1'], localData: ['rows'], ...over })],
@@ -335,14 +335,14 @@ describe('services on a server that restarts', () => {
     machine: only<Machine>('w1', { signs: [needed], things: [{ kind: 'volume', name: 'rows' }] }),
   });
 
-  it('are away meanwhile when they are bound to it, unless their label says wait', () => {
+  it('are down during the reboot when pinned to it, unless their drain label is wait', () => {
     expect(restartsIn(on({}))).toEqual(['restart w1']);
     expect(planOf(on({})).written).toMatchObject([{ why: expect.stringMatching(/nothing runs of db$/) }]);
     const { steps, holds } = forecastOf(on({ labels: { 'skep.drain': 'wait' } }));
     expect([steps, holds]).toMatchObject([[], [{ reason: 'Unplaceable', what: 'restart w1' }]]);
   });
 
-  it('keep it from restarting when they would start elsewhere without their data', () => {
+  it('block the reboot when they would start elsewhere without their data', () => {
     const { steps, holds } = forecastOf(on({ constraints: [] }));
     expect([steps, holds]).toMatchObject([[], [{ reason: 'LocalDataHeld', what: 'restart w1' }]]);
   });

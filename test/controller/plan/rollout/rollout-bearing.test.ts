@@ -30,7 +30,7 @@ const well = aSituation({ managers: 3, web: 3, db: 1 }, POOLS);
 
 const ids = (nodes: Iterable<{ machine: { id: string } }>) => [...nodes].map((n) => n.machine.id);
 
-describe('a service that is weak', () => {
+describe('underReplicatedServices', () => {
   const weak = (service: Partial<ServiceView>, ...tasks: readonly Partial<TaskView>[]) => {
     const members = [aMember('a'), aMember('drained', { availability: 'drain' }), aMember('down', DOWN)];
     const all = tasks.map((over, i) => aTask('web', 'a', { id: `t${i}`, ...over }));
@@ -39,85 +39,93 @@ describe('a service that is weak', () => {
     );
   };
   it.each<[string, () => readonly string[], readonly string[]]>([
-    ['runs fewer tasks than declared', () => weak({ replicas: 3 }, {}, {}), ['service web runs 2 of 3 tasks']],
-    ['is none when it runs as many', () => weak({ replicas: 2 }, {}, {}), []],
-    ['may run none', () => weak({ replicas: 1 }), ['service web runs 0 of 1 tasks']],
-    ['is none that is a job', () => weak({ mode: 'replicated-job' }), []],
     [
-      'does not count those that nobody wants',
+      'reports a service with fewer tasks than declared',
+      () => weak({ replicas: 3 }, {}, {}),
+      ['service web runs 2 of 3 tasks'],
+    ],
+    ['ignores a service with all its tasks', () => weak({ replicas: 2 }, {}, {}), []],
+    ['reports a service with no tasks', () => weak({ replicas: 1 }), ['service web runs 0 of 1 tasks']],
+    ['ignores a job', () => weak({ mode: 'replicated-job' }), []],
+    [
+      'does not count tasks that are no longer desired',
       () => weak({}, { desired: 'shutdown' }),
       ['service web runs 0 of 1 tasks'],
     ],
-    ['nor those that start', () => weak({}, { state: 'starting' }), ['service web runs 0 of 1 tasks']],
-    ['nor those on a drained node', () => weak({}, { nodeId: 'drained' as never }), ['service web runs 0 of 1 tasks']],
+    ['does not count starting tasks', () => weak({}, { state: 'starting' }), ['service web runs 0 of 1 tasks']],
     [
-      'nor those on a node that is down',
+      'does not count tasks on a drained node',
+      () => weak({}, { nodeId: 'drained' as never }),
+      ['service web runs 0 of 1 tasks'],
+    ],
+    [
+      'does not count tasks on a down node',
       () => weak({}, { nodeId: 'down' as never }),
       ['service web runs 0 of 1 tasks'],
     ],
-    ['is none that follows its nodes', () => weak({ mode: 'global', replicas: null }), []],
-    ['is none that is meant to end', () => weak({ restart: 'none' }), []],
+    ['ignores a global service', () => weak({ mode: 'global', replicas: null }), []],
+    ['ignores a service that is meant to exit', () => weak({ restart: 'none' }), []],
   ])('%s', (_, found, expected) => expect(found()).toEqual(expected));
 });
 
-describe('how a rollout fares', () => {
+describe('rollout health', () => {
   const bearing = (at: Situation) =>
     rolloutHealthOf(poolsIn(at), { ...at, infrastructure: anInfrastructure(at.machines), now: START });
   const withWeak = (at: Situation) => ({ ...at, swarm: { ...at.swarm, services: [aService('hello')] } });
   const rollout = (...weak: string[]) => ({ startedAt: START, state: 'well', since: START, weak }) as const;
 
-  it('is calm when all is there and well', () => {
+  it('is stable when all nodes are present and healthy', () => {
     expect(bearing(well)).toEqual({ moving: null, dip: null, unsure: false, weak: [] });
   });
 
   it.each<[string, () => Situation, string | null]>([
-    ['one is missing', () => ({ ...well, machines: well.machines.slice(1) }), 'managers: 3 declared, 2 there'],
-    ['one leaves', () => withMember(well, W2, draining('web')), `${W2} is on its way`],
-    ['one joins', () => withMember(well, W2, JOINING), `${W2} is on its way`],
-    ['one is promoted', () => withMember(well, M2, { manager: null }), `${M2} changes its role`],
-    ['one is demoted', () => withMember(well, M2, { role: 'worker' }), `${M2} changes its role`],
-  ])('moves while %s', (_, at, moving) => expect(bearing(at()).moving).toBe(moving));
+    ['a node is missing', () => ({ ...well, machines: well.machines.slice(1) }), 'managers: 3 declared, 2 there'],
+    ['a node is leaving', () => withMember(well, W2, draining('web')), `${W2} is on its way`],
+    ['a node is joining', () => withMember(well, W2, JOINING), `${W2} is on its way`],
+    ['a node is being promoted', () => withMember(well, M2, { manager: null }), `${M2} changes its role`],
+    ['a node is being demoted', () => withMember(well, M2, { role: 'worker' }), `${M2} changes its role`],
+  ])('is in transition while %s', (_, at, moving) => expect(bearing(at()).moving).toBe(moving));
 
   it.each<[string, () => Situation, string | null]>([
-    ['one is stopped', () => withMachine(well, W2, { state: 'stopped', engine: null }), `${W2} is stopped`],
-    ['one is down', () => withMember(well, W2, DOWN), `the swarm reports ${W2} as down`],
+    ['a node is stopped', () => withMachine(well, W2, { state: 'stopped', engine: null }), `${W2} is stopped`],
+    ['a node is down', () => withMember(well, W2, DOWN), `the swarm reports ${W2} as down`],
     ['a manager is unreachable', () => withMember(well, M2, UNREACHABLE), `the other managers cannot reach ${M2}`],
     [
-      'a service became weak',
+      'a service became under-replicated',
       () => withRecord(withWeak(well), { rollout: rollout() }),
       'service hello runs 0 of 1 tasks',
     ],
-  ])('has dipped when %s', (_, at, dip) => expect(bearing(at()).dip).toBe(dip));
+  ])('is degraded when %s', (_, at, dip) => expect(bearing(at()).dip).toBe(dip));
 
   it.each<[string, () => Situation]>([
-    ['a service was weak before', () => withRecord(withWeak(well), { rollout: rollout('service-hello') })],
-    ['one is weak as it begins', () => withWeak(well)],
+    ['a service was already under-replicated', () => withRecord(withWeak(well), { rollout: rollout('service-hello') })],
+    ['a service is under-replicated as the rollout starts', () => withWeak(well)],
     ['a member is unknown', () => withMember(well, W2, { state: 'unknown' })],
-    ['one is down that never was admitted', () => withMember(well, W2, { ...JOINING, ...DOWN })],
+    ['a node that was never admitted is down', () => withMember(well, W2, { ...JOINING, ...DOWN })],
     ['a worker is being promoted by hand', () => withMember(well, W2, { role: 'manager' })],
     ['a manager was demoted', () => withMember(well, M2, { role: 'worker', manager: null })],
-  ])('has not dipped because %s', (_, at) => expect(bearing(at()).dip).toBeNull());
+  ])('is not degraded when %s', (_, at) => expect(bearing(at()).dip).toBeNull());
 
-  it('notes which services are weak', () => expect(bearing(withWeak(well)).weak).toEqual(['service-hello']));
+  it('lists the under-replicated services', () => expect(bearing(withWeak(well)).weak).toEqual(['service-hello']));
 
   it.each<[string, () => Situation, boolean]>([
-    ['a machine was not seen', () => withMachine(well, W2, { state: 'unknown' }), true],
+    ['a machine was not observed', () => withMachine(well, W2, { state: 'unknown' }), true],
     ['a member is unknown', () => withMember(well, W2, { state: 'unknown' }), true],
-    ['one that joins is unknown', () => withMember(well, W2, { ...JOINING, state: 'unknown' }), true],
+    ['a joining member is unknown', () => withMember(well, W2, { ...JOINING, state: 'unknown' }), true],
     [
       'a member without a machine is unknown',
       () => withMore(well, aMember('x', { state: 'unknown', labels: { 'skep.pool': 'web' } })),
       true,
     ],
     [
-      'one without a machine that never was admitted is unknown',
+      'a never-admitted member without a machine is unknown',
       () => withMore(well, aMember('x', { state: 'unknown' })),
       false,
     ],
-  ])('when %s nobody can tell: %s %s', (_, at, unsure) => expect(bearing(at()).unsure).toBe(unsure));
+  ])('is checked for uncertainty when %s: %s %s', (_, at, unsure) => expect(bearing(at()).unsure).toBe(unsure));
 });
 
-describe('the pool that is next in a rollout', () => {
+describe('the next pool in a rollout', () => {
   const stage = (at: Situation) => {
     const found = nextPoolOf(poolsIn(at));
     return found && [found.now.pool.name, found.most, found.isCanary];
@@ -128,15 +136,15 @@ describe('the pool that is next in a rollout', () => {
 
   it.each<[string, () => Situation, readonly unknown[] | null]>([
     ['is none when nothing is outdated', () => well, null],
-    ['begins with one worker, as a canary', () => outdatedIn(well, M1, M2, M3, W1, W2, W3), ['web', 1, true]],
-    ['goes on with the managers', () => outdatedIn(well, M1, M2, M3, W1, W2), ['managers', 1, false]],
+    ['is a worker pool first, with one canary', () => outdatedIn(well, M1, M2, M3, W1, W2, W3), ['web', 1, true]],
+    ['is the manager pool after the canary', () => outdatedIn(well, M1, M2, M3, W1, W2), ['managers', 1, false]],
     [
-      'needs no canary of a second pool for that',
+      'is the manager pool without a canary in a second worker pool',
       () => outdatedIn(well, M1, W1, 'demo-db-0001'),
       ['managers', 1, false],
     ],
     [
-      'needs no canary of a pool where another had one',
+      'needs no canary when another pool had one',
       () =>
         outdatedIn(
           aSituation({ managers: 3, web: 1, db: 2 }, { managers: 3, workers: { web: 1, db: 2 } }),
@@ -144,21 +152,25 @@ describe('the pool that is next in a rollout', () => {
         ),
       ['managers', 1, false],
     ],
-    ['needs one though a manager is of today', () => outdatedIn(well, M1, W1, W2, W3), ['web', 1, true]],
+    ['needs a canary even if a manager is up to date', () => outdatedIn(well, M1, W1, W2, W3), ['web', 1, true]],
     [
-      'has a manager as its canary where no worker is outdated',
+      'has a manager as its canary when no worker is outdated',
       () => outdatedIn(well, M1, M2, M3),
       ['managers', 1, true],
     ],
-    ['has none when a manager of today lives', () => outdatedIn(well, M1, M2), ['managers', 1, false]],
-    ['ends with the workers, all that may', () => outdatedIn(well, W1, W2), ['web', ALL, false]],
+    ['has no canary when an up-to-date manager is running', () => outdatedIn(well, M1, M2), ['managers', 1, false]],
+    ['is a worker pool last, with as many nodes as allowed', () => outdatedIn(well, W1, W2), ['web', ALL, false]],
     [
-      'goes on with a pool that has no node of today: its first is a canary',
+      'starts with a canary when it has no up-to-date node',
       () => outdatedIn(withMember(well, W1, DOWN), W1, 'demo-db-0001'),
       ['db', 1, true],
     ],
-    ['has no canary where the spec wants none', () => outdatedIn(free, W1, W2, W3), ['web', ALL, false]],
-    ['begins with the managers then', () => outdatedIn(free, M1, W1, W2, W3), ['managers', 1, false]],
+    ['has no canary when the spec disables canaries', () => outdatedIn(free, W1, W2, W3), ['web', ALL, false]],
+    [
+      'is the manager pool first when canaries are disabled',
+      () => outdatedIn(free, M1, W1, W2, W3),
+      ['managers', 1, false],
+    ],
   ])('%s', (_, at, expected) => expect(stage(at())).toEqual(expected));
 });
 
@@ -172,18 +184,22 @@ describe('a pool', () => {
 
   it.each<[string, () => Situation, readonly string[]]>([
     ['nobody', () => well, []],
-    ['an outdated one first', () => outdatedIn(four, W3), [W3]],
-    ['one that leaves already', () => withMember(four, W3, draining('web')), [W3]],
-    ['nobody with skep.hold', () => withMember(four, W1, { labels: { 'skep.pool': 'web', 'skep.hold': 'x' } }), [W2]],
-    ['nobody with local data', () => withData(four, W1, W2), [W3]],
-    ['an outdated one all the same: it would stay for ever', () => withData(outdatedIn(four, W2), W2), [W2]],
-    ['one of those when all are held', () => withData(four, W1, W2, W3, W4), [W1]],
+    ['an outdated node first', () => outdatedIn(four, W3), [W3]],
+    ['a node that is already leaving', () => withMember(four, W3, draining('web')), [W3]],
+    ['no node with skep.hold', () => withMember(four, W1, { labels: { 'skep.pool': 'web', 'skep.hold': 'x' } }), [W2]],
+    ['no node with local data', () => withData(four, W1, W2), [W3]],
     [
-      'each of them once',
+      'an outdated node despite its local data, because it would otherwise stay forever',
+      () => withData(outdatedIn(four, W2), W2),
+      [W2],
+    ],
+    ['a held node when all are held', () => withData(four, W1, W2, W3, W4), [W1]],
+    [
+      'each node only once',
       () => outdatedIn(aSituation({ managers: 3, web: 5 }, { managers: 3, workers: { web: 3 } }), W3),
       [W3, W1],
     ],
-  ])('has too many: %s', (_, at, expected) => expect(excess(at())).toEqual(expected));
+  ])('selects surplus nodes: %s', (_, at, expected) => expect(excess(at())).toEqual(expected));
 
   const only = (rollout: object) =>
     outdatedIn(aSituation({ managers: 1, web: 1 }, { managers: 1, workers: { web: { count: 1, rollout } } }), W1);
@@ -195,7 +211,7 @@ describe('a pool', () => {
       tasks: [aTask('hello', `n-${W1}`)],
     },
   });
-  it('has its tasks find room on the one that is made first, where one is', () => {
+  it('counts capacity on the surge node, if there is one', () => {
     const [surged, lacking] = [{ maxSurge: 1 }, { maxSurge: 0, maxUnavailable: 1 }].map((r) =>
       poolIn(there(only(r)), 'web'),
     );
@@ -203,7 +219,7 @@ describe('a pool', () => {
     expect([lacking?.replaceable, lacking?.holds.map((h) => h.reason)]).toEqual([[], ['Unplaceable']]);
   });
 
-  it('is asked for no more outdated nodes than may go at once, and one', () => {
+  it('evaluates at most one more outdated node than may be replaced at once', () => {
     expect(ids(poolIn(outdatedIn(four, W1, W2, W3, W4), 'web').replaceable)).toEqual([W1, W2]);
   });
 });
@@ -215,25 +231,33 @@ describe('a spare', () => {
   const spares = (at: Situation) => ids(sparesIn(poolIn(at, 'web')));
 
   it.each<[string, () => Situation, readonly string[]]>([
-    ['is who came for an outdated one and waits', () => joined, [W4, W5]],
+    ['is a waiting replacement for an outdated node', () => joined, [W4, W5]],
     [
-      'is the youngest where one has a place of its own',
+      'is the newest node when another fills a vacancy',
       () =>
         withMachine({ ...joined, machines: joined.machines.filter((m) => m.id !== W3) }, W5, { createdAt: START + 1 }),
       [W5],
     ],
-    ['is nobody when nothing is outdated', () => withMachine(joined, W1, { hash: well.machines[0]?.hash ?? '' }), []],
-    ['is nobody who was admitted', () => outdatedIn(more, W1), []],
-    ['is nobody who leaves', () => withMember(joined, W5, { ...JOINING, labels: { 'skep.intent': 'remove:1' } }), [W4]],
-    ['is nobody who is a manager', () => withMember(joined, W5, { ...JOINING, role: 'manager' }), [W4]],
     [
-      'is a machine that did not join yet as well',
+      'does not exist when nothing is outdated',
+      () => withMachine(joined, W1, { hash: well.machines[0]?.hash ?? '' }),
+      [],
+    ],
+    ['is never an admitted node', () => outdatedIn(more, W1), []],
+    [
+      'is never a leaving node',
+      () => withMember(joined, W5, { ...JOINING, labels: { 'skep.intent': 'remove:1' } }),
+      [W4],
+    ],
+    ['is never a manager', () => withMember(joined, W5, { ...JOINING, role: 'manager' }), [W4]],
+    [
+      'can be a machine that has not joined yet',
       () => ({ ...joined, swarm: { ...joined.swarm, members: joined.swarm.members.filter((m) => m.hostname !== W5) } }),
       [W4, W5],
     ],
   ])('%s', (_, at, expected) => expect(spares(at())).toEqual(expected));
 
-  it('puts nothing in hand: one that was admitted, or that leaves, does', () => {
+  it('does not count as a replacement in progress, unlike an admitted or leaving node', () => {
     expect(isReplacementInProgress(poolIn(joined, 'web'))).toBe(false);
     expect(isReplacementInProgress(poolIn(withMember(joined, W4, { labels: { 'skep.pool': 'web' } }), 'web'))).toBe(
       true,
@@ -242,16 +266,16 @@ describe('a spare', () => {
   });
 });
 
-describe('the newest node of today is a canary', () => {
+describe('the newest up-to-date node is a canary', () => {
   const newest = (at: Situation) => isCanaryNewest(poolsIn(at));
   const born = (at: Situation, id: string) => withMachine(at, id, { createdAt: START + 9 });
   it.each<[string, () => Situation, boolean]>([
-    ['when it is the only one of its pool', () => born(outdatedIn(well, M1, M2, M3, W2, W3), W1), true],
+    ['when it is the only one in its pool', () => born(outdatedIn(well, M1, M2, M3, W2, W3), W1), true],
     ['not when it is the second', () => born(outdatedIn(well, M1, M2, M3, W3), W1), false],
     ['when it is the first manager and no worker is outdated', () => born(outdatedIn(well, M2, M3), M1), true],
-    ['not as a manager where workers are outdated', () => born(outdatedIn(well, M2, M3, W1), M1), false],
+    ['not as a manager while workers are outdated', () => born(outdatedIn(well, M2, M3, W1), M1), false],
     [
-      'not where the spec wants none',
+      'not when the spec disables canaries',
       () =>
         born(
           outdatedIn(

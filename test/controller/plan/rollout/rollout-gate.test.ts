@@ -42,111 +42,133 @@ const NEVER = { timeZone: 'UTC', windows: [{ start: '0 0 30 2 *', durationMs: 1 
 
 describe('the next node of a rollout', () => {
   it.each<[string, () => unknown, object]>([
-    ['waits until the rollout is on the record', () => gate({ rollout: null }), waits(/is starting/)],
+    ['waits until the rollout is recorded', () => gate({ rollout: null }), waits(/is starting/)],
     ['waits until all members are known', () => gate({ seen: { ...CALM, unsure: true } }), waits(/does not know/)],
     [
-      'waits for the one in hand, which says so itself',
+      'waits for the replacement in progress, which reports its own wait',
       () => gate({ seen: { ...CALM, moving: 'web' } }),
       { open: false },
     ],
     [
-      'waits when all is well again: that has to settle',
+      'waits for the cluster to settle after it recovers',
       () => gate({ rollout: since('dipped', 9) }),
       waits(/must settle/),
     ],
-    ['waits when one just came: that has to settle', () => gate({ rollout: since('moving', 9) }), waits(/must settle/)],
     [
-      'waits until all was well for long enough',
+      'waits for the cluster to settle after a node joins',
+      () => gate({ rollout: since('moving', 9) }),
+      waits(/must settle/),
+    ],
+    [
+      'waits until the cluster has been healthy for long enough',
       () => gate({ rollout: since('well', 29_300) }),
       waits(/22:13:20/, 700),
     ],
-    ['is begun then', () => gate({ rollout: since('well', 30_000) }), { open: true }],
-    ['is begun at once when it is the first', () => gate({}), { open: true }],
-    ['waits while all is not well', () => gate({ seen: dipped }), waits(/once the cluster is healthy: web is weak/)],
+    ['starts once the cluster has settled', () => gate({ rollout: since('well', 30_000) }), { open: true }],
+    ['starts immediately when it is the first', () => gate({}), { open: true }],
     [
-      'waits for that as long as for a sick node',
+      'waits while the cluster is unhealthy',
+      () => gate({ seen: dipped }),
+      waits(/once the cluster is healthy: web is weak/),
+    ],
+    [
+      'waits for recovery as long as for an unhealthy node',
       () => gate({ seen: dipped, rollout: since('dipped', MINUTES_5 - 1) }),
       waits(/once the cluster is healthy/),
     ],
     [
-      'is held then',
+      'is held when the cluster does not recover in time',
       () => gate({ seen: dipped, rollout: since('dipped', MINUTES_5) }),
       { open: false, hold: { reason: 'ReplacementHeld', why: expect.stringMatching(/^web is weak, since /) } },
     ],
     [
-      'is held as a canary that failed',
+      'is held as a failed canary',
       () => gate({ seen: dipped, rollout: since('dipped', MINUTES_5), isCanary: true }),
       { hold: { reason: 'CanaryFailed' } },
     ],
     [
-      'has time from now on for what was well for long',
+      'gets a full grace period when a long-healthy cluster degrades',
       () => gate({ seen: dipped, rollout: since('well', MINUTES_5) }),
       waits(/once the cluster is healthy/),
     ],
     [
-      'is held after an abort, which is told with its reason',
+      'is held after an abort, which is reported with its reason',
       () => gate({ record: said('abort', 'lunch') }),
       { open: false, hold: { why: 'the rollout was aborted by ann: lunch' } },
     ],
-    ['or without one', () => gate({ record: said('abort') }), { hold: { why: 'the rollout was aborted by ann' } }],
     [
-      'is held outside a window, and says when the next opens',
+      'is held after an abort without a reason',
+      () => gate({ record: said('abort') }),
+      { hold: { why: 'the rollout was aborted by ann' } },
+    ],
+    [
+      'is held outside a maintenance window, and reports when the next one opens',
       () => gate({}, NIGHTLY),
       { open: false, hold: { reason: 'OutsideWindow', why: expect.stringMatching(/opens at 2023-11-15 04:00/) } },
     ],
     [
-      'or that none does',
+      'is held outside a maintenance window, and reports when there is no future one',
       () => gate({ desired: { ...aDesired(), maintenance: NEVER } }),
       { hold: { why: expect.stringMatching(/has no future window/) } },
     ],
     [
-      'is begun outside one when somebody asked for that',
+      'starts outside a maintenance window on request',
       () => gate({ record: said('rollout') }, NIGHTLY),
       { open: true },
     ],
     [
-      'is begun then though all is not well',
+      'starts on request even if the cluster is unhealthy',
       () => gate({ record: said('rollout'), seen: dipped, rollout: since('dipped', 9) }),
       { open: true },
     ],
   ])('%s', (_, found, expected) => expect(found()).toMatchObject(expected));
 
-  it('is prepared while only settling is awaited: not for a canary, nor towards a closed window', () => {
+  it('is prepared during the settle period, but not for a canary or when the window will be closed', () => {
     const rollout = since('well', 9);
     expect(gate({ rollout })).toMatchObject({ mayPrepare: true });
     expect(gate({ rollout, isCanaryNewest: true })).toMatchObject({ mayPrepare: false });
     expect(gate({ rollout }, NIGHTLY)).toMatchObject({ mayPrepare: false });
   });
 
-  it('is looked for once an hour however long it settles', () => {
+  it('is rechecked at least hourly, however long the settle period is', () => {
     expect(gate({ rollout: since('well', 0) }, { rollout: { settle: '3h' } })).toMatchObject(waits(/./, 3_600_000));
   });
 });
 
-it('no window matters when somebody asked for a rollout now', () => {
+it('maintenance windows are ignored when an operator requests an immediate rollout', () => {
   const desired = aDesired({ spec: NIGHTLY });
   const at = (record: ClusterRecord) => plannersView(aSituation({}, {}), { desired, record });
   expect(outsideWindow(at(aRecord()), 'x')).toMatchObject({ reason: 'OutsideWindow', what: 'x' });
   expect(outsideWindow(at(said('rollout')), 'x')).toBeNull();
 });
 
-describe('the note of a rollout', () => {
+describe('the recorded rollout state', () => {
   const next = (before: Rollout | null, seen: Partial<RolloutHealth>, isAnew = false) =>
     nextRollout(before, { ...CALM, ...seen }, { isAnew, now: START });
 
   it.each<[string, Rollout | null, Partial<RolloutHealth>, Rollout['state']]>([
-    ['begins fresh', null, {}, 'fresh'],
-    ['begins dipped where something is not well', null, { dip: 'x' }, 'dipped'],
-    ['stays fresh until a node was begun', since('fresh', 9), {}, 'fresh'],
-    ['moves while one is in hand', since('fresh', 9), { moving: 'web' }, 'moving'],
-    ['moves whatever else is to be seen', since('well', 9), { moving: 'web', dip: 'x', unsure: true }, 'moving'],
-    ['is well when that is done', since('moving', 9), {}, 'well'],
+    ['starts as fresh', null, {}, 'fresh'],
+    ['starts as dipped when the cluster is unhealthy', null, { dip: 'x' }, 'dipped'],
+    ['stays fresh until a replacement has started', since('fresh', 9), {}, 'fresh'],
+    ['is moving while a replacement is in progress', since('fresh', 9), { moving: 'web' }, 'moving'],
+    [
+      'is moving regardless of other observations',
+      since('well', 9),
+      { moving: 'web', dip: 'x', unsure: true },
+      'moving',
+    ],
+    ['is well when the replacement is complete', since('moving', 9), {}, 'well'],
     ['dips', since('well', 9), { dip: 'x' }, 'dipped'],
-    ['is well again', since('dipped', 9), {}, 'well'],
-    ['stays dipped while nobody knows', since('dipped', 9), { unsure: true }, 'dipped'],
-    ['stays well while nobody knows', since('well', 9), { unsure: true, dip: 'x' }, 'well'],
-    ['stays fresh while nobody knows', since('fresh', 9), { unsure: true }, 'fresh'],
-    ['moves no more when nothing does, though nobody knows', since('moving', 9), { unsure: true }, 'well'],
+    ['returns to well after a recovery', since('dipped', 9), {}, 'well'],
+    ['stays dipped while health is unknown', since('dipped', 9), { unsure: true }, 'dipped'],
+    ['stays well while health is unknown', since('well', 9), { unsure: true, dip: 'x' }, 'well'],
+    ['stays fresh while health is unknown', since('fresh', 9), { unsure: true }, 'fresh'],
+    [
+      'is no longer moving when nothing is in transition, even if health is unknown',
+      since('moving', 9),
+      { unsure: true },
+      'well',
+    ],
   ])('%s', (_, before, seen, state) => {
     const note = next(before, seen);
     expect(note.state).toBe(state);
@@ -154,7 +176,7 @@ describe('the note of a rollout', () => {
     if (before?.state === state) expect(note).toBe(before);
   });
 
-  it('is a new one under a changed document: what is weak by then is not held against that', () => {
+  it('is reset when the spec changes, and ignores services that are already under-replicated', () => {
     const weak = ['hello'];
     expect(next(since('fresh', 9), { weak }, true)).toEqual({ startedAt: START, state: 'fresh', since: START, weak });
     expect(next(since('dipped', 9), { weak }, true)).toEqual({ startedAt: START, state: 'well', since: START, weak });

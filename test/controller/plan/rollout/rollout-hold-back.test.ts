@@ -9,7 +9,7 @@ import { ADMITTED, aSituation, FACTS, type Situation, withMember } from '../../.
 
 const [W1, W2, W3, W4] = [1, 2, 3, 4].map((n) => `demo-web-000${n}`) as [string, string, string, string];
 
-describe('outdated workers that stay', () => {
+describe('the remaining outdated workers', () => {
   const rolling = outdatedIn(aSituation({ managers: 1, web: 4 }, { managers: 1, workers: { web: 3 } }), W1, W2, W3);
   const steps = (
     at: Situation,
@@ -33,13 +33,17 @@ describe('outdated workers that stay', () => {
   const PAUSED = [`${W2} pause`, `${W3} pause`];
 
   it.each<[string, () => readonly string[], readonly string[]]>([
-    ['take no new tasks while one is drained', () => steps(rolling), PAUSED],
-    ['do when none is', () => steps(rolling, { leaver: null }), []],
-    ['do when one goes that is only too many', () => steps(rolling, { intent: 'remove' }), []],
-    ['do when the rollout is held', () => steps(rolling, { isRolling: false }), []],
-    ['do before one of today lives', () => steps(outdatedIn(rolling, 'demo-managers-0001', W4)), []],
+    ['are paused while a node is drained', () => steps(rolling), PAUSED],
+    ['are not paused when no node is drained', () => steps(rolling, { leaver: null }), []],
+    ['are not paused when only a surplus node is removed', () => steps(rolling, { intent: 'remove' }), []],
+    ['are not paused when the rollout is held', () => steps(rolling, { isRolling: false }), []],
     [
-      'are left as they are when somebody paused them',
+      'are not paused before an up-to-date node is running',
+      () => steps(outdatedIn(rolling, 'demo-managers-0001', W4)),
+      [],
+    ],
+    [
+      'are left unchanged when they were paused manually',
       () => steps(withMember(rolling, W2, { availability: 'pause' })),
       [`${W3} pause`],
     ],
@@ -49,42 +53,50 @@ describe('outdated workers that stay', () => {
       [`${W3} pause`],
     ],
     [
-      'take tasks when theirs has data there, which it would not find elsewhere',
+      'are not paused when they run a task with local data',
       () => steps(withTasks(rolling, { localData: ['rows'] }, aTask('hello', `n-${W2}`))),
       [`${W3} pause`],
     ],
-    ['stay so', () => steps(heldBack(heldBack(rolling, W2), W3)), []],
-    ['stay so until the next one is begun', () => steps(heldBack(rolling, W2), { leaver: null }), []],
+    ['stay paused', () => steps(heldBack(heldBack(rolling, W2), W3)), []],
+    ['stay paused until the next replacement starts', () => steps(heldBack(rolling, W2), { leaver: null }), []],
     [
-      'are put back when the rollout is held',
+      'are reactivated when the rollout is held',
       () => steps(heldBack(rolling, W2), { isRolling: false }),
       [`${W2} active`],
     ],
-    ['are put back when they are of today', () => steps(heldBack(rolling, W4), { leaver: null }), [`${W4} active`]],
-    ['are not put back when they leave', () => steps(heldBack(rolling, W1), { isRolling: false }), []],
     [
-      'are not put back with skep.hold',
+      'are reactivated when they are up to date',
+      () => steps(heldBack(rolling, W4), { leaver: null }),
+      [`${W4} active`],
+    ],
+    ['are not reactivated when they are leaving', () => steps(heldBack(rolling, W1), { isRolling: false }), []],
+    [
+      'are not reactivated with skep.hold',
       () => steps(heldBack(rolling, W2, { 'skep.hold': 'x' }), { isRolling: false }),
       [],
     ],
     [
-      'are put back for a task without a place',
+      'are reactivated for an unscheduled task',
       () => steps(withTasks(heldBack(rolling, W2), {}, pending())),
       [`${W2} active`],
     ],
     [
-      'are not for one that nobody wants',
+      'are not reactivated for a task that is no longer desired',
       () => steps(withTasks(rolling, {}, pending({ desired: 'shutdown' }))),
       PAUSED,
     ],
     [
-      'nor for one that has its place',
+      'are not reactivated for a task that is already assigned',
       () => steps(withTasks(rolling, {}, pending({ nodeId: `n-${W4}` as never }))),
       PAUSED,
     ],
-    ['nor for one that runs', () => steps(withTasks(rolling, {}, pending({ state: 'running' }))), PAUSED],
     [
-      'take tasks while what is drained finds no room elsewhere',
+      'are not reactivated for a running task',
+      () => steps(withTasks(rolling, {}, pending({ state: 'running' }))),
+      PAUSED,
+    ],
+    [
+      'stay schedulable while the drained tasks fit nowhere else',
       () =>
         steps(
           withTasks(
@@ -97,7 +109,7 @@ describe('outdated workers that stay', () => {
     ],
   ])('%s', (_, found, expected) => expect(found()).toEqual(expected));
 
-  it('are left alone where the spec has them drained, by whose hand soever they are active', () => {
+  it('are left alone when the spec declares them drained, whoever activated them', () => {
     const drained = { managers: { count: 3, availability: 'Drain' } };
     const at = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 }, spec: drained });
     const marked = { labels: { ...ADMITTED('managers'), 'skep.availability': 'drain' } };
@@ -105,7 +117,7 @@ describe('outdated workers that stay', () => {
     expect(steps(outdatedIn(active, 'demo-managers-0002', W1))).toEqual([]);
   });
 
-  it('are marked as held back by this term, and lose the mark', () => {
+  it('are labeled as held back in this term, and later lose the label', () => {
     const marks = (at: Situation, isRolling: boolean) => {
       const all = nodesIn(at);
       const leavers = [

@@ -19,7 +19,7 @@ const intent = (kind: Intent['kind'], specHash: string | null = null): Intent =>
 const said = (...kinds: Intent['kind'][]) =>
   aRecord({ firstReadyAt: START, intents: kinds.map((kind) => intent(kind)) });
 
-describe('the last intent about a rollout counts', () => {
+describe('the latest rollout intent wins', () => {
   it.each<[Intent['kind'][], boolean, boolean]>([
     // said, aborted, now
     [[], false, false],
@@ -38,7 +38,7 @@ describe('the last intent about a rollout counts', () => {
   });
 });
 
-describe('an intent about a rollout', () => {
+describe('a rollout intent', () => {
   const kept = (intents: readonly Intent[], { ready = false, other = false } = {}) => {
     const desired = other ? expand(aSpec({ spec: { simulated: { zones: ['z'] } } }), SOURCE) : aDesired();
     const record = aRecord({ firstReadyAt: START, intents });
@@ -47,16 +47,16 @@ describe('an intent about a rollout', () => {
   };
   const changed = expand(aSpec({ spec: { simulated: { zones: ['z'] } } }), SOURCE).specHash;
 
-  it.each(['abort', 'rollout'] as const)('%s stays while its rollout goes on', (kind) => {
+  it.each(['abort', 'rollout'] as const)('%s is retained while its rollout is in progress', (kind) => {
     expect(kept([intent(kind)])).toEqual([kind]);
   });
 
-  it.each(['abort', 'rollout'] as const)('%s ends when all is as declared', (kind) => {
+  it.each(['abort', 'rollout'] as const)('%s expires when the cluster matches its spec', (kind) => {
     expect(kept([intent(kind)], { ready: true })).toEqual([]);
   });
 
   it.each(['abort', 'rollout'] as const)(
-    '%s ends with another document, unless that is the one it was about',
+    '%s expires when the spec changes, unless it refers to the new spec',
     (kind) => {
       expect(kept([intent(kind)], { other: true })).toEqual([]);
       expect(kept([intent(kind, aDesired().specHash)], { other: true })).toEqual([]);
@@ -64,7 +64,7 @@ describe('an intent about a rollout', () => {
     },
   );
 
-  it('of a rebalance stays until it is over, the last one only', () => {
+  it('for a rebalance is retained until completion, if it is the latest', () => {
     const kept = (isSpread: boolean) => {
       const record = aRecord({
         firstReadyAt: START,
@@ -77,7 +77,7 @@ describe('an intent about a rollout', () => {
     expect(kept(true)).toEqual([]);
   });
 
-  it('goes when a later one took its place', () => {
+  it('is removed when a later one supersedes it', () => {
     expect(kept([intent('abort'), intent('rollout')])).toEqual(['rollout']);
     expect(kept([intent('rollout'), intent('abort')])).toEqual(['abort']);
     expect(kept([intent('abort'), intent('retry')])).toEqual(['retry']);

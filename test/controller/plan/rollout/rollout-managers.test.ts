@@ -44,53 +44,61 @@ const NOBODY = { leavers: [], retiring: [], surge: 0 };
 
 describe('managers', () => {
   it.each<[string, () => Situation, Partial<ReturnType<typeof turn>>]>([
-    ['stay when all are of today', () => three, NOBODY],
+    ['stay when all are up to date', () => three, NOBODY],
     [
       'retire when they are outdated, the leader last',
       () => outdatedIn(three, M1, M2),
       { retiring: [M2, M1], surge: 1 },
     ],
     [
-      'retire when they are too many, never the leader',
+      'retire when they are surplus, never the leader',
       () => aSituation({ managers: 3 }, { managers: 1 }),
       { retiring: [M2, M3], surge: 0 },
     ],
-    ['retire outdated ones first, the leader before one of today', () => outdatedIn(four, M1), { retiring: [M1] }],
+    [
+      'retire outdated ones first, and an outdated leader before an up-to-date manager',
+      () => outdatedIn(four, M1),
+      { retiring: [M1] },
+    ],
     [
       'retire while they are being demoted',
       () => outdatedIn(withMember(three, M2, { role: 'worker' }), M2),
       { retiring: [M2], surge: 0 },
     ],
-    ['go once they are demoted', () => withMember(four, M4, DEMOTED), { leavers: [M4], retiring: [] }],
-    ['go when they came for nobody', () => fresh(four), { leavers: [M4], retiring: [] }],
+    ['are removed once they are demoted', () => withMember(four, M4, DEMOTED), { leavers: [M4], retiring: [] }],
+    ['are removed when they are new and replace no manager', () => fresh(four), { leavers: [M4], retiring: [] }],
     [
-      'stay when they came for an outdated one',
+      'stay when they are new and replace an outdated manager',
       () => fresh(outdatedIn(four, M1)),
       { leavers: [], retiring: [M1], surge: 0 },
     ],
-    ['go when they came and are outdated by now', () => outdatedIn(fresh(four), M1, M4), { leavers: [M4] }],
-    ['go when they are in no swarm yet and came for nobody', () => idle(four), { leavers: [M4] }],
+    ['are removed when they are new and already outdated', () => outdatedIn(fresh(four), M1, M4), { leavers: [M4] }],
+    ['are removed when they have not joined yet and replace no manager', () => idle(four), { leavers: [M4] }],
     ['stay while they join', () => idle(four, 'pending'), { leavers: [] }],
-    ['stay while their engines do not answer', () => withMachine(idle(four), M4, { engine: null }), { leavers: [] }],
+    ['stay while their engines are unreachable', () => withMachine(idle(four), M4, { engine: null }), { leavers: [] }],
     ['stay while they are promoted', () => fresh(four, { role: 'manager' }), { leavers: [] }],
     [
-      'stay as the founder before there is a swarm',
+      'stay as the founder before a swarm exists',
       () => withRecord(idle(four), { swarmId: null, founder: M4 as MachineId }),
       { leavers: [] },
     ],
-    ['go as the founder afterwards', () => withRecord(idle(four), { founder: M4 as MachineId }), { leavers: [M4] }],
     [
-      'go as another before there is a swarm',
+      'are removed as the founder once a swarm exists',
+      () => withRecord(idle(four), { founder: M4 as MachineId }),
+      { leavers: [M4] },
+    ],
+    [
+      'are removed before a swarm exists when they are not the founder',
       () => withRecord(idle(four), { swarmId: null, founder: M1 as MachineId }),
       { leavers: [M4] },
     ],
   ])('%s', (_, at, expected) => expect(turn(at())).toMatchObject(expected));
 
   it.each<[string, () => Situation, Partial<ReturnType<typeof turn>>]>([
-    ['that came and are outdated go, each once', () => outdatedIn(fresh(four), M4), { leavers: [M4] }],
+    ['that are new and outdated are removed, each once', () => outdatedIn(fresh(four), M4), { leavers: [M4] }],
     ['that are admitted and being promoted stay', () => withMember(four, M4, { manager: null }), { leavers: [] }],
     [
-      'that joined, are demoted and still in raft do not go yet',
+      'that joined and were demoted are not removed while still in Raft',
       () => fresh(four, { manager: { leader: false, reachability: 'reachable' } }),
       { leavers: [] },
     ],
@@ -100,7 +108,7 @@ describe('managers', () => {
       { retiring: [M2, M1] },
     ],
     [
-      'that came go when another is being promoted in that place',
+      'that are new are removed when another node is being promoted instead',
       () => {
         const five = aSituation({ managers: 5 }, { managers: 3 });
         const M5 = 'demo-managers-0005';
@@ -111,22 +119,22 @@ describe('managers', () => {
     ],
   ])('%s', (_, at, expected) => expect(turn(at())).toMatchObject(expected));
 
-  it('go after an abort when they came for an outdated one', () => {
+  it('are removed after an abort when they were created to replace an outdated manager', () => {
     expect(turn(fresh(outdatedIn(four, M1)), { mayPrepare: false, isAborted: true }).leavers).toEqual([M4]);
   });
 
   it.each<[string, () => Situation, boolean]>([
-    ['it may not be prepared', () => outdatedIn(three, M1), false],
-    ['one is unreachable', () => outdatedIn(withMember(three, M2, UNREACHABLE), M1), true],
-    ['one is being promoted', () => outdatedIn(withMember(three, M2, { manager: null }), M1), true],
-    ['raft lacks one', () => outdatedIn(withMember(three, M2, CANDIDATE), M1), true],
-    ['there is one more already', () => outdatedIn(fresh(four), M1), true],
+    ['preparing one is not allowed', () => outdatedIn(three, M1), false],
+    ['a manager is unreachable', () => outdatedIn(withMember(three, M2, UNREACHABLE), M1), true],
+    ['a node is being promoted', () => outdatedIn(withMember(three, M2, { manager: null }), M1), true],
+    ['Raft is missing a manager', () => outdatedIn(withMember(three, M2, CANDIDATE), M1), true],
+    ['there already is a surplus manager', () => outdatedIn(fresh(four), M1), true],
     [
-      'the outdated one is kept',
+      'the outdated manager is held',
       () => outdatedIn(withMember(three, M2, { labels: { ...ADMITTED('managers'), 'skep.hold': 'x' } }), M2),
       true,
     ],
-  ])('are not one more while %s', (_, at, mayPrepare) => {
+  ])('get no surge machine while %s', (_, at, mayPrepare) => {
     expect(turn(at(), { mayPrepare, isAborted: false }).surge).toBe(0);
   });
 });
@@ -150,18 +158,23 @@ describe('a node is available', () => {
     labels: { ...ADMITTED('managers'), 'skep.availability': 'drain' },
   } as const;
   it.each<[string, string, () => Situation, boolean]>([
-    ['as a worker that serves', W1, () => base, true],
-    ['as a manager that is reachable', M2, () => base, true],
-    ['though a rollout holds it back', W1, () => withMember(base, W1, heldBack), true],
-    ['as a manager that is to be drained, and is', M2, () => withMember(drainedManagers, M2, declaredDrain), true],
-    ['not when that was by hand', M2, () => withMember(drainedManagers, M2, { availability: 'drain' }), false],
-    ['not when it is drained by hand', W1, () => withMember(base, W1, { availability: 'drain' }), false],
-    ['not when our drain of it began', W1, () => withMember(base, W1, draining('web')), false],
+    ['as a worker in service', W1, () => base, true],
+    ['as a reachable manager', M2, () => base, true],
+    ['even if a rollout holds it back', W1, () => withMember(base, W1, heldBack), true],
+    ['as a manager that is drained as declared', M2, () => withMember(drainedManagers, M2, declaredDrain), true],
+    [
+      'not as a manager that was drained manually',
+      M2,
+      () => withMember(drainedManagers, M2, { availability: 'drain' }),
+      false,
+    ],
+    ['not when it is drained manually', W1, () => withMember(base, W1, { availability: 'drain' }), false],
+    ['not once skep has started to drain it', W1, () => withMember(base, W1, draining('web')), false],
     ['not without a member', W1, () => ({ ...base, swarm: { ...base.swarm, members: [] } }), false],
     ['not before it is admitted', W1, () => withMember(base, W1, { labels: {} }), false],
     ['not when it is down', W1, () => withMember(base, W1, { state: 'down' }), false],
-    ['not when its machine stops', W1, () => withMachine(base, W1, { state: 'stopped' }), false],
-    ['not when its engine is silent', W1, () => withMachine(base, W1, { engine: null }), false],
+    ['not when its machine is stopping', W1, () => withMachine(base, W1, { state: 'stopped' }), false],
+    ['not when its engine is unreachable', W1, () => withMachine(base, W1, { engine: null }), false],
     ['not as a manager that is unreachable', M2, () => withMember(base, M2, UNREACHABLE), false],
     ['not as a manager that was demoted', M2, () => withMember(base, M2, DEMOTED), false],
   ])('%s', (_, id, at, expected) => expect(available(at(), id)).toBe(expected));

@@ -38,78 +38,82 @@ const heldBack = (at: Situation, id: string) =>
 
 const ROWS: readonly Row[] = [
   {
-    guard: 'a manager in hand is finished though the window closed',
+    guard: 'completes a manager replacement in progress after the window closes',
     at: outdatedIn(managers(4), M1, M2, M3),
     steps: ['write-record', 'demote'],
   },
   {
-    guard: 'managers that are too many wait for one',
+    guard: 'waits for a window to remove a surplus manager',
     at: withRecord(managers(4), { rollout: null }),
     steps: [],
     held: 'OutsideWindow',
   },
   {
-    guard: 'so do two of them, though some are outdated',
+    guard: 'waits for a window to remove two surplus managers, even if some are outdated',
     at: outdatedIn(managers(5), M1, M2),
     never: 'demote',
     held: 'OutsideWindow',
   },
   {
-    guard: 'workers that are too many wait for one',
+    guard: 'waits for a window to remove surplus workers',
     at: withRecord(workers(4, NEVER), { rollout: null }),
     steps: [],
     held: 'OutsideWindow',
   },
   {
-    guard: 'so they do when no newer one came',
+    guard: 'waits for a window to remove surplus workers when no newer node has joined',
     at: outdatedIn(workers(4, NEVER), W1, W2, W3, W4),
     never: 'set-node',
     held: 'OutsideWindow',
   },
   {
-    guard: 'and before the rollout is on the record',
+    guard: 'waits for a window to remove surplus workers before the rollout is recorded',
     at: withRecord(outdatedIn(workers(4, NEVER), W1), { rollout: null }),
     steps: ['write-record'],
     held: 'OutsideWindow',
   },
-  { guard: 'a pool that is declared no more goes when the others are whole', at: renamed(), steps: ['set-node'] },
-  { guard: 'it waits for a window', at: renamed(NEVER), steps: [], held: 'OutsideWindow' },
-  { guard: 'not what serves nobody there', at: withMember(renamed(NEVER), OLD1, DOWN), steps: ['set-node'] },
+  { guard: 'removes an undeclared pool when the others have all their nodes', at: renamed(), steps: ['set-node'] },
+  { guard: 'waits for a window to remove an undeclared pool', at: renamed(NEVER), steps: [], held: 'OutsideWindow' },
   {
-    guard: 'nor what somebody paused',
+    guard: 'needs no window for out-of-service nodes of an undeclared pool',
+    at: withMember(renamed(NEVER), OLD1, DOWN),
+    steps: ['set-node'],
+  },
+  {
+    guard: 'needs no window for manually paused nodes of an undeclared pool',
     at: withMember(renamed(NEVER), OLD1, { availability: 'pause' }),
     steps: ['set-node'],
   },
   {
-    guard: 'what is held back is put back after an abort',
+    guard: 'reactivates held-back nodes after an abort',
     at: withRecord(heldBack(outdatedIn(workers(3), W1, W2), W1), { intents: [ABORT] }),
     steps: ['set-node'],
     held: 'ReplacementHeld',
   },
   {
-    guard: 'and while the document is missing',
+    guard: 'reactivates held-back nodes while the spec is missing',
     at: heldBack(outdatedIn(workers(3), W1, W2), W1),
     declared: MISSING,
     steps: ['set-node'],
   },
   {
-    guard: 'not while a rollout only waits',
+    guard: 'does not reactivate held-back nodes while a rollout is only waiting',
     at: withRecord(heldBack(outdatedIn(workers(3), W1, W2), W1), { rollout: { ...rollout, state: 'well' } }),
     never: 'set-node',
     waits: /the next node/,
   },
   {
-    guard: 'an outdated one that is down goes at once',
+    guard: 'removes an outdated down node immediately',
     at: withMember(outdatedIn(workers(3), W1), W1, DOWN),
     steps: ['write-record', 'set-node'],
   },
   {
-    guard: 'not after an abort',
+    guard: 'does not remove an outdated down node after an abort',
     at: withRecord(withMember(outdatedIn(workers(3), W1), W1, DOWN), { intents: [ABORT] }),
     never: 'set-node',
   },
   {
-    guard: 'nor while the document is missing',
+    guard: 'does not remove an outdated down node while the spec is missing',
     at: withMember(outdatedIn(workers(3), W1), W1, DOWN),
     declared: MISSING,
     never: 'set-node',
@@ -120,19 +124,19 @@ const finishing = aSituation({ managers: 4, web: 1 }, { managers: 3, workers: { 
 const M5 = 'demo-managers-0005';
 const MORE: readonly Row[] = [
   {
-    guard: 'a manager in hand is finished beside workers that wait',
+    guard: 'completes a manager replacement in progress while workers wait',
     at: outdatedIn(finishing, M1),
     steps: ['write-record', 'demote'],
   },
   {
-    guard: 'and beside a machine that came for the next one',
+    guard: 'completes a manager replacement in progress while a spare exists',
     at: engineOf(withMember(outdatedIn(managers(5), M1, M2), M5, { ...JOINING, role: 'worker', manager: null }), M5, {
       isManager: false,
     }),
     steps: ['write-record', 'demote', 'remove-machine'],
   },
   {
-    guard: 'a worker in hand lets no manager retire outside a window',
+    guard: 'retires no manager outside a window because a worker replacement is in progress',
     at: outdatedIn(
       aSituation({ managers: 4, web: 4 }, { managers: 3, workers: { web: 3 }, spec: NEVER }, { rollout }),
       W1,
@@ -142,13 +146,13 @@ const MORE: readonly Row[] = [
     held: 'OutsideWindow',
   },
   {
-    guard: 'workers wait for a window when a rollout is over and its note is not',
+    guard: 'makes workers wait for a window when a finished rollout is still recorded',
     at: workers(4, NEVER),
     steps: ['write-record'],
     held: 'OutsideWindow',
   },
   {
-    guard: 'a machine of a pool that is declared no more goes without a member, too',
+    guard: 'also removes a machine of an undeclared pool that has no member',
     at: engineOf(
       {
         ...renamed(NEVER),
@@ -161,15 +165,15 @@ const MORE: readonly Row[] = [
   },
 ];
 
-describe('a turnover', () => {
+describe('node turnover', () => {
   it.each([...ROWS, ...MORE])('$guard', checkRow);
 
-  it('waits for nothing when no pool is to go', () => {
+  it('has no wait when no pool is being removed', () => {
     const { waits } = planCluster(renamed().declared, seen(renamed()), FACTS);
     expect(waits).toEqual([]);
   });
 
-  it('is noted anew under a changed document', () => {
+  it('is recorded again when the spec changes', () => {
     const dipped = { ...rollout, startedAt: START - 9, state: 'dipped', since: START - 9 } as const;
     const at = withRecord(outdatedIn(workers(3), W1), { rollout: dipped, specHash: 'another' });
     const [step] = planCluster(at.declared, seen(at), FACTS).batch;

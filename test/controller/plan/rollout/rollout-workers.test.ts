@@ -36,39 +36,49 @@ const lacking = (maxUnavailable: number) =>
 
 describe('outdated workers', () => {
   it.each<[string, () => Situation, Partial<WorkerRolloutLimits>, Partial<ReturnType<typeof turn>>]>([
-    ['stay until they may be begun with', () => lacking(1), {}, { leavers: [], surge: 0 }],
-    ['go, as many as may lack', () => lacking(2), { begin: 9 }, { leavers: [W1, W2], surge: 0 }],
-    ['go, as many as may be begun with', () => lacking(2), { begin: 1 }, { leavers: [W1] }],
-    ['go one less when one lacks already', () => withMember(lacking(2), W3, DOWN), { begin: 9 }, { leavers: [W1] }],
-    ['stay where none may lack: one more is made', () => allOld(three), { begin: 1 }, { leavers: [], surge: 1 }],
-    ['stay while one more is made for the next', () => allOld(three), { prepare: 1 }, { leavers: [], surge: 1 }],
+    ['stay until their replacement may start', () => lacking(1), {}, { leavers: [], surge: 0 }],
+    ['are removed up to maxUnavailable', () => lacking(2), { begin: 9 }, { leavers: [W1, W2], surge: 0 }],
+    ['are removed up to the number of replacements that may start', () => lacking(2), { begin: 1 }, { leavers: [W1] }],
     [
-      'have as many made as may be above the count',
+      'are removed one fewer at a time when a node is already unavailable',
+      () => withMember(lacking(2), W3, DOWN),
+      { begin: 9 },
+      { leavers: [W1] },
+    ],
+    [
+      'stay while a surge machine is created when none may be unavailable',
+      () => allOld(three),
+      { begin: 1 },
+      { leavers: [], surge: 1 },
+    ],
+    ['stay while a spare is created', () => allOld(three), { prepare: 1 }, { leavers: [], surge: 1 }],
+    [
+      'get surge machines up to maxSurge',
       () => allOld(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 2 }))),
       { begin: 9 },
       { surge: 2 },
     ],
     [
-      'have no more made than are left',
+      'get no more surge machines than there are outdated workers',
       () => outdatedIn(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 2 })), W1),
       { begin: 9 },
       { surge: 1 },
     ],
     [
-      'have none made for those that go at once',
+      'get no surge machine when they are removed immediately',
       () => outdatedIn(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 1, maxUnavailable: 1 })), W1),
       { begin: 9, prepare: 9 },
       { leavers: [W1], surge: 0 },
     ],
     [
-      'have none made beside one that came',
+      'get no further surge machine when one already exists',
       () => allOld(aSituation({ managers: 1, web: 4 }, declared({ maxSurge: 2 }))),
       { begin: 9 },
       { surge: 0 },
     ],
-    ['go on leaving', () => withMember(allOld(three), W2, draining('web')), {}, { leavers: [W2] }],
+    ['continue a removal in progress', () => withMember(allOld(three), W2, draining('web')), {}, { leavers: [W2] }],
     [
-      'have one more made only for what is not begun with now',
+      'get a surge machine only for replacements that do not start now',
       () => allOld(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 1, maxUnavailable: 1 }))),
       { begin: 1 },
       { leavers: [W1], surge: 0 },
@@ -78,95 +88,104 @@ describe('outdated workers', () => {
   const clear = { clear: true };
   it.each<[string, () => Situation, readonly string[]]>([
     ['that are down', () => withMember(allOld(three), W2, DOWN), [W2]],
-    ['that the swarm calls disconnected', () => withMember(allOld(three), W2, { state: 'disconnected' }), [W2]],
+    ['that the swarm reports as disconnected', () => withMember(allOld(three), W2, { state: 'disconnected' }), [W2]],
     ['that are stopped', () => withMachine(allOld(three), W2, { state: 'stopped', engine: null }), [W2]],
     ['that never joined', () => without(allOld(three), W2), [W2]],
-    ['whose engine never answered', () => withMachine(without(allOld(three), W2), W2, { engine: null }), [W2]],
+    ['whose engine never responded', () => withMachine(without(allOld(three), W2), W2, { engine: null }), [W2]],
     ['that joined and were not admitted', () => withMember(allOld(three), W2, JOINING), [W2]],
-    ['but none that joins right now', () => without(allOld(three), W2, { swarm: 'pending' }), []],
+    ['but none that is currently joining', () => without(allOld(three), W2, { swarm: 'pending' }), []],
     ['but none that joined and is unknown', () => withMember(allOld(three), W2, { ...JOINING, state: 'unknown' }), []],
     [
-      'but none whose machine was not seen',
+      'but none whose machine was not observed',
       () => withMachine(withMember(allOld(three), W2, DOWN), W2, { state: 'unknown' }),
       [],
     ],
     ['but none that is drained by hand', () => withMember(allOld(three), W2, { availability: 'drain' }), []],
-    ['but none under the brake', () => [W1, W2, W3].reduce((at, id) => withMember(at, id, DOWN), allOld(three)), []],
-    ['but none of today', () => withMember(outdatedIn(three, W1), W2, DOWN), []],
-  ])('are cleared away when they serve nobody: those %s', (_, at, expected) => {
+    [
+      'but none while the circuit breaker is tripped',
+      () => [W1, W2, W3].reduce((at, id) => withMember(at, id, DOWN), allOld(three)),
+      [],
+    ],
+    ['but none that is up to date', () => withMember(outdatedIn(three, W1), W2, DOWN), []],
+  ])('are cleaned up when out of service: those %s', (_, at, expected) => {
     expect(turn(at(), clear).leavers).toEqual(expected);
     expect(turn(at(), {}).leavers).toEqual([]);
   });
 });
 
-describe('workers that are too many', () => {
+describe('surplus workers', () => {
   const four = aSituation({ managers: 1, web: 4 }, declared());
   it.each<[string, () => Situation, Partial<WorkerRolloutLimits>, Partial<ReturnType<typeof turn>>]>([
-    ['go when they may', () => four, { shrink: true }, { leavers: [W1], kept: 0 }],
-    ['are kept until they may', () => four, {}, { leavers: [], kept: 1 }],
-    ['go at any time when they serve nobody', () => withMember(four, W2, DOWN), {}, { leavers: [W2], kept: 0 }],
+    ['are removed when scaling down is allowed', () => four, { shrink: true }, { leavers: [W1], kept: 0 }],
+    ['are retained until scaling down is allowed', () => four, {}, { leavers: [], kept: 1 }],
     [
-      'stay while nobody knows whether they serve',
+      'are removed at any time when they are out of service',
+      () => withMember(four, W2, DOWN),
+      {},
+      { leavers: [W2], kept: 0 },
+    ],
+    [
+      'stay while it is unknown whether they are in service',
       () => [W1, W2, W3, W4].reduce((at, id) => withMember(at, id, { state: 'unknown' }), four),
       { shrink: true },
       { leavers: [], kept: 0 },
     ],
     [
-      'stay while others do not serve in their place',
+      'stay while no other nodes can take over',
       () => withMember(outdatedIn(four, W1), W2, { availability: 'drain' }),
       { shrink: true },
       { leavers: [] },
     ],
     [
-      'go though their engine is silent, when the others serve',
+      'are removed despite an unreachable engine when the others are available',
       () => withMachine(outdatedIn(four, W2), W2, { engine: null }),
       { shrink: true },
       { leavers: [W2] },
     ],
     [
-      'stay with a silent engine until they may go',
+      'stay with an unreachable engine until scaling down is allowed',
       () => withMachine(outdatedIn(four, W2), W2, { engine: null }),
       {},
       { leavers: [], kept: 1 },
     ],
   ])('%s', (_, at, may, expected) => expect(turn(at(), may)).toMatchObject(expected));
 
-  it('go as many as others serve for: one that is down costs nothing', () => {
+  it('are removed as long as others can take over, and a down worker does not count against that limit', () => {
     const five = withMember(aSituation({ managers: 1, web: 5 }, declared()), W2, DOWN);
     expect(turn(five, { shrink: true }).leavers).toEqual([W2, W1]);
   });
 
-  it('go at any time when they are stopped, though the swarm calls them ready still', () => {
+  it('are removed at any time when stopped, even if the swarm still reports them as ready', () => {
     const stopped = withMachine(outdatedIn(four, W2), W2, { state: 'stopped', engine: null });
     expect(turn(stopped, {})).toMatchObject({ leavers: [W2], kept: 0 });
   });
 
-  it('go when they came for outdated ones that nobody replaces any more', () => {
+  it('are removed when they were created for a replacement that is no longer planned', () => {
     const spare = withMember(outdatedIn(four, W1), W4, JOINING);
     expect(turn(spare, { keepSpares: false }).leavers).toEqual([W4]);
     expect(turn(spare, {}).leavers).toEqual([]);
   });
 });
 
-describe('a worker that somebody drained by hand', () => {
+describe('a manually drained worker', () => {
   const aside = (at: Situation) => withMember(at, W2, { availability: 'drain' });
   const held = (at: Situation, may: Partial<WorkerRolloutLimits> = {}) => turn(aside(at), may).holds;
   const four = outdatedIn(aSituation({ managers: 1, web: 4 }, declared()), W1);
   const why = `availability of ${W2} was set to drain by hand, and no other node can be taken out of service until it is active`;
 
-  it('is named where without it no outdated one may go: one more is there already, or none is made', () => {
+  it('is reported when it blocks the replacement of outdated workers and no further surge is possible', () => {
     expect(held(four, { shrink: true })).toEqual([why]);
     expect(held(lacking(1), { begin: 1 })).toEqual([why]);
   });
 
-  it('is nobody’s matter while something else is done, or nothing is to be', () => {
+  it('is not reported while other work is in progress, or there is none to do', () => {
     expect(held(three, { begin: 1 })).toEqual([]);
     expect(held(allOld(three), { begin: 1 })).toEqual([]);
     expect(held(lacking(2), { begin: 1 })).toEqual([]);
     expect(held(lacking(1))).toEqual([]);
   });
 
-  it('is not one that an operator or a failure keeps from serving', () => {
+  it('is distinguished from a worker that is unavailable for another reason', () => {
     expect(turn(withMember(four, W2, DOWN), { shrink: true }).holds).toEqual([]);
     expect(turn(withMember(aside(four), W2, DOWN), { shrink: true }).holds).toEqual([]);
     expect(turn(withMember(four, W2, draining('web')), { shrink: true }).holds).toEqual([]);

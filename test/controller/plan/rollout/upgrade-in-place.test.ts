@@ -82,8 +82,8 @@ function forecastOf({
   return { steps: steps.filter((batch) => batch.length > 0), holds: forecast.holds, now };
 }
 
-describe('engines of hosts are brought up to date where they stand', () => {
-  it('one after the other: managers first, the leader last of them; each drained, upgraded, active again', () => {
+describe('an in-place engine upgrade', () => {
+  it('drains, upgrades and reactivates one host at a time, managers first with the leader last among them', () => {
     const { steps, holds } = forecastOf();
     expect(holds).toEqual([]);
     expect(steps.flat().filter((step) => step.startsWith('bring'))).toEqual(
@@ -99,19 +99,19 @@ describe('engines of hosts are brought up to date where they stand', () => {
   });
   const NOW = { id: 'i', kind: 'rollout', by: 'ops', at: START, reason: null, until: null } as const;
 
-  it('no manager is stopped while another is not reachable, whoever is in a hurry', () => {
+  it('stops no manager while another is unreachable, even in an immediate rollout', () => {
     expect(forecastOf(without('m3')).steps).toEqual([]);
     expect(forecastOf({ ...without('m3'), intents: [NOW] }).steps).toEqual([]);
   });
 
-  it('nor when the other one is lost while it drains', () => {
+  it('stops no manager when another is lost during the drain', () => {
     const labels = { 'skep.pool': 'managers', 'skep.intent': 'replace:1', 'skep.since': String(START) };
     const drained = (m: Member): Partial<Member> => (m.hostname === 'm2' ? { availability: 'drain', labels } : {});
     expect(forecastOf(without('m3', drained)).steps.flat()).not.toContain('bring m2 up to date');
     expect(forecastOf({ member: drained }).steps.flat()).toContain('bring m2 up to date');
   });
 
-  it('no worker either while another one does not serve: that one counts, whoever is in a hurry', () => {
+  it('stops no worker while another is unavailable, even in an immediate rollout', () => {
     const down = (m: Member): Partial<Member> => (m.hostname === 'w1' ? { state: 'down' } : {});
     const aside = (m: Member): Partial<Member> => (m.hostname === 'w1' ? { availability: 'drain' } : {});
     const silent = (m: Machine): Partial<Machine> => (m.id === 'w1' ? { engine: null } : {});
@@ -129,7 +129,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     return m.hostname === 'm2' ? { availability: 'drain', labels } : {};
   };
 
-  it('no manager is stopped in the same moment in which another one changes its role', () => {
+  it('stops no manager while another is changing its role', () => {
     const labels = { 'skep.pool': 'managers', 'skep.intent': 'replace:1', 'skep.since': String(START) };
     const isAlone = (m: Member): Partial<Member> => {
       if (m.hostname === 'm1') return { availability: 'drain', labels };
@@ -140,26 +140,26 @@ describe('engines of hosts are brought up to date where they stand', () => {
     expect(batch).not.toContain('bring m1 up to date');
   });
 
-  it('one whose new engine does not start stays drained, and no other one is begun', () => {
+  it('leaves a host drained when its new engine does not start, and starts no other upgrade', () => {
     const { steps, holds } = forecastOf({ hindered: 'm2', changed: 'm2', member: inHand });
     expect(steps).toEqual([]);
     expect(holds).toMatchObject([{ reason: 'CanaryFailed', what: 'upgrade m2', why: 'its disk is full' }]);
   });
 
-  it('one whose old engine still runs serves while skep waits', () => {
+  it('leaves a host in service during the wait when its old engine still runs', () => {
     const { steps, holds } = forecastOf({ hindered: 'm2', member: inHand });
     expect(steps).toEqual([['make m2 active, with its labels']]);
     expect(holds).toMatchObject([{ reason: 'ReplacementHeld', why: 'm2: its disk is full' }]);
   });
 
-  it('one that failed is held until an attempt succeeds, also while skep tries', () => {
+  it('holds a failed host until an attempt succeeds, including during retries', () => {
     const stale = { what: 'its engine is old', hindrance: null, failed: 'it does not start', isBegun: true } as const;
     const { batch, holds } = forecastOf({ member: inHand, machine: (m) => (m.id === 'm2' ? { stale } : {}) }).now;
     expect(batch.map(describeStep)).toContain('bring m2 up to date');
     expect(holds).toMatchObject([{ reason: 'CanaryFailed', why: 'it does not start' }]);
   });
 
-  it('one is not given up because its upgrade takes long, though a spare stands by', () => {
+  it('does not abandon a host whose upgrade is slow, even with a standby available', () => {
     const labels = { 'skep.pool': 'web', 'skep.intent': 'replace:1', 'skep.since': String(START) };
     const member = (m: Member): Partial<Member> =>
       m.hostname === 'w1' ? { availability: 'drain', state: 'down', labels } : {};
@@ -168,7 +168,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     expect(batch.filter(({ kind }) => kind !== 'write-record').map(describeStep)).toEqual(['bring w1 up to date']);
   });
 
-  it('one whose packages failed, which stops its engine each time, is tried again later, and the hold says when', () => {
+  it('retries later when a package failure stops the engine on each attempt, and the hold reports when', () => {
     const stale = {
       what: 'its engine is old',
       hindrance: 'its packages failed',
@@ -183,7 +183,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     ]);
   });
 
-  it('one whose engine stopped for it is brought back first, though it is a manager that nobody reaches', () => {
+  it('first recovers a host whose engine it stopped, even if that is an unreachable manager', () => {
     const isOff = (m: Member): Partial<Member> =>
       m.hostname === 'm2'
         ? { ...inHand(m), state: 'down', manager: { leader: false, reachability: 'unreachable' } }
@@ -192,13 +192,13 @@ describe('engines of hosts are brought up to date where they stand', () => {
     expect(batch.map(describeStep)).toContain('bring m2 up to date');
   });
 
-  it('what is in the way on one of them holds all, before the first is touched', () => {
+  it('is held for all hosts before it starts when one host has a blocker', () => {
     const { steps, holds } = forecastOf({ hindered: 'w2' });
     expect(steps).toEqual([]);
     expect(holds).toMatchObject([{ reason: 'ReplacementHeld', why: 'w2: its disk is full' }]);
   });
 
-  it('packages that one of them still fetches are waited for, which is no hold, and nothing that has begun is undone', () => {
+  it('waits for package downloads without a hold, and undoes nothing that has started', () => {
     const stale = { what: 'its engine is old', hindrance: null, awaits: 'fetches packages' };
     const machine = (m: Machine): Partial<Machine> => (m.id === 'm2' ? { stale } : {});
     const { steps, holds, now } = forecastOf({ machine });
@@ -206,12 +206,12 @@ describe('engines of hosts are brought up to date where they stand', () => {
     expect(forecastOf({ machine, member: inHand }).now.batch.map(describeStep)).toContain('bring m2 up to date');
   });
 
-  it('data on a disk is no reason to leave a host as it is: it stays there', () => {
+  it('is not blocked by local data, which stays on the disk', () => {
     const machine = (m: Machine): Partial<Machine> => ({ things: [{ kind: 'volume', name: `data-${m.id}` }] });
     expect(forecastOf({ stale: ['w1'], machine }).steps).toContainEqual(['bring w1 up to date']);
   });
 
-  it('data that its service would lose sight of holds it, until the service is bound to it or gives it up', () => {
+  it('is held for data that a service would leave behind, until the service is pinned or discards it', () => {
     const db = (over: Partial<ServiceView>) => ({
       stale: ['w1'],
       services: [aService('db', { localData: ['rows'], ...over })],
@@ -225,14 +225,14 @@ describe('engines of hosts are brought up to date where they stand', () => {
     expect(forecastOf(db({ labels: { 'skep.data': 'discard' } })).steps).toContainEqual(['bring w1 up to date']);
   });
 
-  it('a service that could run nowhere else holds it, and says so', () => {
+  it('is held for a service that could run nowhere else, and reports that', () => {
     const services = [aService('db', { constraints: ['node.hostname==w1'] })];
     const { steps, holds } = forecastOf({ stale: ['w1'], services, tasks: [aTask('db', 'node-w1')] });
     expect(steps).toEqual([]);
     expect(holds).toMatchObject([{ reason: 'Unplaceable', what: 'upgrade w1' }]);
   });
 
-  it('one that somebody keeps with a label is not touched, also when its drain has begun', () => {
+  it('skips a host with a hold label, even after its drain has started', () => {
     const begun = { 'skep.pool': 'managers', 'skep.intent': 'replace:1', 'skep.since': String(START) };
     const planWith = (labels: Readonly<Record<string, string>>) =>
       forecastOf({
@@ -244,7 +244,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     expect([kept.steps.flat(), kept.holds.map(({ reason }) => reason)]).toEqual([[], ['Paused']]);
   });
 
-  it('one that somebody drained is upgraded as it is, and stays drained', () => {
+  it('upgrades a manually drained host, and leaves it drained', () => {
     const { steps } = forecastOf({
       stale: ['w1'],
       member: (m) => (m.hostname === 'w1' ? { availability: 'drain' } : {}),

@@ -34,37 +34,41 @@ function look({ ports = {}, services = [web], at = base, over = {} }: Wish): Obs
 const planned = (wish: Wish) => planCluster((wish.at ?? base).declared, look(wish), FACTS);
 const steps = (wish: Wish) => planned(wish).batch.filter(({ kind }) => kind === 'follow-ports');
 
-describe('ports that follow services', () => {
-  it('are left alone while they lead where they should', () => expect(steps({})).toEqual([]));
+describe('forwarded service ports', () => {
+  it('are left alone while their targets are correct', () => expect(steps({})).toEqual([]));
 
   const closed = (agoMs: number) => ({ port: '81/tcp', why: 'taken', triedAt: START - agoMs });
   const api = aService('api', { ports: ['81/tcp', '53/udp'] });
   it.each<[string, Wish, readonly string[]]>([
-    ['a service publishes another one', { services: [web, api] }, ['80/tcp', '81/tcp']],
-    ['its service is gone', { services: [] }, []],
+    ['a service publishes another port', { services: [web, api] }, ['80/tcp', '81/tcp']],
+    ['the service of a port is gone', { services: [] }, []],
     ['a node is drained', { at: withMember(base, 'demo-web-0001', { availability: 'drain' }) }, ['80/tcp']],
-    ['they do not all lead to the same nodes', { ports: { forwardTo: null } }, ['80/tcp']],
-    ['one was taken a minute ago', { services: [web, api], ports: { closed: [closed(60_000)] } }, ['80/tcp', '81/tcp']],
-    ['one that was taken is no longer wanted', { ports: { closed: [closed(0)] } }, ['80/tcp']],
+    ['they do not all target the same nodes', { ports: { forwardTo: null } }, ['80/tcp']],
+    [
+      'a port was in use a minute ago',
+      { services: [web, api], ports: { closed: [closed(60_000)] } },
+      ['80/tcp', '81/tcp'],
+    ],
+    ['a port that was in use is no longer wanted', { ports: { closed: [closed(0)] } }, ['80/tcp']],
   ])('are corrected when %s', (_, wish, ports) => {
     expect(steps(wish)).toMatchObject([{ ports }]);
   });
 
   const silent = { ok: false, problem: { kind: 'no-leader', detail: '' } } as const;
   it.each<[string, Wish]>([
-    ['a port was found taken a moment ago', { services: [web, api], ports: { closed: [closed(59_000)] } }],
-    ['the swarm does not answer', { services: [], over: { swarm: silent } }],
-    ['a change of them is under way', { services: [], ports: { underWay: 'the balancer changes' } }],
+    ['a port was just found to be in use', { services: [web, api], ports: { closed: [closed(59_000)] } }],
+    ['the swarm is unreachable', { services: [], over: { swarm: silent } }],
+    ['an update of the ports is in progress', { services: [], ports: { underWay: 'the balancer changes' } }],
   ])('wait while %s', (_, wish) => expect(steps(wish)).toEqual([]));
 
-  it('stay as they are while no node is ready: there is nowhere else to lead', () => {
+  it('are unchanged while no node is ready, because there is no other target', () => {
     const at = withMember(withMember(base, 'demo-web-0001', { state: 'down' }), 'demo-managers-0001', {
       state: 'down',
     });
     expect(steps({ at, services: [] })).toEqual([]);
   });
 
-  it('keep no cluster from being Ready, and are looked at again soon', () => {
+  it('do not prevent a cluster from being Ready, and are rechecked soon', () => {
     const plan = planned({ services: [] });
     expect(plan.asDeclared).toBe(true);
     expect(scheduleNextReconcile(plan, look({}), [], null, 1)).toMatchObject({ nextMs: 250, rest: null });
@@ -72,7 +76,7 @@ describe('ports that follow services', () => {
     expect(scheduleNextReconcile(waiting, look({}), [], null, 0)).toMatchObject({ nextMs: 3_000, rest: null });
   });
 
-  it('take one step on a forecast', () => {
+  it('take one step in a forecast', () => {
     const forecast = makeForecast(base.declared, look({ services: [web, api] }), FACTS);
     expect(forecast.batches.flat().filter(({ kind }) => kind === 'follow-ports')).toHaveLength(1);
   });

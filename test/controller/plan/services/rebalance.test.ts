@@ -35,23 +35,27 @@ const of = (...names: string[]) => ({
 
 describe('isUneven', () => {
   it.each<[string, SwarmView, boolean]>([
-    ['two more on one', spread({ web: [2, 2, 0] }), true],
-    ['one more on one', spread({ web: [2, 1, 1] }), false],
-    ['the empty node may not run it', spread({ web: [2, 2, 0] }, { constraints: ['node.id!=c'] }), false],
+    ['evaluates two more tasks on one node', spread({ web: [2, 2, 0] }), true],
+    ['evaluates one more task on one node', spread({ web: [2, 1, 1] }), false],
     [
-      'the empty node has no room',
+      'evaluates an empty node that is not eligible',
+      spread({ web: [2, 2, 0] }, { constraints: ['node.id!=c'] }),
+      false,
+    ],
+    [
+      'evaluates an empty node that lacks capacity',
       spread({ web: [2, 2, 0] }, { reservations: { nanoCpus: 0, memoryBytes: 5e9 } }),
       false,
     ],
-    ['a node takes no tasks', withPaused(spread({ web: [2, 2, 0] })), false],
-    ['more are only on a node that takes no others', withPaused(spread({ web: [1, 1, 3] })), false],
+    ['evaluates an unschedulable node', withPaused(spread({ web: [2, 2, 0] })), false],
+    ['evaluates extra tasks that are only on an unschedulable node', withPaused(spread({ web: [1, 1, 3] })), false],
   ])('%s', (_, swarm, expected) => {
     expect(isUneven(swarm.services[0] as ServiceView, swarm)).toBe(expected);
   });
 });
 
 describe('planRebalance', () => {
-  it('spreads one service at a time, and each once', () => {
+  it('rebalances one service at a time, and each only once', () => {
     const uneven = spread({ api: [3, 0, 0], even: [1, 1, 1], web: [2, 2, 0] });
     const first = planRebalance(of('api', 'even', 'web'), uneven, by(LATER));
     expect(first.steps).toMatchObject([{ kind: 'rebalance-service', service: 'service-api', version: 10 }]);
@@ -73,7 +77,7 @@ describe('planRebalance', () => {
     });
   });
 
-  it('goes on when one does not come back in time', () => {
+  it('continues when a service does not recover in time', () => {
     const weak = change(spread({ api: [1, 0, 0], web: [2, 2, 0] }), 'api', { forceUpdate: 1, replicas: 3 });
     const at = { ...of('api', 'web'), begunAt: LATER };
     expect(planRebalance(at, weak, by(LATER + LIMIT_MS)).steps).toEqual([]);
@@ -81,10 +85,10 @@ describe('planRebalance', () => {
   });
 
   it.each<[string, Partial<ServiceView>]>([
-    ['is below its strength', { replicas: 5 }],
+    ['is under-replicated', { replicas: 5 }],
     ['is being updated', { updating: true }],
     ['is global', { mode: 'global', replicas: null }],
-  ])('leaves a service alone that %s', (_, over) => {
+  ])('skips a service that %s', (_, over) => {
     for (const begunAt of [null, LATER]) {
       const at = { ...of('web', 'gone'), begunAt };
       const { steps, next } = planRebalance(at, spread({ web: [2, 2, 0] }, over), by(LATER));
@@ -95,13 +99,13 @@ describe('planRebalance', () => {
   it.each<[string, Partial<TaskView>]>([
     ['is still starting', { state: 'starting' }],
     ['is being stopped', { desired: 'shutdown' }],
-  ])('leaves a service alone of which one task %s', (_, over) => {
+  ])('skips a service with a task that %s', (_, over) => {
     const swarm = spread({ web: [3, 1, 0] });
     const tasks = swarm.tasks.map((task, i) => (i === 0 ? { ...task, ...over } : task));
     expect(planRebalance(of('web'), { ...swarm, tasks }, by(LATER)).steps).toEqual([]);
   });
 
-  it('spreads a service whose update is paused last, and is held there: it would begin that update again', () => {
+  it('handles a service with a paused update last, and holds because rebalancing would restart that update', () => {
     const uneven = spread({ api: [3, 0, 0], web: [2, 2, 0] });
     const tasks = uneven.tasks.map((t): TaskView => (t.serviceId === 'service-api' ? { ...t, spared: true } : t));
     const first = planRebalance(of('api', 'web'), { ...uneven, tasks }, by(LATER));
@@ -113,14 +117,14 @@ describe('planRebalance', () => {
     ]);
   });
 
-  it('does not wait for a service that somebody else made anew before the first was begun', () => {
+  it('does not wait for a service that was force-updated externally before the rebalance started', () => {
     const busy = spread({ web: [2, 2, 0] }, { forceUpdate: 1, updating: true });
     expect(planRebalance(of('web'), busy, by(LATER))).toEqual({ steps: [], holds: [], waits: [], next: null });
   });
 });
 
 describe('initialRebalance', () => {
-  it('names replicated services, with what they were forced to so far', () => {
+  it('lists replicated services with their current force-update counters', () => {
     const swarm = aSwarm({ services: [aService('web', { forceUpdate: 3 }), aService('log', { mode: 'global' })] });
     expect(initialRebalance(swarm)).toEqual({ services: [{ id: 'service-web', forceUpdate: 3 }], begunAt: null });
     expect(initialRebalance(aSwarm())).toBeNull();

@@ -37,53 +37,61 @@ function plan(
 
 describe('planSpreading', () => {
   it.each<[string, () => ReturnType<typeof plan>, object]>([
+    ['records all services after a rollout that replaced nodes', () => plan({}, { rollout: ROLLED }), ANEW],
     [
-      'notes all services when a rollout has ended in which nodes were replaced',
-      () => plan({}, { rollout: ROLLED }),
-      ANEW,
+      'rebalances the recorded services',
+      () => plan(),
+      { steps: ['rebalance-service'], next: { ...NOTED, begunAt: START } },
     ],
-    ['spreads what is noted', () => plan(), { steps: ['rebalance-service'], next: { ...NOTED, begunAt: START } }],
     [
-      'notes nothing of a rollout that replaced no node',
+      'records nothing after a rollout that replaced no node',
       () => plan({}, { rollout: { ...ROLLED, state: 'fresh' } }),
       {},
     ],
-    ['waits while anything else is to be done', () => plan({ isCalm: false }), { next: NOTED }],
-    ['waits while the swarm cannot be seen', () => plan({ swarm: null }), { next: NOTED }],
-    ['leaves it to the end of the next rollout', () => plan({ rollout: ROLLED }), {}],
-    ['does nothing that is not asked for', () => plan({}, { rollout: ROLLED }, {}), {}],
-    ['forgets it when it is asked for no more', () => plan({}, { rebalance: NOTED }, {}), {}],
+    ['waits while there is other work', () => plan({ isCalm: false }), { next: NOTED }],
+    ['waits while the swarm cannot be observed', () => plan({ swarm: null }), { next: NOTED }],
+    ['defers to the end of the next rollout', () => plan({ rollout: ROLLED }), {}],
+    ['does nothing unless rebalancing is enabled or requested', () => plan({}, { rollout: ROLLED }, {}), {}],
+    ['drops the rebalance when it is no longer requested', () => plan({}, { rebalance: NOTED }, {}), {}],
     [
       'waits for a maintenance window',
       () => plan({}, { rebalance: NOTED }, { rollout: { rebalance: true }, maintenance: CLOSED }),
       { holds: ['OutsideWindow'], next: NOTED },
     ],
-    ['notes all services when somebody asks', () => plan({}, { intents: [ASKED] }, {}), ANEW],
-    ['has nothing to do while no rollout has ended', () => plan({}, {}), {}],
-    ['notes none while the swarm cannot be seen', () => plan({ swarm: null }, { intents: [ASKED] }, {}), {}],
+    ['records all services on request', () => plan({}, { intents: [ASKED] }, {}), ANEW],
+    ['does nothing until a rollout has finished', () => plan({}, {}), {}],
     [
-      'spreads them though the spec does not ask for it',
+      'records no services while the swarm cannot be observed',
+      () => plan({ swarm: null }, { intents: [ASKED] }, {}),
+      {},
+    ],
+    [
+      'rebalances on request even if the spec does not enable it',
       () => plan({}, { intents: [ASKED], rebalance: NOTED }, {}),
       { steps: ['rebalance-service'], next: { ...NOTED, begunAt: START } },
     ],
     ['waits for the end of the rollout in progress', () => plan({ rollout: ROLLED }, { intents: [ASKED] }, {}), {}],
     [
-      'waits for a maintenance window, whoever asked',
+      'waits for a maintenance window, even on request',
       () => plan({}, { intents: [ASKED], rebalance: NOTED }, { maintenance: CLOSED }),
       { holds: ['OutsideWindow'], next: NOTED },
     ],
     [
-      'is over when no service is uneven',
+      'completes when no service is unbalanced',
       () => plan({ swarm: EVEN }, { intents: [ASKED], rebalance: NOTED }, {}),
       OVER,
     ],
-    ['is over at once where there is no service', () => plan({ swarm: aSwarm() }, { intents: [ASKED] }, {}), OVER],
+    [
+      'completes immediately when there are no services',
+      () => plan({ swarm: aSwarm() }, { intents: [ASKED] }, {}),
+      OVER,
+    ],
   ])('%s', (_, planned, expected) => {
     expect(planned()).toEqual({ steps: [], holds: [], waits: [], next: null, isOver: false, ...expected });
   });
 });
 
-it('the intent that asked for it leaves the record with the last service', () => {
+it('the rebalance intent is removed from the record with the last service', () => {
   const at = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 } });
   const record = { ...at.record, intents: [ASKED], rebalance: { services: [], begunAt: START } };
   const { batch } = planCluster(at.declared, seen({ ...at, record }), FACTS);

@@ -71,7 +71,7 @@ const DEPLOYED = { state: 'Deploying', kinds: ['deploy'] };
 const HELD = { state: 'Held', kinds: [] };
 
 describe('the deployment of a service with data', () => {
-  it('is held when the files send it to another node, and goes on there when a person agrees', () => {
+  it('is held when the compose files move it to another node, and proceeds once an operator confirms', () => {
     const held = plan();
     expect(held).toMatchObject(HELD);
     expect(held.because).toBe(
@@ -89,7 +89,7 @@ describe('the deployment of a service with data', () => {
     expect(plan({ note: { ...agreed.note, services: {} } })).toMatchObject(DEPLOYED);
   });
 
-  it('asks again for other files, and for other data', () => {
+  it('requires a new confirmation when the files or the data change', () => {
     const { change } = plan();
     expect(plan({ runsOn: W2, disks: [W1, W2], data: on(W1), note: { agreed: change } })).toMatchObject(HELD);
   });
@@ -97,27 +97,27 @@ describe('the deployment of a service with data', () => {
   it.each<[string, Case]>([
     ['the files leave it where it is', { data: on(W1) }],
     ['the files let it run anywhere', { data: { ...on(W1), constraints: [] } }],
-    ['its data may go', { data: null }],
-    ['the data of its node may go', { labels: { 'skep.data': 'discard' } }],
-    ['the data of its pool may go', { pool: { localData: 'Discard' } }],
-    ['it follows its nodes', { service: { mode: 'global' } }],
-    ['nothing was ever there', { service: null, runsOn: null, disks: [] }],
+    ['its data may be discarded', { data: null }],
+    ['the data of its node may be discarded', { labels: { 'skep.data': 'discard' } }],
+    ['the data of its pool may be discarded', { pool: { localData: 'Discard' } }],
+    ['it is global', { service: { mode: 'global' } }],
+    ['it never had data', { service: null, runsOn: null, disks: [] }],
     ['no task uses the data, and the node has a copy', { runsOn: null, disks: [W1, W2] }],
-  ])('goes on when %s', (_, change) => {
+  ])('proceeds when %s', (_, change) => {
     expect(plan(change)).toMatchObject(DEPLOYED);
   });
 
   it.each<[string, Case]>([
-    ['the task began after its engine was asked', { disks: [] }],
+    ['the task started after its engine was queried', { disks: [] }],
     ['no task runs, as on a node that is down', { runsOn: null }],
     ['the service was removed, and its volume stayed', { service: null, runsOn: null }],
     ['the other node has an older copy', { disks: [W1, W2] }],
-  ])('is held also when %s', (_, change) => {
+  ])('is also held when %s', (_, change) => {
     expect(plan(change)).toMatchObject(HELD);
   });
 });
 
-describe('a service of a stack whose data has a home', () => {
+describe('a stack service with skep.data: home', () => {
   const HOME: DeclaredData = { sources: ['shop_db'], constraints: [], hasHome: true };
   const AT_W1 = { constraints: [`node.hostname==${W1}`], labels: { 'skep.home': W1 } };
   const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'd1', 'skep.home': W1 };
@@ -126,34 +126,34 @@ describe('a service of a stack whose data has a home', () => {
 
   it.each<[string, Case]>([
     ['where it runs', { service: FRESH }],
-    ['where its volume is left, after its stack was removed', { service: null, runsOn: null }],
-  ])('is kept %s', (_, change) => {
+    ['where its volume remains, after its stack was removed', { service: null, runsOn: null }],
+  ])('is pinned %s', (_, change) => {
     const { kept, ...plan1 } = plan({ data: HOME, ...change });
     expect(plan1).toMatchObject(DEPLOYED);
     expect(kept).toMatchObject(AT_W1);
   });
 
-  it('stays at its home while that node is away', () => {
+  it('stays pinned while its node is down', () => {
     expect(plan({ data: HOME, service: SETTLED, runsOn: null, disks: [] }).kept).toMatchObject(AT_W1);
   });
 
   it.each<[string, Case, readonly string[]]>([
-    ['gets its home once it runs', {}, ['deploy']],
+    ['is pinned once it runs', {}, ['deploy']],
     [
-      'gets it again when somebody lets it run anywhere',
+      'is pinned again when its constraint is removed',
       { service: { labels: { ...labels, 'skep.deployed': 'd2' } } },
       ['deploy'],
     ],
-    ['gets it also in a pool whose data may go', { pool: { localData: 'Discard' } }, ['deploy']],
-    ['needs none for what lies on a file server', { kind: 'free' }, []],
-    ['gets none before it runs', { runsOn: null }, []],
+    ['is pinned even in a pool whose data may be discarded', { pool: { localData: 'Discard' } }, ['deploy']],
+    ['is not pinned for data on a file server', { kind: 'free' }, []],
+    ['is not pinned before it runs', { runsOn: null }, []],
   ])('%s', (_, change, kinds) => {
     const { 'skep.home': _home, ...fresh } = { ...labels, 'skep.deployed': 'd2' };
     const service = { labels: fresh, constraints: [], ...change.service };
     expect(plan({ data: HOME, note: { hash: 'h2' }, ...change, service }).kinds).toEqual(kinds);
   });
 
-  it('begins where Docker puts it when there is no data', () => {
+  it('starts wherever Docker schedules it when there is no data', () => {
     expect(plan({ data: HOME, service: null, runsOn: null, disks: [] }).kept).toBeUndefined();
   });
 
@@ -163,14 +163,18 @@ describe('a service of a stack whose data has a home', () => {
       { service: null, runsOn: null, disks: [W1, W2] },
       `${W1} and ${W2} have data for shop_db`,
     ],
-    ['it runs beside its home', { service: SETTLED, runsOn: W2 }, `${W2} and ${W1} have data for shop_db`],
-  ])('is decided by a person when %s', (_, change, because) => {
+    [
+      'it runs on a node other than its pinned node',
+      { service: SETTLED, runsOn: W2 },
+      `${W2} and ${W1} have data for shop_db`,
+    ],
+  ])("requires an operator's decision when %s", (_, change, because) => {
     const held = plan({ data: HOME, ...change });
     expect(held).toMatchObject({ ...HELD, change: '' });
     expect(held.because).toContain(because);
   });
 
-  it('goes to another node when its files name that one, and a person agrees', () => {
+  it('moves to another node when its compose files name that node and an operator confirms', () => {
     const away: Case = { data: { ...on(W2), hasHome: true }, service: SETTLED, runsOn: null, disks: [] };
     const { change, ...held } = plan(away);
     expect(held).toMatchObject(HELD);

@@ -12,7 +12,7 @@ it.each([
   ['web:1', 'web:1', undefined, 'compose files changed'],
   [`web:main@${old}`, 'web:main', next, 'image: web:main@sha256:aaaaaaaaaaaa → web:main@sha256:bbbbbbbbbbbb'],
   [`web:main@${old}`, 'web:main', old, 'compose files changed'],
-])('a plan says which image a service gets: %s, then %s', (before, image, digest, change) => {
+])('a plan shows the image change of a service from %s to %s', (before, image, digest, change) => {
   const labels = { 'com.docker.stack.namespace': 'shop', 'com.docker.stack.image': before, 'skep.deployed': 'w1' };
   const swarm = { services: [aService('shop_web', { labels })] } as unknown as SwarmView;
   const services = [{ name: 'shop_web', hash: 'w2', ports: [], isLive: false, image }];
@@ -29,7 +29,7 @@ it.each([
 it.each([
   [{}, 'taken over and restarted: Docker reruns jobs on every deployment'],
   [{ 'skep.schedule': '0 3 * * *' }, 'taken over; restarted only if its files differ from the running service'],
-])('a plan says whether a takeover runs a job with the labels %j once more', (more, change) => {
+])('a plan shows whether a takeover reruns a job with the labels %j', (more, change) => {
   const labels = { 'com.docker.stack.namespace': 'shop', ...more };
   const swarm = { services: [aService('shop_migrate', { mode: 'replicated-job', labels })] } as unknown as SwarmView;
   const desired = ok({ hash: 'h', services: [{ name: 'shop_migrate', hash: 'm', ports: [], isLive: false }] });

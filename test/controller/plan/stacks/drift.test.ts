@@ -122,14 +122,14 @@ describe('a service that was changed by hand', () => {
     });
   });
 
-  it('keeps a label that skep advised, also through the correction of something else', () => {
+  it('retains a label that skep recommended, even when other drift is corrected', () => {
     const service = { labels: { 'skep.drain': 'force' } };
     const accepted = plan({ service, note: VERIFIED });
     expect(accepted).toMatchObject({ state: 'Healthy', steps: [], shown: [], note: { services: { shop_web: 's2' } } });
     expect(plan({ ...OTHER_ENV, service, note: VERIFIED }).steps).toMatchObject([{ kept: { shop_web: service } }]);
   });
 
-  it('loses a label that switches off a declared backup', () => {
+  it('loses a label that disables a declared backup', () => {
     const specs = { shop_web: { fields: FIELDS, constraints: [], labels: { 'skep.backup': 'files' } } };
     const { because } = plan({ service: { labels: { 'skep.backup': 'none' } }, look: { specs }, note: VERIFIED });
     expect(because).toBe('changed by hand: shop_web (deploy.labels)');
@@ -148,7 +148,7 @@ describe('a service that was changed by hand', () => {
     expect(updating).toMatchObject({ state: 'Drifted', steps: [] });
   });
 
-  it('stays rolled back when the operator ended a failing deployment that way', () => {
+  it('stays rolled back when the operator rolled back a failing deployment', () => {
     const facts = { stopped: 'rolled back', isManualRollback: true, error: { why: 'exit 1', at: START } } as const;
     const note = { ...RELEASED, ...VERIFIED, isClean: false };
     expect(plan({ ...OTHER_ENV, facts, note })).toMatchObject({ state: 'RolledBack', steps: [] });
@@ -194,7 +194,7 @@ describe('a deployment after which the service still differs', () => {
     expect(plan({ ...back, note })).toMatchObject({ state: 'RolledBack', steps: [] });
   });
 
-  it('says so when only the image can be compared', () => {
+  it('reports when only the image can be compared', () => {
     expect(plan({ look: { specs: {} } }).notices).toEqual([expect.stringContaining('only the image of shop_web')]);
   });
 });
@@ -232,7 +232,7 @@ describe('an image that differed before skep was upgraded', () => {
     ['docker.io/library/nginx:1', 'nginx:1'],
     ['registry.example.com:5000/web', 'registry.example.com:5000/web:latest'],
     [`nginx@${OLD}`, 'nginx'],
-  ])('is not seen where Docker writes %s as %s', (image, running) => {
+  ])('is not reported as drift when Docker normalizes %s to %s', (image, running) => {
     const same = plan({ declared: { image }, service: { image: running }, facts: { specHash: 's1' } });
     expect(same).toMatchObject({ state: 'Healthy', steps: [], shown: [] });
   });

@@ -102,7 +102,7 @@ describe('the deployment of a service with a local volume', () => {
   it.each<[string, Case, string]>([
     ['its node is paused', { w1: { availability: 'pause' } }, 'accepts no tasks'],
     ['its node is down', { w1: { state: 'down' }, runsOn: [], remembered: [W1] }, 'accepts no tasks'],
-    ['nobody knows which copy has the data', { runsOn: [], disks: [W1, W2] }, `copies of its volumes on ${W1}, ${W2}`],
+    ['it is unknown which copy has the data', { runsOn: [], disks: [W1, W2] }, `copies of its volumes on ${W1}, ${W2}`],
     ['the new task does not fit beside the old one', { data: { needsSpareNode: true } }, 'stop-first'],
   ])('is held until it is confirmed if %s', (_, change, because) => {
     const held = plan(change);
@@ -110,12 +110,12 @@ describe('the deployment of a service with a local volume', () => {
     expect(plan({ ...change, confirmed: held.change }).kept).toEqual({ constraints: [], labels: {} });
   });
 
-  it.each([W1, NOWHERE])('keeps the home %s that a restore or a move gave the service', (home) => {
+  it.each([W1, NOWHERE])('retains the pinned node %s that a restore or a move assigned', (home) => {
     const placed = withPinnedNode({ constraints: [], labels: {} }, home);
     expect(plan({ service: placed, runsOn: [] }).kept).toEqual(placed);
   });
 
-  it('releases the home when the label skep.data: home is removed from the file', () => {
+  it('unpins the service when the label skep.data: home is removed from the file', () => {
     const service = withPinnedNode({ constraints: [], labels: { 'skep.data': 'home' } }, W1);
     expect(plan({ service }).kept).toEqual(pinTo(W1));
   });
@@ -143,14 +143,14 @@ describe('the pin of a deployment', () => {
     expect(pinned(change).steps).toEqual([]);
   });
 
-  it('gives way to the home of a move', () => {
+  it('is superseded by the pin of a move', () => {
     expect(withPinnedNode(pinTo(W1), W2)).toEqual({
       constraints: [`node.hostname==${W2}`],
       labels: { 'skep.home': W2 },
     });
   });
 
-  it('does not let a drain through, since the pin may go at any time', () => {
+  it('does not allow a drain, because the pin may be removed at any time', () => {
     const { nodes, swarm } = pinned().at;
     const { machine = null, member } = nodes.find((node) => node.machine.id === W1) ?? {};
     expect(member && swarm && leftBehindHold({ machine, member }, swarm, 'drain')).toMatchObject({
@@ -169,7 +169,7 @@ describe('a service that left its volume on w1 and runs on w2', () => {
     expect(plan({ ...LEFT, confirmed: held.change })).toMatchObject({ kept: pinTo(W2), remembered: [W2] });
   });
 
-  it('gets no home on the new copy', () => {
+  it('is not pinned to the new copy', () => {
     expect(plan({ ...LEFT, isChanged: false, data: { hasHome: true } })).toMatchObject({ state: 'Held', steps: [] });
   });
 
@@ -203,7 +203,7 @@ describe('the remembered location of a volume', () => {
     ['is not where a task has only just started', { facts: { startedAt: START - 1_000 } }, undefined],
     ['stays while no task runs', { runsOn: [], disks: [W1], remembered: [W1] }, [W1]],
     ['stays after the service is removed', { service: null, runsOn: [], disks: [W1], remembered: [W1] }, [W1]],
-    ['goes with the volume of a removed service', { service: null, runsOn: [], remembered: [W1] }, undefined],
+    ['is dropped with the volume of a removed service', { service: null, runsOn: [], remembered: [W1] }, undefined],
     ['stays when its node is lost', { remembered: ['lost'] }, ['lost']],
     ['changes when the earlier volume is removed', { remembered: [W2] }, [W1]],
     ['grows with the replicas', { runsOn: [W1, W2], remembered: [W1] }, [W1, W2]],
@@ -214,7 +214,7 @@ describe('the remembered location of a volume', () => {
       [W1],
     ],
     [
-      'changes when a move gives the service another home',
+      'changes when a move pins the service to another node',
       { disks: [W1, W2], remembered: [W2], service: withPinnedNode({ constraints: [], labels: {} }, W1) },
       [W1],
     ],
@@ -224,7 +224,7 @@ describe('the remembered location of a volume', () => {
       [W2],
     ],
     [
-      'goes when the data may be discarded',
+      'is dropped when the data may be discarded',
       { remembered: [W1], service: { labels: { 'skep.data': 'discard' } } },
       undefined,
     ],

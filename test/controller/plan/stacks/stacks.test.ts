@@ -64,11 +64,11 @@ const kinds = ({ steps }: ReturnType<typeof plan>) => steps.map(({ kind }) => ki
 const retry = { id: 'r', kind: 'retry', by: 'me', at: START, reason: null, until: null } as const;
 
 describe('a compose stack', () => {
-  it('that is as its files say is healthy, and nothing is done', () => {
+  it('is healthy and needs no steps when it matches its files', () => {
     expect(plan()).toMatchObject({ state: 'Healthy', steps: [], note: NOTE });
   });
 
-  it('is deployed when a file changed, and the record names no hash until that is over', () => {
+  it('is deployed when a file changes, and the record has no hash until the deployment completes', () => {
     const changed = plan({
       look: { desired: ok({ ...WISH, hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3' }] }) as never },
     });
@@ -76,7 +76,7 @@ describe('a compose stack', () => {
     expect(kinds(changed)).toEqual(['deploy']);
   });
 
-  it('is deployed after its service got another place, never in the same pass', () => {
+  it('is deployed after a placement change of its service, never in the same reconciliation', () => {
     const wish = { ...WISH, hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3' }] };
     const changed = { look: { desired: ok(wish) as never } };
     const place = { kind: 'place-service', service: 's', name: 'shop_web', version: 1, to: { replicas: 0 }, why: '' };
@@ -86,14 +86,14 @@ describe('a compose stack', () => {
     expect(kinds(plan({ ...changed, beside: [{ ...place, name: 'other' } as Step] }))).toEqual(['deploy']);
   });
 
-  it('is noted and not deployed again after a crash, because its services say what they were made from', () => {
+  it('is recorded and not redeployed after a crash, because its services are labeled with their source', () => {
     expect(plan({ note: { ...NOTE, hash: '', services: {} } })).toMatchObject({
       steps: [],
       note: { hash: 'h2', services: { shop_web: 's2' }, isClean: false },
     });
   });
 
-  it('says what its files are told about, and what docker remarked when it was deployed', () => {
+  it('reports warnings about its files, and the warnings that docker printed during deployment', () => {
     const last = { kind: 'deploy', hash: 'h2', problem: null, notices: ['no digest'] } as const;
     const { note, states } = plan({ look: { last, notices: ['ignored'] }, note: { ...NOTE, hash: '' } });
     expect(note).toMatchObject({ hash: 'h2', notices: ['no digest'] });
@@ -101,7 +101,7 @@ describe('a compose stack', () => {
     expect(plan({ note: { ...NOTE, notices: ['no digest'] } }).states).toMatchObject([{ notices: ['no digest'] }]);
   });
 
-  it('says which tag leads to another image, and to pipelines the hash of the files alone', () => {
+  it('reports which tag points to a new image, and gives pipelines the hash of the files only', () => {
     const followed = { filesHash: 'files', images: { 'r.test/web:main': `sha256:${'b'.repeat(64)}` } };
     const services = [{ ...WISH.services[0], hash: 'w3', image: 'r.test/web:main' }];
     const desired = ok({ hash: 'h3', services, followed }) as never;
@@ -112,7 +112,7 @@ describe('a compose stack', () => {
     expect(moved.note).toMatchObject({ hash: '', images: note.images });
   });
 
-  it('that Docker rolled back right after the deployment is noted, not deployed again', () => {
+  it('is recorded and not redeployed when Docker rolled it back right after the deployment', () => {
     const services = [
       aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } }, { stopped: 'rolled back' }),
     ];
@@ -123,20 +123,17 @@ describe('a compose stack', () => {
     });
   });
 
-  it.each(['paused', 'rolled back'] as const)(
-    'whose update was %s is not deployed again by itself, only after a retry',
-    (stopped) => {
-      const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'w1' };
-      const services = [
-        aStackService('shop_web', { labels }, { stopped, specHash: 's1', error: { why: 'exit 1', at: START } }),
-      ];
-      expect(plan({ services })).toMatchObject({ state: stopped === 'paused' ? 'Failed' : 'RolledBack', steps: [] });
-      expect(plan({ services }).because).toContain('exit 1');
-      expect(kinds(plan({ services, record: { intents: [retry] } }))).toEqual(['deploy']);
-    },
-  );
+  it.each(['paused', 'rolled back'] as const)('whose update was %s is redeployed only after a retry', (stopped) => {
+    const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'w1' };
+    const services = [
+      aStackService('shop_web', { labels }, { stopped, specHash: 's1', error: { why: 'exit 1', at: START } }),
+    ];
+    expect(plan({ services })).toMatchObject({ state: stopped === 'paused' ? 'Failed' : 'RolledBack', steps: [] });
+    expect(plan({ services }).because).toContain('exit 1');
+    expect(kinds(plan({ services, record: { intents: [retry] } }))).toEqual(['deploy']);
+  });
 
-  it('waits longer each time when others change it back, and only reports it where that is declared', () => {
+  it('backs off when it is repeatedly changed externally, and only reports drift when the spec specifies that', () => {
     const services = [aStackService('shop_web', {}, { specHash: 'by hand' })];
     const first = plan({ services });
     expect(kinds(first)).toEqual(['deploy']);
@@ -146,7 +143,7 @@ describe('a compose stack', () => {
     expect(plan({ services, stack: { drift: 'Report' } })).toMatchObject({ state: 'Drifted', steps: [] });
   });
 
-  it('names the label for services whose replicas others set', () => {
+  it('suggests the label for services whose replicas are set externally', () => {
     const services = [aStackService('shop_web', {}, { specHash: 'scaled' })];
     expect(plan({ services }).drift[0]?.answer).toBe(
       'skep redeploys the stack; if an autoscaler sets the replicas, add the label skep.replicas: live to the file',
@@ -154,7 +151,7 @@ describe('a compose stack', () => {
   });
 
   it.each([{ 'swarm.cronjob.enable': 'true' }, { 'skep.schedule': '0 3 * * *' }])(
-    'gets a new version of the job %j when its run is over, and starts none out of turn',
+    'updates the job %j after its run finishes, and starts no unscheduled run',
     (schedule) => {
       const labels = { 'com.docker.stack.namespace': 'shop', ...schedule };
       const look = { desired: ok({ ...WISH, hash: 'h3' }) };
@@ -174,7 +171,7 @@ describe('a compose stack', () => {
     },
   );
 
-  it('that docker refused is tried again with pauses, and at once when its files change', () => {
+  it('is retried with backoff when docker rejects it, and immediately when its files change', () => {
     const last = { kind: 'deploy', hash: 'h2', problem: 'network front not found' } as const;
     const corrections = { 'stack shop h2': { count: 4, at: START - 1_000 } };
     const refused = plan({ look: { last }, services: [], note: { ...NOTE, hash: '' }, record: { corrections } });
@@ -192,7 +189,7 @@ describe('a compose stack', () => {
     expect(kinds(other)).toEqual(['deploy']);
   });
 
-  it('keeps the constraints of a drain, and the replicas that an autoscaler set', () => {
+  it('preserves drain constraints, and the replicas that an autoscaler set', () => {
     const desired = ok({ hash: 'h3', services: [{ name: 'shop_web', hash: 'w3', ports: [], isLive: true }] });
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'w2', 'skep.drain.from': 'n1' };
     const services = [
@@ -203,7 +200,7 @@ describe('a compose stack', () => {
     });
   });
 
-  it('frees a port first that a new service needs, and else removes services only when it is healthy', () => {
+  it('first frees a port that a new service needs, and otherwise removes services only when it is healthy', () => {
     const old = aStackService('shop_old', { ports: ['80/tcp'] });
     const none = { ...NOTE, hash: 'h1' };
     expect(plan({ services: [old], note: none }).steps).toMatchObject([{ kind: 'deploy', first: ['shop_old'] }]);
@@ -214,7 +211,7 @@ describe('a compose stack', () => {
     expect(plan({ services, note: fresh, tasks: [] }).steps).toEqual([]);
   });
 
-  it('is not healthy before its tasks have run for a while, and has failed when that takes too long', () => {
+  it('is not healthy until its tasks have run for a while, and fails when that takes too long', () => {
     const services = [aStackService('shop_web', {}, { startedAt: START - 1_000 })];
     const note = { ...NOTE, isClean: false };
     expect(plan({ services, note })).toMatchObject({ state: 'Deploying', because: 'shop_web has only just started' });
@@ -239,7 +236,7 @@ describe('a compose stack', () => {
     expect(plan({ look: { desired, doing }, services, note }).steps, 'another is under way').toMatchObject(both);
   });
 
-  it('that was changed by hand is still put right when skep dies before it has deployed it', () => {
+  it('still has manual changes corrected when skep crashes before redeploying it', () => {
     const services = [aStackService('shop_web', {}, { specHash: 'by hand' })];
     const { note = null } = plan({ services });
     expect(note).toMatchObject({ hash: '' });
@@ -251,7 +248,7 @@ describe('a compose stack', () => {
     const error = { why: 'No such image: registry/web:1', at: START - 1_000 };
     const short = { services: [aStackService('shop_web', {}, { error })], tasks: [], stack: { registryAuth: true } };
 
-    it('gets the login of where skep runs, at most once an hour or when a person asks', () => {
+    it('gets the registry login of the skep host, at most hourly or on request', () => {
       const first = plan(short);
       expect(first.steps).toMatchObject([{ kind: 'renew-login', services: ['shop_web'] }]);
       expect(first.note).toMatchObject({ ...NOTE, at: START, loginAt: START });
@@ -262,7 +259,7 @@ describe('a compose stack', () => {
       expect(kinds(plan({ ...short, note: { ...NOTE, loginAt: START - 3_600_000 } }))).toEqual(['renew-login']);
     });
 
-    it('restarts no task when a person asks while Docker waits to try again, unless it has given up', () => {
+    it('restarts no task on request while Docker waits to retry, unless Docker has given up', () => {
       const [web] = short.services;
       const tasks = [aTask('shop_web', 'n1', { serviceId: web?.id ?? '', desired: 'ready', state: 'preparing' })];
       const asked = { ...short, tasks, note: { ...NOTE, loginAt: START }, record: { intents: [retry] } };
@@ -276,7 +273,7 @@ describe('a compose stack', () => {
       'failed to resolve reference "registry/web:1": unexpected status: 401 Unauthorized',
       'Head "https://registry/v2/web/manifests/1": no basic auth credentials',
       'manifest for registry/web:1 not found: manifest unknown: manifest unknown',
-    ])('gets it also from Docker 29.6 on, which says: %s', (why) => {
+    ])('also gets the login with the error of Docker 29.6 and later: %s', (why) => {
       const services = [aStackService('shop_web', {}, { error: { ...error, why } })];
       expect(kinds(plan({ ...short, services }))).toEqual(['renew-login']);
       const other = [aStackService('shop_web', {}, { error: { ...error, why: 'exec /web: permission denied' } })];
@@ -287,7 +284,7 @@ describe('a compose stack', () => {
       'failed to resolve reference "registry/web:1": failed to do request: Head "https://registry/v2/web/manifests/1": dial tcp: lookup registry: no such host',
       'failed to authorize: failed to fetch anonymous token: Get "https://auth.example/token": dial tcp 192.0.2.7:443: i/o timeout',
       'Get "https://registry/v2/": dial tcp 192.0.2.7:443: connect: connection refused',
-    ])('gets none when the node does not reach the registry, and says so: %s', (why) => {
+    ])('gets no login when the node cannot reach the registry, and reports that: %s', (why) => {
       const services = [aStackService('shop_web', {}, { error: { ...error, why } })];
       const { steps, because } = plan({ ...short, services, stack: {} });
       expect(steps).toEqual([]);
@@ -296,20 +293,20 @@ describe('a compose stack', () => {
       expect(kinds(plan({ ...short, services }))).toEqual([]);
     });
 
-    it('gets none where that is not declared, and says so', () => {
+    it('gets no login unless the spec enables it, and reports that', () => {
       const none = plan({ ...short, stack: {} });
       expect(none).toMatchObject({ state: 'Degraded', steps: [] });
       expect(none.because).toContain('for a private image, set registryAuth: true');
     });
   });
 
-  it('is not healthy while the tasks of a global service only wait to be started again', () => {
+  it('is not healthy while the tasks of a global service are waiting to restart', () => {
     const services = [aStackService('shop_web', { mode: 'global', replicas: null })];
     const tasks = [{ ...aTask('shop_web', 'n-demo-managers-0001'), desired: 'ready', state: 'rejected' }];
     expect(plan({ services, tasks })).toMatchObject({ state: 'Degraded', states: [{ running: 0, declared: 1 }] });
   });
 
-  it('whose update stopped says whether its tasks run on, and that a followed tag may end it', () => {
+  it('reports after a stopped update whether its tasks still run, and that a new image for a followed tag retries it', () => {
     const services = [aStackService('shop_web', { replicas: 1 }, { stopped: 'paused' })];
     const stopped = 'the update of shop_web stopped: its tasks failed';
     const again = 'a new commit or skep retry NAME tries again';
@@ -327,19 +324,19 @@ describe('a compose stack', () => {
     /** Docker forgets the rollback with the next update of the service. */
     const touched = aStackService('shop_web', { labels, replicas: 3 }, { specHash: 'scaled' });
 
-    it('stays rolled back when others change the service', () => {
+    it('stays rolled back when the service is changed externally', () => {
       expect(note).toMatchObject({ rolledBack: { shop_web: 'exit 1' } });
       const later = plan({ services: [touched], note });
       expect(later).toMatchObject({ state: 'RolledBack', steps: [], note, drift: [] });
       expect(later.because).toContain('shop_web was rolled back: exit 1');
     });
 
-    it('is deployed again when others changed it before skep saw that', () => {
+    it('is redeployed when it was changed externally before skep observed the rollback', () => {
       const noted = { ...NOTE, services: { shop_web: 'scaled' } };
       expect(kinds(plan({ services: [touched], note: noted }))).toEqual(['deploy']);
     });
 
-    it('has no reason that nobody knows: somebody may have asked Docker for it', () => {
+    it('reports no cause when none is known, because the rollback may have been requested', () => {
       const byHand = aStackService('shop_web', { labels }, { specHash: 's1', stopped: 'rolled back' });
       const { because } = plan({ services: [byHand] });
       expect(because).toBe('shop_web was rolled back; a new commit or skep retry NAME tries again');
@@ -347,7 +344,7 @@ describe('a compose stack', () => {
       expect(later.because, 'a reason that comes late').toContain('shop_web was rolled back: exit 1');
     });
 
-    it('is tried again with new files, and when a person asks', () => {
+    it('is retried when its files change, and on request', () => {
       const desired = ok({ ...WISH, hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3' }] }) as never;
       for (const more of [{ look: { desired } }, { record: { intents: [retry] } }]) {
         const again = plan({ services: [touched], note, ...more });
@@ -356,7 +353,7 @@ describe('a compose stack', () => {
       }
     });
 
-    it('is healthy when its files are the former ones again', () => {
+    it('is healthy when its files are reverted', () => {
       const desired = ok({ hash: 'h1', services: [{ ...WISH.services[0], hash: 'w1' }] }) as never;
       const last = { kind: 'deploy', hash: 'h1', problem: null } as const;
       const { note: next } = plan({ services: [back], note: { ...NOTE, hash: '' }, look: { desired, last } });
@@ -365,14 +362,14 @@ describe('a compose stack', () => {
     });
   });
 
-  it('whose migration ended well is healthy', () => {
+  it('is healthy when its migration succeeded', () => {
     const migrate = aStackService('shop_web', { restart: 'none' }, { startedAt: null, done: 1 });
     expect(plan({ services: [migrate], tasks: [] })).toMatchObject({ state: 'Healthy', steps: [] });
     const failed = aStackService('shop_web', { restart: 'none' }, { startedAt: null, givenUp: 1 });
     expect(plan({ services: [failed], tasks: [] })).toMatchObject({ state: 'Degraded', steps: [] });
   });
 
-  it('whose job fails is not healthy until the job has done its work', () => {
+  it('is not healthy until its failing job succeeds', () => {
     const job = (facts: Partial<StackFacts>) =>
       aStackService('shop_web', { mode: 'replicated-job' }, { startedAt: null, ...facts });
     const note = { ...NOTE, isClean: false };
@@ -389,7 +386,7 @@ describe('a compose stack', () => {
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'a1' };
     const job = aStackService('shop_api', { labels, mode: 'replicated-job' }, { specHash: 'x1' });
 
-    it('starts what Docker does not start again, and runs no job twice', () => {
+    it('restarts the tasks that Docker gave up on, and runs no job twice', () => {
       const error = { why: 'no such folder', at: START - 900_000, isOfThis: true } as const;
       const services = [aStackService('shop_web', {}, { givenUp: 1, startedAt: null, error }), job];
       const before = plan({ services, tasks: [], note, look: { desired } });
@@ -404,7 +401,7 @@ describe('a compose stack', () => {
       expect(over).toMatchObject({ steps: [], note: { hash: 'h2', at: START } });
     });
 
-    it('is left alone when it is healthy, also when it gets worse later', () => {
+    it('is left alone when it is healthy, even if it degrades later', () => {
       const services = [aStackService('shop_web'), job];
       const heard = plan({ services, note, look: { desired }, record });
       expect(heard).toMatchObject({ state: 'Healthy', steps: [], note: { askedAt: START } });
@@ -413,7 +410,7 @@ describe('a compose stack', () => {
     });
   });
 
-  it('runs no job twice when new files come while docker is at work', () => {
+  it('runs no job twice when its files change during a deployment', () => {
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'a1' };
     const job = aStackService('shop_api', { labels, mode: 'replicated-job' });
     const services = [
@@ -431,13 +428,13 @@ describe('a compose stack', () => {
     ]);
   });
 
-  it('whose files are wrong says that its services run on', () => {
+  it('reports that its services still run when its files are invalid', () => {
     const wrong = plan({ look: { desired: { ok: false, problem: 'no such file' } } });
     expect(wrong).toMatchObject({ state: 'Failed', steps: [] });
     expect(wrong.because).toMatch(/until then its services run unchanged$/);
   });
 
-  it('is held while its values are missing, and never deployed without them', () => {
+  it('is held while its variables are missing, and is never deployed without them', () => {
     const problem = `${MISSING_ENV_PREFIX}there is no file /clusters/stacks/shop/secrets.env`;
     const held = plan({ look: { desired: { ok: false, problem } } });
     expect(held).toMatchObject({ state: 'Held', steps: [] });
@@ -446,13 +443,13 @@ describe('a compose stack', () => {
     );
   });
 
-  it('waits for the stacks that it names', () => {
+  it('waits for the stacks that it depends on', () => {
     const look = { desired: ok({ ...WISH, hash: 'h3' }), last: null };
     const stack = { after: ['proxy'] };
     expect(plan({ services: [], note: null, look, stack })).toMatchObject({ state: 'Waiting', steps: [] });
   });
 
-  it('that others deployed is taken over only when that is confirmed', () => {
+  it('that was deployed externally is taken over only after confirmation', () => {
     const services = [aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } })];
     const held = plan({ services, note: null });
     expect(held).toMatchObject({ state: 'Held', steps: [] });
@@ -466,7 +463,7 @@ describe('a compose stack', () => {
     expect(kinds(plan({ services, note: null, record: { intents } }))).toEqual(['deploy']);
   });
 
-  it('that others deployed is taken over with the consent given to adopt, unless something changed since', () => {
+  it('that was deployed externally is taken over with the consent given to adopt, unless it has changed since', () => {
     const service = aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } });
     const stepsWith = (digest: string, until = Number.MAX_SAFE_INTEGER) => {
       const intents = [{ ...retry, kind: 'confirm-change', until, takeovers: ['other', digest] } as const];
@@ -479,7 +476,7 @@ describe('a compose stack', () => {
     expect(stepsWith(takeoverDigest(NOTE.hash, [{ ...service, version: service.version - 1 }]))).toEqual([]);
   });
 
-  it('that the document no longer names goes as the deletion policy says', () => {
+  it('is handled according to the deletion policy when it is removed from the spec', () => {
     const gone = (deletionPolicy: string, more: Case = {}) =>
       plan({ look: { desired: null }, spec: { stacks: [], deletionPolicy }, ...more });
     expect(kinds(gone('Delete'))).toEqual(['remove-deployment']);

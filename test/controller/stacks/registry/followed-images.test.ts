@@ -35,8 +35,8 @@ function bench() {
 }
 const leadsTo = (digest: string): TagLookupResult => ({ ok: true, digest });
 
-describe('an image that is followed', () => {
-  it('is looked up at once, and then every five minutes, and a change is told once', async () => {
+describe('a followed image', () => {
+  it('is resolved immediately and then every five minutes, and a change is reported once', async () => {
     const { tags, asked, followed, later } = bench();
     tags['r.test/web:main'] = leadsTo('one');
     const follow = () => followed.follow('demo shop', ['r.test/web:main'], context);
@@ -50,7 +50,7 @@ describe('an image that is followed', () => {
     expect(await later(0)).toEqual([]);
   });
 
-  it('keeps the digest of the record while its registry refuses, says why, and is asked less and less often', async () => {
+  it('retains the recorded digest while its registry returns errors, reports why, and backs off', async () => {
     const { tags, asked, followed, later } = bench();
     const noted = { 'r.test/web:main': 'one' };
     const follow = () => followed.follow('demo shop', ['r.test/web:main'], { ...context, noted });
@@ -67,7 +67,7 @@ describe('an image that is followed', () => {
     expect(await follow()).toEqual({ digests: { 'r.test/web:main': 'two' }, notices: [] });
   });
 
-  it('waits with all others of a registry that wants to be left alone', async () => {
+  it('waits with all other images of a registry that is rate limiting', async () => {
     const { tags, asked, followed, later } = bench();
     const images = ['r.test/a', 'r.test/b', 'other.test/c'];
     for (const image of images) tags[image] = leadsTo('one');
@@ -82,7 +82,7 @@ describe('an image that is followed', () => {
     expect(asked.sort()).toEqual(['r.test/a', 'r.test/b']);
   });
 
-  it('is looked up at once after a retry, and when somebody has logged in', async () => {
+  it('is resolved immediately after a retry or a new login', async () => {
     const { tags, asked, followed, later, logIn } = bench();
     tags['r.test/web'] = { ok: false, why: 'r.test refuses the login', waitMs: 0 };
     const follow = (retriedAt: number) => followed.follow('demo shop', ['r.test/web'], { ...context, retriedAt });

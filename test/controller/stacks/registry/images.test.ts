@@ -17,25 +17,25 @@ const living = (image: string, labels: object, platforms: readonly unknown[] | n
 const kept = (image: string, service: ReturnType<typeof living>) =>
   runningDigests('shop', { services: { web: { image } } }, [service]).shop_web;
 
-it('a service keeps its platforms, since docker is asked again for the digest that it has', () => {
+it('a service retains its platforms, because docker resolves its current digest again', () => {
   expect(kept('web:1', living(`web:1${DIGEST}`, {}))).toBe(`web:1${DIGEST}`);
   const before = { 'com.docker.stack.image': `web:1${DIGEST}`, 'skep.image': 'web:1' };
   expect(kept('web:1', living(`web:1${DIGEST}`, before))).toBe(`web:1${DIGEST}`);
 });
 
-it('a service gets the image that its file names anew', () => {
+it('a service gets the new image that its compose file specifies', () => {
   expect(kept('web:2', living(`web:1${DIGEST}`, {}))).toBeUndefined();
   expect(kept('web:1', living(`web:1${DIGEST}`, { 'com.docker.stack.image': `web:1${DIGEST}` }))).toBeUndefined();
   expect(kept('web:1', living('web:1', {}))).toBeUndefined();
   expect(kept('web:1', living(`web:1${DIGEST}`, {}, null))).toBeUndefined();
 });
 
-it('images without a digest are told with their services', () => {
+it('images without a digest are reported with their services', () => {
   expect(missingDigestWarnings([living('web:1', {})])).toEqual([expect.stringContaining('shop_web')]);
   expect(missingDigestWarnings([living(`web:1${DIGEST}`, {})])).toEqual([]);
 });
 
-it('the name of a registry may have capitals, and that of an image none', () => {
+it('a registry name may contain uppercase letters, but a repository name may not', () => {
   expect(imageOf('myREG/nginx').host).toBe('myREG');
   expect([imageProblem('myREG/nginx'), imageProblem('MyApp:1')]).toEqual([
     null,

@@ -31,7 +31,7 @@ async function asked(answers: Answers, over: object = {}) {
 }
 const found: Answers = (_, response) => response.setHeader('docker-content-digest', DIGEST);
 
-it('names of images are read as docker reads them', () => {
+it('image references are parsed as docker parses them', () => {
   const hub = 'registry-1.docker.io';
   expect(imageOf('nginx')).toEqual({ host: hub, repository: 'library/nginx', tag: 'latest' });
   expect(imageOf('docker.io/me/web:1')).toEqual({ host: hub, repository: 'me/web', tag: '1' });
@@ -40,14 +40,14 @@ it('names of images are read as docker reads them', () => {
 });
 
 describe('a registry', () => {
-  it('is asked by HEAD to which image a tag leads', async () => {
+  it('is queried with HEAD to resolve a tag', async () => {
     expect(await asked(found)).toEqual({
       answer: { ok: true, digest: DIGEST },
       seen: ['HEAD /v2/shop/web/manifests/main -'],
     });
   });
 
-  it('gets the login when it wants one', async () => {
+  it('receives credentials when it requires them', async () => {
     const { answer, seen } = await asked((request, response, url) => {
       if (request.headers.authorization) return found(request, response, url);
       response.statusCode = 401;
@@ -57,7 +57,7 @@ describe('a registry', () => {
     expect(seen[1]).toContain(`Basic ${login.auth}`);
   });
 
-  it('may have a server of its own for tokens', async () => {
+  it('may have a separate token server', async () => {
     const { answer, seen } = await asked((request, response, url) => {
       if (request.url?.startsWith('/token')) return response.write('{"token": "t1"}');
       if (request.headers.authorization === 'Bearer t1') return found(request, response, url);
@@ -75,13 +75,13 @@ describe('a registry', () => {
     [429, { 'retry-after': '90' }, /is rate limiting skep/, 90_000],
     [503, { 'retry-after': '5' }, /answers 503/, 5_000],
     [200, {}, /answers 200/, 0],
-  ])('that answers %i is told with what helps', async (status, headers, why, waitMs) => {
+  ])('that returns HTTP %i is reported with a remedy', async (status, headers, why, waitMs) => {
     const { answer } = await asked((_, response) => response.writeHead(status, headers));
     expect(answer).toEqual({ ok: false, why: expect.stringMatching(why), waitMs });
   });
 
   it.each([405, 200])(
-    'that answers HEAD with %i and no digest is asked for the manifest, whose digest is that of its bytes',
+    'that responds to HEAD with %i and no digest is queried for the manifest, which is then hashed',
     async (status) => {
       const { answer, seen } = await asked(({ method }, response) => {
         if (method === 'HEAD') response.statusCode = status;
@@ -92,7 +92,7 @@ describe('a registry', () => {
     },
   );
 
-  it('may lead to another host, which does not get the login', async () => {
+  it('may redirect to another host, which receives no credentials', async () => {
     const elsewhere: unknown[] = [];
     const other = createServer(({ url, headers }, response) => {
       elsewhere.push(url, headers.authorization);
@@ -113,7 +113,7 @@ describe('a registry', () => {
   it.each([
     ['Bearer first', (url: string) => [`Bearer realm="${url}/token",service="r"`, 'Basic realm="packages"']],
     ['Basic first', (url: string) => [`Basic realm="packages", Bearer realm = "${url}/token" , service=r`]],
-  ])('may offer several ways to log in: %s', async (_, ways) => {
+  ])('may offer several authentication schemes: %s', async (_, ways) => {
     const { answer, seen } = await asked((request, response, url) => {
       if (request.url?.startsWith('/token')) return response.write('{"access_token": "t1"}');
       if (request.headers.authorization === 'Bearer t1') return found(request, response, url);
@@ -127,16 +127,19 @@ describe('a registry', () => {
   it.each([
     [429, { 'retry-after': '90' }, 90_000],
     [503, {}, 0],
-  ])('whose server of tokens answers %i does not refuse the login', async (status, headers, waitMs) => {
-    const { answer } = await asked((request, response, url) => {
-      if (request.url?.startsWith('/token')) return response.writeHead(status, headers);
-      return response.writeHead(401, { 'www-authenticate': `Bearer realm="${url}/token"` });
-    });
-    const why = expect.stringMatching(`has a token server that returned HTTP ${status}$`);
-    expect(answer).toEqual({ ok: false, why, waitMs });
-  });
+  ])(
+    'whose token server returns HTTP %i is not treated as rejecting the credentials',
+    async (status, headers, waitMs) => {
+      const { answer } = await asked((request, response, url) => {
+        if (request.url?.startsWith('/token')) return response.writeHead(status, headers);
+        return response.writeHead(401, { 'www-authenticate': `Bearer realm="${url}/token"` });
+      });
+      const why = expect.stringMatching(`has a token server that returned HTTP ${status}$`);
+      expect(answer).toEqual({ ok: false, why, waitMs });
+    },
+  );
 
-  it('gets no password over plain HTTP, unless the engines may use it like that', async () => {
+  it('receives no password over plain HTTP, unless the engines allow it as an insecure registry', async () => {
     const { answer, seen } = await asked(found, { isInsecure: false });
     expect(answer).toMatchObject({ ok: false, why: expect.stringContaining('cannot be reached') });
     expect(seen).toEqual([]);

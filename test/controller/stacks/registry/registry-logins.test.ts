@@ -27,7 +27,7 @@ const says =
   (code: number, stdout: string): RunProgram =>
   async () => ({ code, stdout: Buffer.from(stdout), said: '' });
 
-it('an image is on Docker Hub, unless its name begins with a registry', () => {
+it('an image is on Docker Hub, unless its name starts with a registry', () => {
   expect(['web', 'me/web:1', 'docker.io/me/web'].map(registryOf)).toEqual([HUB, HUB, HUB]);
   expect(['r.test/web', 'localhost/web', 'r:5000/a/web@sha256:0'].map(registryOf)).toEqual([
     'r.test',
@@ -36,7 +36,7 @@ it('an image is on Docker Hub, unless its name begins with a registry', () => {
   ]);
 });
 
-it('logins are those of config.json, and DOCKER_AUTH_CONFIG goes before them', async () => {
+it('credentials come from config.json, and DOCKER_AUTH_CONFIG takes precedence', async () => {
   const auths = { 'r.test': encoded('a:b'), [HUB]: encoded('c:d') };
   expect(await found({ auths }, ['r.test/web'])).toEqual(auths);
   const env = { DOCKER_AUTH_CONFIG: JSON.stringify({ auths: { 'r.test': encoded('e:f') } }) };
@@ -45,7 +45,7 @@ it('logins are those of config.json, and DOCKER_AUTH_CONFIG goes before them', a
   expect(await createLogins(noProgram, { DOCKER_CONFIG: folder })(['web'], NEVER)).toEqual({});
 });
 
-it('a helper is asked for its registries, and gets the whole environment', async () => {
+it('a credential helper is called for its registries, with the full environment', async () => {
   const asked: unknown[] = [];
   const run: RunProgram = async (program, args, { env, input }) => {
     asked.push([program, ...args, input, env.AWS_PROFILE]);
@@ -58,7 +58,7 @@ it('a helper is asked for its registries, and gets the whole environment', async
   expect(asked).toEqual([['docker-credential-ecr-login', 'get', 'r.test', 'shop']]);
 });
 
-it('a helper may give a token, have no login, be missing or fail', async () => {
+it('a credential helper may return a token, have no credentials, be missing or fail', async () => {
   const config = { credsStore: 'pass' };
   expect(await found(config, ['web'], {}, says(0, '{"Username":"<token>","Secret":"t"}'))).toEqual({
     [HUB]: { identitytoken: 't' },
