@@ -148,7 +148,7 @@ describe('an agent', () => {
   const PROMOTE = { verb: 'promote', node: 'n-2', version: VERSION };
 
   describe('reports', () => {
-    it('its engine with the look that was there before, and again only when there is something new', async () => {
+    it('its engine with the poll that predates its start, and again only after a change', async () => {
       let reports = 0;
       const { write } = table;
       table.write = (key, ...rest) => {
@@ -170,7 +170,7 @@ describe('an agent', () => {
       expect(reports).toBe(3);
     });
 
-    it('what lies on its disk with each look, and of a silent engine what it said last', async () => {
+    it('its local data with each poll, and the last known data if the engine is unreachable', async () => {
       const pg: LocalDataItem = { kind: 'volume', name: 'pg' };
       start();
       await clock.step(3_000);
@@ -184,7 +184,7 @@ describe('an agent', () => {
       expect(await report()).toMatchObject({ engine: null, things: [pg] });
     });
 
-    it('nothing more once its cluster was cleared out of the table, until it is looked for again', async () => {
+    it('nothing after its cluster was removed from the table, until it is polled again', async () => {
       start();
       must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(3_000);
@@ -202,13 +202,13 @@ describe('an agent', () => {
     });
   });
 
-  describe('that founds', () => {
+  describe('that is the founder', () => {
     beforeEach(() => {
       isIn = false;
       view = alone(SWARM);
     });
 
-    it('makes the swarm once, says how to join it, then publishes it', async () => {
+    it('initializes the swarm once, writes the join information, and then publishes the swarm', async () => {
       await appointed(ME, null);
       start();
       await clock.step(5_000);
@@ -218,7 +218,7 @@ describe('an agent', () => {
       expect(await report()).toMatchObject({ request: { id: `by-${ME}`, problem: null } });
     });
 
-    it('reads what was published before it judges, when the answer was lost', async () => {
+    it('reads the publication before deciding, if the response was lost', async () => {
       await appointed(ME, null);
       const { write } = table;
       table.write = async (key, row, ...rest) => {
@@ -233,7 +233,7 @@ describe('an agent', () => {
       expect(await report()).toMatchObject({ request: { id: `by-${ME}`, problem: null } });
     });
 
-    it('does nothing when another one is named, or the term is over', async () => {
+    it('does nothing if another founder is appointed, or the term has ended', async () => {
       await appointed('i-other' as MachineId, null);
       must(await startAgentPoll(table, CLUSTER, 5, signal));
       start();
@@ -243,7 +243,7 @@ describe('an agent', () => {
       expect(did).toEqual([]);
     });
 
-    it('goes on with the swarm of its earlier life, but with none that has members or services', async () => {
+    it('reuses the swarm from before its restart, unless that has other members or services', async () => {
       isIn = true;
       view = managed();
       await appointed(ME, null);
@@ -257,7 +257,7 @@ describe('an agent', () => {
       expect(did).toEqual([]);
     });
 
-    it('waits longer each time when it fails', async () => {
+    it('backs off after each failure', async () => {
       engineAnswers = false;
       await appointed(ME, null);
       start();
@@ -268,11 +268,11 @@ describe('an agent', () => {
     });
   });
 
-  describe('whose swarm is not the one that was published', () => {
+  describe('whose swarm is not the published one', () => {
     it.each([
-      ['leaves it when it holds nothing', alone(OTHER), ['leave']],
-      ['keeps one with a second member', managed({ id: OTHER }), []],
-      ['keeps one with a service', alone(OTHER, { services: [aService('web')] }), []],
+      ['leaves its swarm if that is empty', alone(OTHER), ['leave']],
+      ['keeps a swarm with a second member', managed({ id: OTHER }), []],
+      ['keeps a swarm with a service', alone(OTHER, { services: [aService('web')] }), []],
     ])('%s', async (_, mine, expected) => {
       view = mine;
       await appointed('i-other' as MachineId, SWARM);
@@ -282,14 +282,14 @@ describe('an agent', () => {
       expect(must(await readHead(table, CLUSTER, signal))).toBeNull();
     });
 
-    it('keeps it while nobody was ever named', async () => {
+    it('keeps its swarm if no founder was ever appointed', async () => {
       view = alone(OTHER);
       start();
       await clock.step(5_000);
       expect(did).toEqual([]);
     });
 
-    it('carries out no order', async () => {
+    it('executes no orders', async () => {
       view = managed({ id: OTHER });
       await appointed('i-other' as MachineId, SWARM);
       await order(PROMOTE);
@@ -299,10 +299,10 @@ describe('an agent', () => {
     });
   });
 
-  describe('that leads', () => {
+  describe('on the leader', () => {
     beforeEach(() => appointed('i-other' as MachineId, SWARM));
 
-    it('carries out an order at the version that was planned, and says by what', async () => {
+    it('executes an order at the planned version, and reports who executed it', async () => {
       await order(PROMOTE);
       start();
       await clock.step(4_000);
@@ -311,7 +311,7 @@ describe('an agent', () => {
       expect(await ordered()).toMatchObject({ state: 'done', answer });
     });
 
-    it('refuses an order of an older term, and a verb that it does not know', async () => {
+    it('rejects an order from an older term, and an unknown verb', async () => {
       must(await startAgentPoll(table, CLUSTER, 5, signal));
       await order(PROMOTE, 4);
       start();
@@ -332,7 +332,7 @@ describe('an agent', () => {
       expect(did).toEqual([]);
     });
 
-    it('does not touch what another manager claimed, or its own earlier life', async () => {
+    it('ignores an order that another manager claimed, or that it claimed before a restart', async () => {
       await order(PROMOTE);
       must(await claimOrder(table, CLUSTER, await ordered(), 'earlier', signal));
       start();
@@ -345,14 +345,14 @@ describe('an agent', () => {
       ['claim-order:before', 'done', [`promote at ${VERSION}`]],
       ['claim-order:after', 'claimed', []],
       ['settle-order:before', 'claimed', [`promote at ${VERSION}`]],
-    ])('never carries an order out twice: killed at %s, it is found %s', async (place, state, expected) => {
+    ])('never executes an order twice: killed at %s, the order is %s', async (place, state, expected) => {
       await order(PROMOTE);
       await dieAt(place);
       expect(did).toEqual(expected);
       expect(await ordered()).toMatchObject({ state });
     });
 
-    it('leaves its own demotion to others, and does it when there is nobody', async () => {
+    it('leaves its own demotion to other managers, and executes it if none does', async () => {
       await order({ verb: 'demote', node: NODE, version: VERSION });
       start();
       await clock.step(AGENT_TIMES.graceMs - 1_000);
@@ -361,7 +361,7 @@ describe('an agent', () => {
       expect(did).toEqual([`demote at ${VERSION}`]);
     });
 
-    it('writes the view for each look and when something is new, and renews how to join', async () => {
+    it('writes the view for each poll and after each change, and renews the join information', async () => {
       start();
       await clock.step(AGENT_TIMES.watchMs + 2_000);
       const seen = async () => {
@@ -382,14 +382,14 @@ describe('an agent', () => {
     });
   });
 
-  describe('of a manager that does not lead', () => {
+  describe('on a follower', () => {
     beforeEach(async () => {
       const follows = { role: 'manager', manager: { leader: false, reachability: 'reachable' } } as const;
       view = managed({ members: [aMember(NODE, { hostname: ME, ...follows })] });
       await appointed('i-other' as MachineId, SWARM);
     });
 
-    it('steps in for a look and an order only after a while', async () => {
+    it('handles a poll or an order only after a delay', async () => {
       must(await startAgentPoll(table, CLUSTER, 4, signal));
       await order(PROMOTE);
       start();
@@ -402,7 +402,7 @@ describe('an agent', () => {
         .toMatchObject({ look: 1, through: ME });
     });
 
-    it('does not begin an order whose time is over', async () => {
+    it('does not start an expired order', async () => {
       must(
         await placeOrder(table, CLUSTER, null, { id: 'o1', term: 4, act: PROMOTE as never, limitMs: 2_000 }, signal),
       );
@@ -412,8 +412,8 @@ describe('an agent', () => {
     });
   });
 
-  describe('that is asked', () => {
-    it('joins the swarm that was published, with what stands in the table, and not before', async () => {
+  describe('that receives a request', () => {
+    it('joins the swarm only once it is published, with the join information from the table', async () => {
       isIn = false;
       await asked('join');
       start();
@@ -437,7 +437,7 @@ describe('an agent', () => {
       expect(await report()).toMatchObject({ request: { id: 'r4', problem: null }, engine: { swarm: 'active' } });
     });
 
-    it('names the address that did not take it in, and tries another one the next time', async () => {
+    it('reports the address that it failed to join, and tries another one next time', async () => {
       isIn = false;
       isStale = true;
       await appointed('i-other' as MachineId, SWARM);
@@ -458,7 +458,7 @@ describe('an agent', () => {
       expect(through).toEqual(['10.0.0.8:2377', '10.0.0.9:2377', '10.0.0.8:2377']);
     });
 
-    it.each(['leave', 'force-new'] as const)('does "%s" once, and not again in its next life', async (verb) => {
+    it.each(['leave', 'force-new'] as const)('executes "%s" once, and not again after a restart', async (verb) => {
       await appointed('i-other' as MachineId, SWARM);
       start();
       await clock.step(2_000);
@@ -476,7 +476,7 @@ describe('an agent', () => {
       expect(did).toEqual([verb, verb]);
     });
 
-    it.each(['obey:before', 'obey:after'])('joins once, also when it is killed at %s', async (place) => {
+    it.each(['obey:before', 'obey:after'])('joins once, even if it is killed at %s', async (place) => {
       isIn = false;
       await appointed('i-other' as MachineId, SWARM);
       must(
@@ -488,7 +488,7 @@ describe('an agent', () => {
       expect(await report()).toMatchObject({ request: { id: 'r1', problem: null }, engine: { swarm: 'active' } });
     });
 
-    it('does not begin what it came to too late', async () => {
+    it('does not start an expired request', async () => {
       start();
       await clock.step(2_000);
       leavingMs = 15_000;
@@ -500,7 +500,7 @@ describe('an agent', () => {
       expect(await report()).toMatchObject({ request: { id: 'r2', problem: { detail: 'the request has expired' } } });
     });
 
-    it('refuses what an older term asks', async () => {
+    it('rejects a request from an older term', async () => {
       must(await startAgentPoll(table, CLUSTER, 5, signal));
       start();
       await clock.step(2_000);
@@ -511,7 +511,7 @@ describe('an agent', () => {
     });
   });
 
-  it('asks less and less often while the table does not answer, and goes on', async () => {
+  it('backs off while the table is unreachable, and keeps running', async () => {
     let reads = 0;
     const { read } = table;
     table.read = async () => {

@@ -24,7 +24,7 @@ async function afterShrinking(asAgentsUseIt: (table: Table) => Table) {
   }
 }
 
-it('a node is kept for what its agent says is on its disk', async () => {
+it('a node is held for the local data that its agent reports', async () => {
   expect(await afterShrinking((table) => table)).toEqual({
     left: 1,
     holds: ['its disk has data that no other node has: container mydb'],
@@ -32,7 +32,7 @@ it('a node is kept for what its agent says is on its disk', async () => {
   });
 });
 
-it('an agent of the last release does not say it: the status tells so beforehand, and the node goes', async () => {
+it('an agent of the previous release reports no local data, so the status warns and the node is removed', async () => {
   expect(await afterShrinking((table) => usedBy('last', table))).toEqual({
     left: 0,
     holds: [],

@@ -35,35 +35,35 @@ afterEach(() => service.close());
 const ID = 'meta-data/instance-id';
 
 describe('the instance metadata service', () => {
-  it('is asked with a token, and with the same one again', async () => {
+  it('is queried with a token, which is reused', async () => {
     expect(await metadata.read(ID, signal)).toEqual(ok('i-0a1b2c3d4e5f60718'));
     expect(await metadata.read(ID, signal)).toEqual(ok('i-0a1b2c3d4e5f60718'));
     expect(service.log).toEqual(['PUT api/token 200', `GET ${ID} 200`, `GET ${ID} 200`]);
   });
 
-  it('answers nobody without a token', async () => {
+  it('rejects requests without a token', async () => {
     expect((await fetch(`${service.url}/latest/${ID}`)).status).toBe(401);
   });
 
-  it('is asked with a new token when the old one is none any more', async () => {
+  it('is queried with a new token when the old one is invalid', async () => {
     await metadata.read(ID, signal);
     service.forgetTokens();
     expect(await metadata.read(ID, signal)).toEqual(ok('i-0a1b2c3d4e5f60718'));
     expect(service.log.slice(2)).toEqual([`GET ${ID} 401`, 'PUT api/token 200', `GET ${ID} 200`]);
   });
 
-  it('says with 404 that nothing is there, at once', async () => {
+  it('reports a missing value with 404, which is not retried', async () => {
     expect(await metadata.read('meta-data/spot/instance-action', signal)).toEqual(ok(null));
     expect(waits).toEqual([]);
   });
 
-  it.each([503, 500, 429])('is asked again after status %i', async (status) => {
+  it.each([503, 500, 429])('is retried after status %i', async (status) => {
     service.next.push(status, status);
     expect(await metadata.read(ID, signal)).toEqual(ok('i-0a1b2c3d4e5f60718'));
     expect(waits).toEqual([100, 400]);
   });
 
-  it('is out of reach after four tries', async () => {
+  it('is unreachable after four attempts', async () => {
     service.next.push(503, 503, 503, 503);
     const detail = `${ID}: status 503`;
     const problem = { kind: 'unreachable', what: 'the instance metadata service', detail };
@@ -71,7 +71,7 @@ describe('the instance metadata service', () => {
     expect(waits).toEqual([100, 400, 1_600]);
   });
 
-  it('is out of reach when nobody listens', async () => {
+  it('is unreachable if the connection is refused', async () => {
     await service.close();
     expect(await metadata.read(ID, signal)).toMatchObject({
       problem: { kind: 'unreachable', detail: `${ID}: no connection` },
@@ -79,26 +79,26 @@ describe('the instance metadata service', () => {
     service = await startInstanceMetadata({ instanceId: 'i-1', zone: 'eu-west-3b', address: '10.0.1.8' });
   });
 
-  it('is asked again when it does not answer in time', async () => {
+  it('is retried after a timeout', async () => {
     service.next.push(0);
     expect(await metadata.read(ID, signal)).toEqual(ok('i-0a1b2c3d4e5f60718'));
     expect(waits).toEqual([100]);
   });
 
-  it.each([403, 400])('refuses with status %i, once', async (status) => {
+  it.each([403, 400])('is not retried after status %i', async (status) => {
     service.next.push(status);
     expect(await metadata.read(ID, signal)).toMatchObject({ problem: { kind: 'refused' } });
     expect(service.log).toHaveLength(1);
   });
 
-  it('is not followed elsewhere with the token', async () => {
+  it('cannot redirect the token elsewhere', async () => {
     await metadata.read(ID, signal);
     service.next.push(302);
     expect(await metadata.read('meta-data/local-ipv4', signal)).toMatchObject({ problem: { kind: 'refused' } });
     expect(service.log).toHaveLength(3);
   });
 
-  it('is not asked further once nobody waits', async () => {
+  it('is not retried after an abort', async () => {
     const stop = new AbortController();
     service.next.push(0);
     const asked = metadata.read(ID, stop.signal);
@@ -109,7 +109,7 @@ describe('the instance metadata service', () => {
 });
 
 describe('identity', () => {
-  it('is read from the identity document, with the ARN as IAM knows it', async () => {
+  it('is read from the identity document, with the ARN that IAM uses', async () => {
     expect(await readIdentity(metadata, signal)).toEqual(
       ok({
         instanceId: 'i-0a1b2c3d4e5f60718',
@@ -123,7 +123,7 @@ describe('identity', () => {
     );
   });
 
-  it('is not guessed when a part cannot be read', async () => {
+  it('is not guessed if a part is unreadable', async () => {
     service.next.push(403);
     expect(await readIdentity(metadata, signal)).toMatchObject({ problem: { kind: 'refused' } });
     const other: Metadata = { read: async () => ok('{"instanceId": "i-1"}') };
@@ -132,30 +132,30 @@ describe('identity', () => {
     expect(await readIdentity(none, signal)).toMatchObject({ problem: { kind: 'gone' } });
   });
 
-  it('has its tags by their keys as they are: nothing says that the service decodes paths', async () => {
+  it('reads tags by their unencoded keys, because the service is not documented to decode paths', async () => {
     await metadata.read(ID, signal);
     expect(await metadata.read('meta-data/tags/instance/aws%3Aautoscaling%3AgroupName', signal)).toEqual(ok(null));
     expect(await readTag(metadata, 'aws:autoscaling:groupName', signal)).toEqual(ok('one-default'));
   });
 
-  it('has tags, if the launch template lets them be seen', async () => {
+  it('includes tags if the launch template exposes them', async () => {
     expect(await readTag(metadata, 'skep:cluster', signal)).toEqual(ok('one'));
     expect(await readTag(metadata, 'aws:autoscaling:groupName', signal)).toEqual(ok('one-default'));
     expect(await readTag(metadata, 'skep:pool', signal)).toEqual(ok(null));
   });
 });
 
-describe('notices', () => {
+describe('termination notices', () => {
   const time = '2026-11-20T08:22:00Z';
   const at = Date.parse(time);
 
-  it('are none on a quiet day, in a group or in none', async () => {
+  it('are absent in normal operation, with or without a group', async () => {
     expect(await readNotice(metadata, signal)).toEqual(ok(null));
     service.announced.target = null;
     expect(await readNotice(metadata, signal)).toEqual(ok(null));
   });
 
-  it('come by urgency: recommendation, hook, spot', async () => {
+  it('are ranked by urgency: recommendation, hook, spot', async () => {
     service.announced.rebalance = { noticeTime: time };
     expect(await readNotice(metadata, signal)).toEqual(ok({ cause: 'rebalance', at }));
     service.announced.target = 'Terminated';
@@ -164,17 +164,20 @@ describe('notices', () => {
     expect(await readNotice(metadata, signal)).toEqual(ok({ cause: 'spot', at }));
   });
 
-  it.each(['InService', 'Standby', 'Detached', 'Warmed:Stopped'])('are none on the way to %s', async (target) => {
-    service.announced.target = target;
-    expect(await readNotice(metadata, signal)).toEqual(ok(null));
-  });
+  it.each(['InService', 'Standby', 'Detached', 'Warmed:Stopped'])(
+    'are absent for the target state %s',
+    async (target) => {
+      service.announced.target = target;
+      expect(await readNotice(metadata, signal)).toEqual(ok(null));
+    },
+  );
 
-  it('count without a time, too', async () => {
+  it('are valid without a time', async () => {
     service.announced.spot = { action: 'stop', time: 'soon' };
     expect(await readNotice(metadata, signal)).toEqual(ok({ cause: 'spot', at: null }));
   });
 
-  it('are seen although another source is not, but none is only said when all were seen', async () => {
+  it('are reported even if another source fails, but are absent only if all sources were read', async () => {
     await metadata.read(ID, signal); // has a token
     service.next.push(403);
     expect(await readNotice(metadata, signal)).toMatchObject({ problem: { kind: 'refused' } });

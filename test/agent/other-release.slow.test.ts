@@ -8,8 +8,8 @@ import { createMemoryTable } from '../support/table/memory-table.ts';
 import { createTableLife } from '../support/table/table-life.ts';
 
 /** A controller goes first when skep is upgraded, its agents follow with a rollout; or the other way round. */
-describe.each(['next', 'last'] as const)('a cluster whose agents are of the %s release', (release) => {
-  it('is made, grows, is rolled and shrinks, and its status is one of ours', async () => {
+describe.each(['next', 'last'] as const)('a cluster with agents of the %s release', (release) => {
+  it('is created, scaled up, rolled and scaled down, and has a valid status', async () => {
     const memory = createMemoryTable();
     const { keeper, stop } = createTableLife(
       memory,
@@ -37,7 +37,7 @@ describe.each(['next', 'last'] as const)('a cluster whose agents are of the %s r
   });
 });
 
-it('an agent of the last release leaves out every field that may be missing in an item', () => {
+it('an agent of the previous release omits every optional field of an item', () => {
   const types = KINDS.map(({ schema }) => typeText(z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })));
   const optional = types.flatMap((type) => [...type.matchAll(/(\w+)\?: (?!Problem)/g)].map(([, name]) => name));
   expect(optional.sort()).toEqual([...LATER].sort());

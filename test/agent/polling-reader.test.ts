@@ -22,11 +22,11 @@ beforeEach(() => {
   clock = createFakeClock();
 });
 
-describe('what is read again and again', () => {
+describe('the polling reader', () => {
   const KEYS: readonly Key[] = [{ pk: 'ask/one', sk: 'look' }];
   const row = (body: string): Row => ({ columns: {}, body });
 
-  it('is read consistently once a glance sees something else, and is never what only a glance saw', async () => {
+  it('does a consistent read when an eventually consistent read changes, and returns only consistent results', async () => {
     const [asked, glances, reads] = [[] as string[], [] as Row[], [] as Row[]];
     const next = (what: string, rows: Row[]) => async () => {
       asked.push(what);
@@ -47,7 +47,7 @@ describe('what is read again and again', () => {
   });
 });
 
-describe('an agent of a cluster that is looked at once a minute', () => {
+describe('an agent of a cluster that is polled once a minute', () => {
   const CLUSTER = 'one' as ClusterName;
   const MINUTES = 10;
 
@@ -87,7 +87,7 @@ describe('an agent of a cluster that is looked at once a minute', () => {
     return Math.round(units / MINUTES);
   }
 
-  it('reads for what docs/guides/table.md says, a quarter of what a consistent read of all each second would cost', async () => {
+  it('has the read cost that docs/guides/table.md states, a quarter of a full consistent read every second', async () => {
     expect({ worker: await unitsOf(false), manager: await unitsOf(true) }).toEqual({ worker: 44, manager: 85 });
   });
 });

@@ -64,7 +64,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
   };
 
   describe(`a cluster on ${name}`, () => {
-    it('is carried by stacks without a machine, whose groups nobody but skep changes', async () => {
+    it('starts as stacks without machines, whose groups only skep changes', async () => {
       const subject = provider();
       expect((await see(subject, ref())).shared).toMatchObject({ state: 'absent', leftovers: 0 });
       const view = await settle(subject, ref());
@@ -81,7 +81,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect(await subject.infrastructure.ensure(ref(), { forwardTo: [] }, signal)).toEqual({ ok: true });
     });
 
-    it('grows to absolute numbers; a number that comes late or too small takes nothing away', async () => {
+    it('scales up to absolute counts, and a late or smaller count removes nothing', async () => {
       const subject = provider();
       await settle(subject, ref());
       expect(await grow(subject, ref(), 'web', 3)).toEqual({ ok: true });
@@ -103,7 +103,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect((await group('web'))?.DesiredCapacity).toBe(3);
     });
 
-    it('says of a machine how its boot failed, as long as it has no agent', async () => {
+    it("reports a machine's boot failure while it has no agent", async () => {
       const subject = provider();
       await settle(subject, ref());
       await grow(subject, ref(), 'web', 1);
@@ -118,7 +118,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       });
     });
 
-    it('has what somebody resumed suspended again, before anything grows', async () => {
+    it('has manually resumed processes suspended again before it scales up', async () => {
       const subject = provider();
       await settle(subject, ref());
       const resume = { AutoScalingGroupName: `skep-${cluster}-Pool-web`, ScalingProcesses: ['AZRebalance'] };
@@ -131,7 +131,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect((await group('web'))?.SuspendedProcesses).toHaveLength(SUSPENDED.length);
     });
 
-    it('has what somebody changed on a group itself as its stack says again', async () => {
+    it('has manual changes to a group reverted to match its stack', async () => {
       const subject = provider();
       await settle(subject, ref());
       const AutoScalingGroupName = `skep-${cluster}-Pool-web`;
@@ -149,7 +149,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect(VPCZoneIdentifier.split(',').sort()).toEqual(subnets.split(',').sort());
     });
 
-    it('makes no machines of another launch template than declared, and says how that is put right', async () => {
+    it('creates no machines from an undeclared launch template, and reports the remediation', async () => {
       const subject = provider();
       await settle(subject, ref());
       await settle(subject, ref({ type: 't3.large' }));
@@ -174,7 +174,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect((await see(subject, ref({ type: 't3.large' }))).shared.state).toBe('ready');
     });
 
-    it('has outdated machines once its machines are made of something else, and makes the next ones of that', async () => {
+    it('marks machines as outdated when their settings change, and creates new ones with the new settings', async () => {
       const subject = provider();
       await settle(subject, ref());
       await grow(subject, ref(), 'web', 2);
@@ -191,7 +191,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect(types?.sort()).toEqual(['t3.large', 't3.medium', 't3.medium']);
     });
 
-    it('has a machine taken away after it left its swarm, and none comes in its place', async () => {
+    it('terminates a machine after it has left its swarm, without a replacement', async () => {
       const subject = provider();
       await settle(subject, ref());
       await grow(subject, ref(), 'web', 2);
@@ -209,7 +209,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect((await see(subject, ref())).machines.map(({ id }) => id)).toEqual([second.id]);
     });
 
-    it('gets a pool, and loses one that is declared no more once it is empty', async () => {
+    it('adds a pool, and deletes an undeclared pool once it is empty', async () => {
       const subject = provider();
       await settle(subject, ref({ web: null }));
       expect(await ours()).toHaveLength(2);
@@ -222,7 +222,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect(await ours()).toHaveLength(2);
     });
 
-    it('is protected from deletion, and deleted whole by skep', async () => {
+    it('has termination protection, and is deleted completely by skep', async () => {
       const subject = provider();
       await settle(subject, ref());
       const protectedNow = async () =>
@@ -234,7 +234,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect(await ours()).toEqual([]);
     });
 
-    it('is deleted with machines that came late, also after somebody tried it in CloudFormation', async () => {
+    it('is deleted along with late machines, even after a manual deletion attempt in CloudFormation', async () => {
       const subject = provider();
       await settle(subject, ref());
       await grow(subject, ref(), 'web', 2);
@@ -249,7 +249,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect(await ours()).toEqual([]);
     });
 
-    it('is not gone while the table holds something of it, though its stacks are', async () => {
+    it('does not count as deleted while the table has items for it, although its stacks are deleted', async () => {
       const subject = provider();
       await subject.table.write({ pk: `bell/${cluster}`, sk: '-' }, { columns: {}, body: '' }, null, signal);
       const going = { ...ref(), isGoing: true };
@@ -273,7 +273,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       expect((await group('web'))?.DesiredCapacity).toBe(0);
     });
 
-    it('of another region is refused', async () => {
+    it('is rejected if it is in another region', async () => {
       const look = await provider().infrastructure.observe(ref({ aws: { region: 'eu-west-3' } }), signal);
       expect(look).toMatchObject({ ok: false, problem: { kind: 'refused', field: 'spec.aws.region' } });
     });

@@ -37,26 +37,26 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
     }, TEST_LIMIT_MS);
     afterAll(() => subject.cleanup(), TEST_LIMIT_MS);
 
-    it('sees nothing of a cluster that was never made', async () => {
+    it('observes nothing for a cluster that was never created', async () => {
       const { machines, shared, strangers } = await look();
       expect({ machines, strangers }).toEqual({ machines: [], strangers: [] });
       expect(shared).toMatchObject({ state: 'absent', leftovers: 0 });
     });
 
-    it('removes what is not there, and cannot start it', async () => {
+    it('succeeds in removing a missing machine, and fails to start it', async () => {
       expect(kindOf(await infra.removeMachine(ref, machine(one).id, signal))).toBe('ok');
       expect(kindOf(await infra.destroy(ref, signal))).toBe('ok');
       expect(kindOf(await infra.startMachine(ref, machine(one).id, signal))).toBe('gone');
     });
 
-    it('makes what carries the machines, and has nothing to do the second time', async () => {
+    it('creates the shared infrastructure idempotently', async () => {
       for (let i = 0; i < 2; i += 1) {
         expect(kindOf(await infra.ensure(ref, { forwardTo: [] }, signal))).toBe('ok');
         expect((await look()).shared).toMatchObject({ state: 'ready', differences: [] });
       }
     });
 
-    it('makes machines with the facts fixed on them, each with an address of its own', async () => {
+    it('creates machines with their metadata and distinct addresses', async () => {
       const requests = [machine(one), { ...machine(two), zone: 'b', hash: 'v1:two' }];
       expect(kindOf(await grow(subject.provider, ref, requests))).toBe('ok');
       const up = await whenUp(
@@ -76,7 +76,7 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       }
     });
 
-    it('leaves a machine that is there as it is', async () => {
+    it('leaves an existing machine unchanged', async () => {
       const before = await machinesOf(subject.provider, ref);
       expect(kindOf(await grow(subject.provider, ref, [{ ...machine(one), zone: 'c', hash: 'v1:other' }]))).toBe('ok');
       const facts = ({ id, zone, hash, address, createdAt }: (typeof before)[number]) => ({
@@ -89,7 +89,7 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       expect((await machinesOf(subject.provider, ref)).map(facts)).toEqual(before.map(facts));
     });
 
-    it('makes one machine when two ask for it at the same time', async () => {
+    it('creates one machine for two concurrent requests', async () => {
       const other = subject.newProvider('same');
       const results = await Promise.all([subject.provider, other].map((p) => grow(p, ref, [machine(three)])));
       expect(results.map(kindOf)).toEqual(['ok', 'ok']);
@@ -97,7 +97,7 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       expect((await machinesOf(other, ref)).filter(({ id }) => id === machine(three).id)).toHaveLength(1);
     });
 
-    it('hints when a machine dies, and shows it stopped', async () => {
+    it('emits a hint when a machine dies, and shows it as stopped', async () => {
       const hinted: ClusterName[] = [];
       const stop = new AbortController();
       infra.hints((cluster) => hinted.push(cluster), stop.signal);
@@ -124,7 +124,7 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       expect(kindOf(await infra.startMachine(ref, machine(one).id, signal))).toBe('ok');
     });
 
-    it('stops a machine, again too; it is started with the same address', async () => {
+    it('stops a machine idempotently, and restarts it with the same address', async () => {
       const before = (await look()).machines.find(({ id }) => id === machine(one).id);
       for (let i = 0; i < 2; i += 1)
         expect(kindOf(await infra.stopMachine(ref, machine(one).id, false, signal))).toBe('ok');
@@ -135,7 +135,7 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       expect(after?.address).toBe(before?.address);
     });
 
-    it.skipIf(choosesAddresses)('mends the network that somebody removed: machines keep their addresses', async () => {
+    it.skipIf(choosesAddresses)('repairs a manually removed network, and machines keep their addresses', async () => {
       const before = (await look()).machines.map(({ id, address }) => ({ id, address }));
       await subject.removeNetwork(ref);
       expect((await look()).shared.differences).not.toEqual([]);
@@ -148,17 +148,17 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       expect(after.machines).toMatchObject(before.map((machine) => ({ ...machine, state: 'running' })));
     });
 
-    it('neither reads nor writes the swarm state of a machine that runs', async () => {
+    it('neither reads nor writes the swarm state of a running machine', async () => {
       expect(kindOf(await infra.readSwarmState(ref, machine(one).id, signal))).toBe('refused');
       expect(kindOf(await infra.writeSwarmState(ref, machine(one).id, Readable.from([]), signal))).toBe('refused');
     });
 
-    it('shows another instance of the same owner the same', async () => {
+    it('shows the same state to another instance with the same owner', async () => {
       const seen = await machinesOf(subject.newProvider('same'), ref);
       expect(new Set(seen.map(({ id }) => id))).toEqual(new Set([one, two, three].map((s) => machine(s).id)));
     });
 
-    it('shows another owner a stranger only, and lets it change nothing', async () => {
+    it('shows another owner only an unmanaged resource, and lets it change nothing', async () => {
       const other = subject.newProvider('other');
       const view = must(await other.infrastructure.observe(ref, signal));
       expect(view.machines).toEqual([]);
@@ -170,14 +170,14 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       expect((await look()).shared.state).toBe('ready');
     });
 
-    it('lists what has no record as a stranger to its own owner', async () => {
+    it('lists resources without a record as unmanaged, even to their owner', async () => {
       const mine = must(await subject.provider.strangers(signal));
       expect(mine.filter(({ what }) => what.includes(ref.cluster))).not.toEqual([]);
       const others = must(await subject.newProvider('other').strangers(signal));
       expect(others.filter(({ what }) => what.includes(ref.cluster))).toEqual([]);
     });
 
-    it('removes a machine, also one that has just been asked for, and again', async () => {
+    it('removes a machine idempotently, even one that was just requested', async () => {
       expect(kindOf(await infra.removeMachine(ref, machine(three).id, signal))).toBe('ok');
       expect(kindOf(await grow(subject.provider, ref, [machine('fou4')]))).toBe('ok');
       for (const suffix of ['fou4', three, 'fou4', three]) {
@@ -186,12 +186,12 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       await subject.eventually(async () => expect((await look()).machines).toHaveLength(2), BOOT_LIMIT_MS);
     });
 
-    it.runIf(choosesAddresses)('refuses a machine that must have a certain address', async () => {
+    it.runIf(choosesAddresses)('rejects a machine that requires a specific address', async () => {
       const wish = { ...machine('fiv5'), address: '10.0.0.5' };
       expect(kindOf(await grow(subject.provider, ref, [wish]))).toBe('refused');
     });
 
-    it.skipIf(choosesAddresses)('makes a machine at the address that it must have, unless another has it', async () => {
+    it.skipIf(choosesAddresses)('creates a machine at the required address, unless it is in use', async () => {
       const address = (await look()).machines.find(({ id }) => id === machine(two).id)?.address ?? '';
       expect(kindOf(await grow(subject.provider, ref, [{ ...machine('fiv5'), address }]))).toBe('no-capacity');
       must(await infra.removeMachine(ref, machine(two).id, signal));
@@ -200,7 +200,7 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       expect(made?.address).toBe(address);
     });
 
-    it('destroys what is left once the machines are gone', async () => {
+    it('destroys the remaining resources once the machines are removed', async () => {
       await tearDown(subject, ref);
       expect(await look()).toMatchObject({ machines: [], shared: { state: 'absent', leftovers: 0 } });
       expect(kindOf(await infra.destroy(ref, signal))).toBe('ok');

@@ -23,24 +23,24 @@ export function leaseStoreConformance(name: string, makeSubject: () => LeaseSubj
     });
     afterAll(() => subject.cleanup());
 
-    it('holds none at first', async () => {
+    it('is initially empty', async () => {
       expect(await store.read(signal)).toBeNull();
       expect(await store.swap(first, renewed, signal)).toBe(false);
       expect(await store.read(signal)).toBeNull();
     });
 
-    it('takes the first one, and shows it to every instance', async () => {
+    it('accepts the first lease, and shows it to every instance', async () => {
       expect(await store.swap(null, first, signal)).toBe(true);
       expect(await store.read(signal)).toEqual(first);
       expect(await subject.newStore().read(signal)).toEqual(first);
     });
 
-    it('does not take a second first one', async () => {
+    it('rejects a second initial lease', async () => {
       expect(await subject.newStore().swap(null, { ...first, holder: 'b' }, signal)).toBe(false);
       expect(await store.read(signal)).toEqual(first);
     });
 
-    it('takes a renewal by whoever saw the last one', async () => {
+    it('accepts a renewal from a writer that saw the latest lease', async () => {
       expect(await store.swap(first, renewed, signal)).toBe(true);
       expect(await store.swap(first, renewed, signal)).toBe(false);
       expect(await subject.newStore().read(signal)).toEqual(renewed);
@@ -51,12 +51,12 @@ export function leaseStoreConformance(name: string, makeSubject: () => LeaseSubj
       ['term', { term: 2 }],
       ['renewals', { renewals: 7 }],
       ['release', { released: true }],
-    ])('sees that somebody else moved by the %s', async (_, difference) => {
+    ])('detects a concurrent change of the %s', async (_, difference) => {
       expect(await store.swap({ ...renewed, ...difference }, { ...renewed, renewals: 9 }, signal)).toBe(false);
       expect(await store.read(signal)).toEqual(renewed);
     });
 
-    it('lets exactly one of ten win', async () => {
+    it('lets exactly one of ten writers win', async () => {
       const other = subject.newStore();
       const next = (i: number): Lease => ({ holder: `h${i}`, term: 2, renewals: 0, released: false });
       const wins = await Promise.all(
@@ -66,7 +66,7 @@ export function leaseStoreConformance(name: string, makeSubject: () => LeaseSubj
       expect(await store.read(signal)).toEqual(next(wins.indexOf(true)));
     });
 
-    it('keeps a release', async () => {
+    it('persists a release', async () => {
       const held = await store.read(signal);
       const released = { ...(held as Lease), released: true };
       expect(await store.swap(held, released, signal)).toBe(true);

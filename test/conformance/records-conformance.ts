@@ -7,7 +7,7 @@ import { kindOf, type MakeSubject, must, type Subject, signal, TEST_LIMIT_MS, te
 
 /** What the `Records` port promises. The tests share one record and follow each other: the first failure counts. */
 export function recordsConformance(name: string, makeSubject: MakeSubject): void {
-  describe(`records of ${name}`, { timeout: TEST_LIMIT_MS }, () => {
+  describe(`the record store of ${name}`, { timeout: TEST_LIMIT_MS }, () => {
     let subject: Subject;
     let records: Records;
     let ref: ClusterRef;
@@ -24,17 +24,17 @@ export function recordsConformance(name: string, makeSubject: MakeSubject): void
     }, TEST_LIMIT_MS);
     afterAll(() => subject.cleanup(), TEST_LIMIT_MS);
 
-    it('has none at first', async () => {
+    it('is initially empty', async () => {
       expect(await read()).toBeNull();
       expect(await listed(records)).toEqual([]);
     });
 
-    it('answers conflict when the record that was seen is not there', async () => {
+    it('returns conflict if the expected record does not exist', async () => {
       expect(kindOf(await records.swap(ref.cluster, 4, record(5), signal))).toBe('conflict');
       expect(await read()).toBeNull();
     });
 
-    it('gives back what was written, to every instance of this owner, without any machine', async () => {
+    it('returns the written record to every instance of this owner, without any machine', async () => {
       const first = record(1, {
         hashInputs: { 'v1:one': { image: 'node:1 ü', binds: ['/a:/b:rw'], deep: [{ x: null }] } },
         intents: [{ id: 'i1', kind: 'pause', by: 'ops "night" shift', at: 1, reason: 'line\nbreak', until: null }],
@@ -46,27 +46,27 @@ export function recordsConformance(name: string, makeSubject: MakeSubject): void
       ]);
     });
 
-    it('keeps a record of a hundred machine hashes', async () => {
+    it('stores a record with 100 machine hashes', async () => {
       const inputs = Array.from({ length: 100 }, (_, i) => [`v1:${i}`, { image: `node:${i}`, capAdd: ['SYS_ADMIN'] }]);
       const second = record(2, { hashInputs: Object.fromEntries(inputs) });
       expect(kindOf(await records.swap(ref.cluster, 1, second, signal))).toBe('ok');
       expect(await read()).toEqual(second);
     });
 
-    it('answers conflict to whoever saw an older one, or none', async () => {
+    it('returns conflict to a writer that saw an older record, or none', async () => {
       expect(kindOf(await records.swap(ref.cluster, 1, record(2, { term: 9 }), signal))).toBe('conflict');
       expect(kindOf(await records.swap(ref.cluster, null, record(1, { term: 9 }), signal))).toBe('conflict');
       expect(kindOf(await records.swap(ref.cluster, 1, null, signal))).toBe('conflict');
       expect(await read()).toMatchObject({ revision: 2, term: 1 });
     });
 
-    it('does not take a revision that does not follow', async () => {
+    it('rejects a revision that is out of sequence', async () => {
       const taken = await records.swap(ref.cluster, 2, record(7), signal).then(kindOf, () => 'rejected');
       expect(taken).not.toBe('ok');
       expect(await read()).toMatchObject({ revision: 2 });
     });
 
-    it('lets exactly one of ten writers win, and keeps what that one wrote', async () => {
+    it("lets exactly one of ten writers win, and stores the winner's record", async () => {
       const other = subject.newProvider('same').records;
       const writers = Array.from({ length: 10 }, (_, i) => (i % 2 === 0 ? records : other));
       const kinds = await Promise.all(
@@ -80,7 +80,7 @@ export function recordsConformance(name: string, makeSubject: MakeSubject): void
       expect(await listed(records)).toHaveLength(1);
     });
 
-    it('is invisible to another owner, who cannot take its place', async () => {
+    it('hides the record from another owner, who cannot replace it', async () => {
       const other = subject.newProvider('other').records;
       expect(await listed(other)).toEqual([]);
       expect(must(await other.read(ref.cluster, signal))).toBeNull();
@@ -92,13 +92,13 @@ export function recordsConformance(name: string, makeSubject: MakeSubject): void
       expect(await read()).toMatchObject({ revision: 3 });
     });
 
-    it('outlives everything else of its cluster', async () => {
+    it('keeps the record after all other resources of its cluster are deleted', async () => {
       must(await subject.provider.infrastructure.ensure(ref, { forwardTo: [] }, signal));
       await tearDown(subject, ref);
       expect(await read()).toMatchObject({ revision: 3 });
     });
 
-    it('answers unreadable to what it cannot understand, never none, and nobody writes over it unseen', async () => {
+    it('reports an invalid record as unreadable, never as missing, and prevents blind overwrites', async () => {
       const spoilt = { ...record(4), owner: 7 } as unknown as ClusterRecord;
       expect(kindOf(await records.swap(ref.cluster, 3, spoilt, signal))).toBe('ok');
       expect(kindOf(await records.read(ref.cluster, signal))).toBe('unreadable');
@@ -107,7 +107,7 @@ export function recordsConformance(name: string, makeSubject: MakeSubject): void
       expect(kindOf(await records.swap(ref.cluster, 4, record(5), signal))).toBe('ok');
     });
 
-    it('goes when null is swapped in, and can begin anew', async () => {
+    it('deletes the record when null is swapped in, and can create it again', async () => {
       expect(kindOf(await records.swap(ref.cluster, 5, null, signal))).toBe('ok');
       expect(await read()).toBeNull();
       expect(await listed(records)).toEqual([]);

@@ -84,7 +84,7 @@ export function swarmConformance(
       expect(must(await swarm.observe(ref, [], signal))).toBeNull();
     });
 
-    it('starts on one machine, which leads it, with the options given', async () => {
+    it('is initialized with the given options on one machine, which becomes the leader', async () => {
       expect(kindOf(await swarm.init(ref, ids[0], { ...INIT, ...OPTIONS }, signal))).toBe('ok');
       await becomes(ids[0], {
         hostname: ids[0],
@@ -96,13 +96,13 @@ export function swarmConformance(
       expect((await look()).options).toMatchObject(later(OPTIONS));
     });
 
-    it('is not started on a machine that is in one', async () => {
+    it('is not initialized on a machine that is already in a swarm', async () => {
       const before = await look();
       expect(kindOf(await swarm.init(ref, ids[0], { ...INIT, ...OPTIONS }, signal))).toBe('refused');
       expect((await look()).id).toBe(before.id);
     });
 
-    it('sets the options of a living swarm, at the version seen only', async () => {
+    it('updates the options of a running swarm, only at the observed version', async () => {
       const before = await look();
       const options = { taskHistoryLimit: 7, dispatcherHeartbeatMs: 2_000, certExpiryMs: 365 * 86_400_000 };
       expect(kindOf(await swarm.setSwarm(ref, ids[0], before.version - 1, options, signal))).toBe('conflict');
@@ -115,7 +115,7 @@ export function swarmConformance(
       expect(after.version).toBeGreaterThan(before.version);
     });
 
-    it('takes machines in as paused workers without labels, several at once', async () => {
+    it('joins several machines at once, as paused workers without labels', async () => {
       const joins = await Promise.all(ids.slice(1).map((id) => swarm.join(ref, id, ids[0], signal)));
       expect(joins.map(kindOf)).toEqual(['ok', 'ok', 'ok']);
       for (const id of ids.slice(1)) {
@@ -135,7 +135,7 @@ export function swarmConformance(
       );
     });
 
-    it('takes in a member a second time without making another', async () => {
+    it('joins a member a second time without creating a duplicate', async () => {
       const node = await nodeIdOf(ids[3]);
       expect(kindOf(await swarm.join(ref, ids[3], ids[0], signal))).toBe('ok');
       expect(await nodeIdOf(ids[3])).toBe(node);
@@ -156,7 +156,7 @@ export function swarmConformance(
       expect(after.version).toBeGreaterThan(before.version);
     });
 
-    it('answers conflict to a stale version, and changes nothing', async () => {
+    it('returns conflict for a stale version, and changes nothing', async () => {
       const now = await memberOf(ids[3]);
       const stale = { id: now.id, version: now.version - 1 };
       const set = { availability: 'drain', labels: { d: '4' } } as const;
@@ -165,14 +165,14 @@ export function swarmConformance(
       expect(await memberOf(ids[3])).toMatchObject({ availability: 'active', labels: { c: '3' }, role: 'worker' });
     });
 
-    it('answers gone for a node that is not there, and removing it succeeds', async () => {
+    it('returns gone for a missing node, and removing it succeeds', async () => {
       const nobody = { id: 'abcdefghijklmnopqrstuvwxy' as NodeId, version: 10 };
       expect(kindOf(await swarm.promote(ref, ids[0], nobody, signal))).toBe('gone');
       expect(kindOf(await swarm.remove(ref, ids[0], nobody.id, false, signal))).toBe('ok');
       expect(kindOf(await swarm.remove(ref, ids[0], nobody.id, true, signal))).toBe('ok');
     });
 
-    it('makes managers of workers: they become reachable, and promoting again succeeds', async () => {
+    it('promotes workers idempotently, and they become reachable managers', async () => {
       for (const id of [ids[1], ids[2]]) {
         await write(id, (node) => swarm.promote(ref, ids[0], node, signal));
         await becomes(id, { role: 'manager', manager: { leader: false, reachability: 'reachable' } });
@@ -186,7 +186,7 @@ export function swarmConformance(
       expect((await look()).members).toHaveLength(4);
     });
 
-    it('can be written to through any manager', async () => {
+    it('accepts writes through any manager', async () => {
       const set = { availability: 'active', labels: { through: 'b' } } as const;
       await write(ids[3], (node) => swarm.setNode(ref, ids[1], node, set, signal));
       expect(await memberOf(ids[3])).toMatchObject({ labels: { through: 'b' } });
@@ -218,7 +218,7 @@ export function swarmConformance(
         write(id, (node) => swarm.setNode(ref, ids[0], node, { availability, labels: { ...node.labels } }, signal));
       let spec: unknown;
 
-      it('is shown with what it needs, and its tasks with their nodes', async () => {
+      it('is shown with its requirements, and its tasks with their nodes', async () => {
         await setAvailability(ids[2], 'active');
         await subject.deployService(ref, ids[0], { name: NAME, replicas: 2 });
         await settled([ids[2], ids[3]]);
@@ -231,7 +231,7 @@ export function swarmConformance(
         });
       });
 
-      it('answers conflict to a stale version and gone when it is not there, and changes nothing', async () => {
+      it('returns conflict for a stale version and gone if it is missing, and changes nothing', async () => {
         const { id, version } = await service();
         const node = (await memberOf(ids[3])).id;
         const stale = { id, version: version - 1 };
@@ -245,7 +245,7 @@ export function swarmConformance(
         expect(await subject.specOf(ref, ids[0], NAME)).toEqual(spec);
       });
 
-      it('leaves a paused node by a constraint, started first elsewhere; its other task stays', async () => {
+      it('is moved off a paused node start-first by a constraint, and its other task stays', async () => {
         const [node, stays] = [(await memberOf(ids[3])).id, (await memberOf(ids[2])).id];
         const kept = (await tasks()).find(({ nodeId }) => nodeId === stays);
         await setAvailability(ids[3], 'pause');
@@ -265,7 +265,7 @@ export function swarmConformance(
         });
       });
 
-      it('keeps its tasks when the constraint is taken out, and all else that it says', async () => {
+      it('keeps its tasks and its other settings when the constraint is removed', async () => {
         const node = (await memberOf(ids[3])).id;
         const before = (await settled([ids[2], ids[2]])).map(({ id }) => id).sort();
         await change((seen) => swarm.constrain(ref, ids[0], seen, { node, on: false }, signal));
@@ -274,7 +274,7 @@ export function swarmConformance(
         expect(await subject.specOf(ref, ids[0], NAME)).toEqual(spec);
       });
 
-      it('is spread over the nodes again', async () => {
+      it('is rebalanced across the nodes', async () => {
         await setAvailability(ids[3], 'active');
         const before = (await tasks()).map(({ id }) => id);
         await change((seen) => swarm.rebalance(ref, ids[0], seen, signal));
@@ -290,7 +290,7 @@ export function swarmConformance(
         expect((await service()).forceUpdate).toBe(1);
       });
 
-      it('is started once more as a job, for a time that it names from then on', async () => {
+      it('is run again as a job, and records the scheduled time', async () => {
         const due = '2026-12-24T03:00:00.000Z';
         await change((seen) => swarm.runJob(ref, ids[0], seen, { due, replicas: 1 }, signal));
         const begun = { forceUpdate: 2, replicas: 1, labels: { 'skep.run': due } };
@@ -302,13 +302,13 @@ export function swarmConformance(
     };
     if (!isOlder) describe('a service', aService);
 
-    it('does not let a ready member go without force', async () => {
+    it('does not remove a ready member without force', async () => {
       const { id } = await memberOf(ids[3]);
       expect(kindOf(await swarm.remove(ref, ids[0], id, false, signal))).toBe('refused');
       expect((await memberOf(ids[3])).id).toBe(id);
     });
 
-    it('is seen through another manager while one is dead, which comes back as the same node', async () => {
+    it('is observed through another manager while one is dead, which returns as the same node', async () => {
       const before = await machinesOf(subject.provider, ref);
       const node = await nodeIdOf(ids[2]);
       const address = before.find(({ id }) => id === ids[2])?.address;
@@ -332,7 +332,7 @@ export function swarmConformance(
       });
     });
 
-    it('makes a worker of a manager: it leaves the manager list, and demoting again succeeds', async () => {
+    it('demotes a manager idempotently, and it leaves the manager list', async () => {
       await write(ids[2], (node) => swarm.demote(ref, ids[0], node, signal));
       await becomes(ids[2], { role: 'worker', manager: null });
       await write(ids[2], (node) => swarm.demote(ref, ids[0], node, signal));
@@ -349,7 +349,7 @@ export function swarmConformance(
         return nodes.map((node) => members.find(({ id }) => id === node)?.state);
       };
 
-      it('calls a worker Down that is frozen or cut off, and has it back as the same node', async () => {
+      it('marks a frozen or partitioned worker as Down, and it returns as the same node', async () => {
         const nodes = await Promise.all([ids[2], ids[3]].map(nodeIdOf));
         const mends = [
           await subject.harmMachine(ref, ids[2], 'frozen'),
@@ -360,7 +360,7 @@ export function swarmConformance(
         await subject.eventually(async () => expect(await states(nodes)).toEqual(['ready', 'ready']), SWARM_LIMIT_MS);
       });
 
-      it('is the same swarm after all its machines lost their power at once', async () => {
+      it('is the same swarm after all its machines lose power at once', async () => {
         const before = await look();
         const nodes = before.members.map(({ id }) => id);
         for (const id of ids) await subject.killMachine(ref, id);
@@ -372,7 +372,7 @@ export function swarmConformance(
       });
     }
 
-    it('lets go of a member that left, once it is down; it comes back as another node', async () => {
+    it('removes a member that left once it is down, and it rejoins as a new node', async () => {
       const old = await nodeIdOf(ids[3]);
       for (let i = 0; i < 2; i += 1) expect(kindOf(await swarm.leave(ref, ids[3], signal))).toBe('ok');
       const left = (await machinesOf(subject.provider, ref)).find(({ id }) => id === ids[3]);
@@ -392,7 +392,7 @@ export function swarmConformance(
       expect(back.id).not.toBe(old);
     });
 
-    it('lets a worker that left go at once by force', async () => {
+    it('removes a worker that left immediately by force', async () => {
       const { id } = await memberOf(ids[2]);
       must(await swarm.leave(ref, ids[2], signal));
       expect(kindOf(await swarm.remove(ref, ids[0], id, true, signal))).toBe('ok');
@@ -410,7 +410,7 @@ export function swarmConformance(
 
     if (meetsFaults) {
       // At the end: a join right after a lost quorum was seen to hang for more than a minute, on 20.10 and on 28.5.
-      it('has no leader or does not answer when the majority is gone, never null, and goes on with one manager, otherwise unchanged', async () => {
+      it('is leaderless or unreachable without a majority, never null, and recovers unchanged with one manager', async () => {
         const last = (await look()).members.find(({ manager }) => manager?.leader)?.hostname as MachineId;
         const other = last === ids[0] ? ids[1] : ids[0];
         expect(kindOf(await swarm.forceNew(ref, ids[3], DEFAULT_SWARM_SECURITY, signal))).toBe('refused'); // a worker

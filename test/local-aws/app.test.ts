@@ -14,7 +14,7 @@ import { ServiceError } from '../../src/local-aws/protocol/service.ts';
 import type { JsonMap } from '../../src/local-aws/template/json.ts';
 
 /** As AWS's own clients speak to it. */
-describe('a region on this machine', () => {
+describe('the local AWS endpoint', () => {
   const heard: JsonMap[] = [];
   const reported: unknown[] = [];
   const time = new Date('2026-05-04T03:02:01Z');
@@ -66,14 +66,14 @@ describe('a region on this machine', () => {
     credentials: { accessKeyId, secretAccessKey: 'any' },
   });
 
-  it('reads lists and maps of the query protocol, and texts as they are', async () => {
+  it('parses lists and maps of the query protocol, and leaves strings unchanged', async () => {
     const Parameters = Array.from({ length: 11 }, (_, i) => ({ ParameterKey: `k${i}`, ParameterValue: `a=${i}&ü\n` }));
     const command = new CreateStackCommand({ StackName: 'shop', Parameters, DisableRollback: true });
     expect((await new CloudFormationClient(at()).send(command)).StackId).toBe('arn:1');
     expect(heard).toEqual([{ StackName: 'shop', Parameters, DisableRollback: 'true' }]);
   });
 
-  it('answers in XML, and each key has an account of its own', async () => {
+  it('responds in XML, and gives each access key its own account', async () => {
     const named = async (key: string) => {
       const { Stacks = [] } = await new CloudFormationClient(at(key)).send(new DescribeStacksCommand({}));
       expect(Stacks).toHaveLength(1);
@@ -84,12 +84,12 @@ describe('a region on this machine', () => {
     expect(await named('ann')).not.toBe(await named('bob'));
   });
 
-  it('answers in JSON', async () => {
+  it('responds in JSON', async () => {
     const { Parameter } = await new SSMClient(at()).send(new GetParameterCommand({ Name: '/a' }));
     expect(Parameter?.Value).toBe('/a');
   });
 
-  it('says what is wrong with a request, and what it does not know', async () => {
+  it('reports invalid and unsupported requests', async () => {
     const groups = new AutoScalingClient(at()).send(new DescribeAutoScalingGroupsCommand({}));
     await expect(groups).rejects.toMatchObject({ name: 'ValidationError', message: 'no <group> of that name' });
     const events = new CloudFormationClient(at()).send(new DescribeStackEventsCommand({ StackName: 'shop' }));
@@ -104,7 +104,7 @@ describe('a region on this machine', () => {
     expect([broken.status, await broken.json()]).toMatchObject([400, { __type: 'SerializationException' }]);
   });
 
-  it('says what nobody expected, to its owner too', async () => {
+  it('reports an unexpected error to the client and to its owner', async () => {
     const headers = { authorization: 'Credential=ann/20260101/eu-west-3/cloudformation/aws4_request' };
     const answer = await fetch(endpoint, { method: 'POST', headers, body: 'Action=DeleteStack' });
     expect([answer.status, await answer.text()]).toEqual([500, 'a mistake']);

@@ -34,7 +34,7 @@ def handler(event, context):
     said = [event["RequestType"], old, event["ResourceProperties"]["Size"], os.environ["COLOUR"], *zones]
     cfnresponse.send(event, context, cfnresponse.SUCCESS, {"Said": " ".join(map(str, said))}, "zones")`;
 
-describe('a stack with a function that makes a custom resource', () => {
+describe('a stack with a Lambda-backed custom resource', () => {
   let end: () => Promise<void>;
   let client: CloudFormationClient;
 
@@ -79,7 +79,7 @@ describe('a stack with a function that makes a custom resource', () => {
     return Object.fromEntries(outputs.map(({ OutputKey, OutputValue }) => [OutputKey, OutputValue]));
   }
 
-  it('is made, changed and deleted, and its function speaks to the services here', PATIENCE, async () => {
+  it('is created, updated and deleted, and its function calls the local services', PATIENCE, async () => {
     const { StackId = '' } = await create('shop', template(ASKS));
     const zones = 'eu-west-3a eu-west-3b eu-west-3c';
     expect(await reach('shop', 'CREATE_COMPLETE')).toEqual({ Id: 'zones', Said: `Create None 1 red ${zones}` });
@@ -89,20 +89,24 @@ describe('a stack with a function that makes a custom resource', () => {
     await reach(StackId, 'DELETE_COMPLETE');
   });
 
-  it('goes back whole when its function is broken, though that fails at deletion too', PATIENCE, async () => {
-    await create('broken', template('def handler(event, _): {}["size"]'));
-    await reach('broken', 'ROLLBACK_COMPLETE');
-    const { StackEvents = [] } = await client.send(new DescribeStackEventsCommand({ StackName: 'broken' }));
-    const reasons = StackEvents.flatMap(({ LogicalResourceId, ResourceStatusReason: reason }) =>
-      LogicalResourceId === 'Zones' && reason ? [reason] : [],
-    );
-    expect(reasons).toEqual([
-      expect.stringMatching(/^it was never made, and its deletion failed too: Finder ended with 1/),
-      expect.stringMatching(/^Finder ended with 1 and gave no answer, .*: KeyError: 'size' \(its log: /),
-    ]);
-  });
+  it(
+    'rolls back completely if its function is broken, although the function also fails on deletion',
+    PATIENCE,
+    async () => {
+      await create('broken', template('def handler(event, _): {}["size"]'));
+      await reach('broken', 'ROLLBACK_COMPLETE');
+      const { StackEvents = [] } = await client.send(new DescribeStackEventsCommand({ StackName: 'broken' }));
+      const reasons = StackEvents.flatMap(({ LogicalResourceId, ResourceStatusReason: reason }) =>
+        LogicalResourceId === 'Zones' && reason ? [reason] : [],
+      );
+      expect(reasons).toEqual([
+        expect.stringMatching(/^it was never made, and its deletion failed too: Finder ended with 1/),
+        expect.stringMatching(/^Finder ended with 1 and gave no answer, .*: KeyError: 'size' \(its log: /),
+      ]);
+    },
+  );
 
-  it('is refused before anything is made when its function cannot run here', async () => {
+  it('is rejected before anything is created if its function cannot run locally', async () => {
     await expect(create('java', template('', '1', { Runtime: 'java21' }))).rejects.toThrow(
       'Zones: its function Finder is for java21, and only Python and Node run here. Custom::Zones is made by a program',
     );
@@ -133,7 +137,7 @@ def handler(event, _):
     answer = json.dumps({"Status": "SUCCESS", "StackId": event["StackId"]}).encode()
     urllib.request.urlopen(urllib.request.Request(event["ResponseURL"], answer, method="PUT"))`;
 
-describe('a function that is asked for a custom resource', () => {
+describe('a custom resource function', () => {
   const { signal } = new AbortController();
   const request = { RequestType: 'Create', StackId: 'arn:shop', RequestId: 'r1', LogicalResourceId: 'Zones' };
   const logs = mkdtempSync(join(tmpdir(), 'skep-functions-'));
@@ -159,12 +163,12 @@ describe('a function that is asked for a custom resource', () => {
   it.each([
     [NODE, { Status: 'SUCCESS', Data: { Said: 'Create' } }],
     [OWN_ANSWER, { Status: 'SUCCESS', PhysicalResourceId: 'own' }],
-  ])('may be written for Node', PATIENCE, async (code, answer) => {
+  ])('may be written for Node.js', PATIENCE, async (code, answer) => {
     const asked = await ask(code, 'nodejs22.x');
     expect(asked?.ok && JSON.parse(asked.value)).toMatchObject(answer);
   });
 
-  it('answers again right after it was broken off', PATIENCE, async () => {
+  it('responds again immediately after it was aborted', PATIENCE, async () => {
     const stop = new AbortController();
     const sleeps = 'def handler(*_):\n  import time\n  time.sleep(60)';
     const first = ask(sleeps, 'python3.13', '60', stop.signal).catch(() => {});
@@ -177,22 +181,26 @@ describe('a function that is asked for a custom resource', () => {
 
   it.each([
     [
-      'does not end',
+      'does not exit',
       'def handler(*_):\n  import time\n  time.sleep(60)',
       'took longer than its Timeout of 1 s and gave',
     ],
     [
-      'does not answer',
+      'does not respond',
       'def handler(*_): print("done")',
       'ended and gave no answer, for which AWS would wait an hour: done',
     ],
-    ['answers by halves', HALF_AN_ANSWER, 'gave an answer without the right RequestId, LogicalResourceId, PhysicalRes'],
+    [
+      'sends an incomplete response',
+      HALF_AN_ANSWER,
+      'gave an answer without the right RequestId, LogicalResourceId, PhysicalRes',
+    ],
     [
       'fails',
       'import cfnresponse\ndef handler(*all): print("ah"), cfnresponse.send(*all, "FAILED", {}, reason="no room")',
       'answered FAILED: no room',
     ],
-  ])('makes nothing when it %s, and leaves its output in a log', PATIENCE, async (_, code, reason) => {
+  ])('creates nothing if it %s, and logs its output', PATIENCE, async (_, code, reason) => {
     const asked = await ask(code, 'python3.13', code.includes('sleep') ? '1' : '60');
     const problem = asked && !asked.ok ? asked.problem : '';
     expect(problem).toContain(`Finder ${reason}`);

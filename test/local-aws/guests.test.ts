@@ -15,7 +15,7 @@ function frame(what: object): Buffer {
   return Buffer.concat([header, text]);
 }
 
-it('programs on an instance cannot read files of this machine as templates, also not as nested ones', async () => {
+it('processes on an instance cannot read host files as templates, including nested ones', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'skep-guests-'));
   const file = join(directory, 'mine.yaml');
   writeFileSync(file, 'Description: mine\nResources: {Net: {Type: "AWS::EC2::VPC"}}\n');

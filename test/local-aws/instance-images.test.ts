@@ -21,7 +21,7 @@ Resources:
     Type: AWS::AutoScaling::AutoScalingGroup
     Properties: {MinSize: 1, MaxSize: 1, AvailabilityZones: [us-east-1a], LaunchConfigurationName: !Ref Launch}`;
 
-it('instances have the container images that were chosen for their stack, also in groups', async () => {
+it('instances use the container images selected for their stack, also in groups', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'skep-images-'));
   const store = openStore(join(directory, 'store.sqlite'));
   if (!store) throw new Error('another process has it');

@@ -4,7 +4,7 @@ import { RESOURCE_SCHEMAS } from '../../src/local-aws/template/resource-schemas.
 import { typeOf } from '../../src/local-aws/template/types.ts';
 import { startRegion } from '../support/aws/region.ts';
 
-it('a region has a handler for each type of resource that is more than a name', async () => {
+it('a region has a handler for each resource type that is not just a placeholder', async () => {
   const region = await startRegion();
   const credentials = { accessKeyId: 'ann', secretAccessKey: 'any' };
   const client = new CloudFormationClient({ endpoint: region.url, region: 'eu-west-3', maxAttempts: 1, credentials });

@@ -37,7 +37,7 @@ describe('a region', () => {
     credentials: { accessKeyId, secretAccessKey: 'any' },
   });
 
-  it('keeps objects, and templates are read from there', async () => {
+  it('stores S3 objects, and reads templates from them', async () => {
     const s3 = new S3Client(by('ann'));
     const at = { Bucket: 'templates', Key: 'a b/ü.yaml' };
     const Body = 'Description: from a bucket\nResources: {Net: {Type: "AWS::EC2::VPC"}}\n';
@@ -68,7 +68,7 @@ describe('a region', () => {
     await expect(summary(`https://s3.amazonaws.com/templates/${path}`)).rejects.toThrow('There is no template');
   });
 
-  it('keeps parameters, and knows an image for each that is published', async () => {
+  it('stores SSM parameters, and resolves each public image parameter', async () => {
     const ssm = new SSMClient(by('ann'));
     const read = async (Name: string, client = ssm) =>
       (await client.send(new GetParameterCommand({ Name, WithDecryption: true }))).Parameter;
@@ -84,7 +84,7 @@ describe('a region', () => {
     await expect(read(token.Name)).rejects.toMatchObject({ name: 'ParameterNotFound' });
   });
 
-  it('lets a caller be somebody in the account of a role', async () => {
+  it('lets a caller assume a role in another account', async () => {
     const { credentials, ...clientConfig } = by('ann');
     const params = { RoleArn: 'arn:aws:iam::123456789012:role/path/skep', RoleSessionName: 'me' };
     const taken = await fromTemporaryCredentials({ params, masterCredentials: credentials, clientConfig })();
@@ -94,7 +94,7 @@ describe('a region', () => {
     expect(await answered.text()).toContain('<Account>123456789012</Account>');
   });
 
-  it('makes custom resources and tables of a template that lies in a file, beside its programs', async () => {
+  it('creates custom resources and tables from a template file, with executables next to it', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'skep-beside-'));
     const TemplateBody = `Resources:
   Zones: {Type: "Custom::AZInfo", Properties: {ServiceToken: !GetAtt Lookup.Arn, Region: !Ref AWS::Region}}

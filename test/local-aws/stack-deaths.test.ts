@@ -153,7 +153,7 @@ async function live(writes: number): Promise<boolean> {
   return hasDied;
 }
 
-it('a stack becomes what was asked for, whenever the process dies', async () => {
+it('a stack reaches the requested state after a crash at any point', async () => {
   let writes = 0;
   while (await live(writes)) writes += 1;
   expect(writes).toBeGreaterThan(40);

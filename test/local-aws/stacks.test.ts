@@ -143,7 +143,7 @@ describe('stacks', () => {
   const events = async (StackName = 'shop') =>
     ((await client.send(new DescribeStackEventsCommand({ StackName }))).StackEvents ?? []).reverse();
 
-  it('are made, changed and deleted', async () => {
+  it('are created, updated and deleted', async () => {
     const { StackId = '' } = await create(SWARM, { Tags: [{ Key: 'env', Value: 'test' }] });
     expect(StackId).toMatch(/^arn:aws:cloudformation:eu-west-3:\d{12}:stack\/shop\/[\w-]{36}$/);
     await reach('CREATE_COMPLETE');
@@ -184,7 +184,7 @@ describe('stacks', () => {
     ]);
   });
 
-  it('are refused with everything that is wrong, before anything is made', async () => {
+  it('are rejected with all validation errors before anything is created', async () => {
     const wrong = SWARM.replace(
       'Vpc: {',
       'Db: {Type: AWS::RDS::DBInstance}\n  Table: {Type: AWS::DynamoDB::Table}\n  Vpc: {',
@@ -214,7 +214,7 @@ describe('stacks', () => {
     );
   });
 
-  it('that fail are taken back, or stay for debugging until somebody takes them back', async () => {
+  it('are rolled back on failure, or kept for debugging until they are rolled back manually', async () => {
     refused = ['Manager'];
     await create(SWARM);
     await reach('ROLLBACK_COMPLETE');
@@ -242,7 +242,7 @@ describe('stacks', () => {
     expect((await events(StackId)).map((event) => event.ResourceStatusReason)).toContain('no such thing');
   });
 
-  it('that cannot be taken back or deleted wait for somebody who mends it', async () => {
+  it('wait for a manual fix if their rollback or deletion fails', async () => {
     await create(SWARM);
     await reach('CREATE_COMPLETE');
     refused = ['Manager'];
@@ -280,7 +280,7 @@ describe('stacks', () => {
     expect((await look())?.StackStatus).toBe('DELETE_FAILED');
   });
 
-  it('leave nothing over that was busy for a moment', async () => {
+  it('leave no resource behind that was briefly busy', async () => {
     await create(SWARM);
     await reach('CREATE_COMPLETE');
     busy.add('Manager');
@@ -290,14 +290,14 @@ describe('stacks', () => {
     expect(isThere()).toEqual([]);
   });
 
-  it('have a limited time to be made', async () => {
+  it('time out during creation', async () => {
     endless = ['Manager'];
     await create(SWARM, { TimeoutInMinutes: 1 });
     await reach('ROLLBACK_COMPLETE');
     expect((await look())?.StackStatusReason).toBe('it was not made within 1 min');
   });
 
-  it('are changed by one at a time, who can think better of it', async () => {
+  it('allow one update at a time, which can be canceled', async () => {
     await create(SWARM);
     await reach('CREATE_COMPLETE');
     const early = await Promise.allSettled([
@@ -326,7 +326,7 @@ describe('stacks', () => {
     });
   });
 
-  it('that are being made can be deleted, and go on after the process ended', async () => {
+  it('can be deleted during creation, and resume after a restart', async () => {
     endless = ['Manager'];
     const { StackId } = await create(SWARM);
     await expect.poll(isThere).toEqual(['Vpc']);
@@ -346,7 +346,7 @@ describe('stacks', () => {
     await reach('CREATE_COMPLETE');
   });
 
-  it('that are deleted leave nothing over that was still being made', async () => {
+  it('leave no resource behind that was still being created when they were deleted', async () => {
     [stubborn, endless] = [['Manager'], ['Other']];
     const { StackId } = await create(SWARM.replace('Outputs:', '  Other: {Type: AWS::EC2::Instance}\nOutputs:'));
     await expect.poll(isThere).toEqual(['Vpc']);
@@ -356,7 +356,7 @@ describe('stacks', () => {
     expect(isThere()).toEqual([]);
   });
 
-  it('are protected, by their owner and by those that use what they export', async () => {
+  it('are protected from deletion by termination protection and by imports of their exports', async () => {
     await create(SWARM, { EnableTerminationProtection: true });
     await reach('CREATE_COMPLETE');
     const remove = () => client.send(new DeleteStackCommand(shop));
@@ -381,7 +381,7 @@ describe('stacks', () => {
     await expect.poll(() => remove().catch(({ message }) => message)).toMatchObject({});
   });
 
-  it('are changed as a change set says, which fits only the stack that it was made for', async () => {
+  it('are updated by a change set, which is valid only for the stack that it was created for', async () => {
     const set = { ...shop, ChangeSetName: 'first' };
     const { Id, StackId } = await client.send(
       new CreateChangeSetCommand({ ...set, TemplateBody: SWARM, ChangeSetType: 'CREATE' }),
@@ -433,7 +433,7 @@ describe('stacks', () => {
     });
   });
 
-  it('are not begun when the disk is full, and can be when it is not', async () => {
+  it('are not created while the disk is full, and can be created afterwards', async () => {
     const set = { ...shop, ChangeSetName: 'first' };
     const begin = () => client.send(new ExecuteChangeSetCommand(set));
     await client.send(new CreateChangeSetCommand({ ...set, TemplateBody: SWARM, ChangeSetType: 'CREATE' }));
@@ -447,7 +447,7 @@ describe('stacks', () => {
     await reach('CREATE_COMPLETE');
   });
 
-  it('get another resource in the place of one that is gone, though nothing else changes', async () => {
+  it('recreate a missing resource, even if nothing else changes', async () => {
     await create(SWARM);
     await reach('CREATE_COMPLETE');
     const idOf = async () =>
@@ -466,7 +466,7 @@ describe('stacks', () => {
     expect([isThere(), (await idOf()) === before]).toEqual([['Manager t3.small', 'Vpc'], false]);
   });
 
-  it('take no wish for what follows a failure twice, and a template with names that it lacks is not valid', async () => {
+  it('reject OnFailure together with DisableRollback, and a template with unresolved references', async () => {
     const both = { ...shop, TemplateBody: SWARM, OnFailure: 'DELETE', DisableRollback: false } as const;
     await expect(client.send(new CreateStackCommand(both))).rejects.toThrow('not both');
     const valid = (TemplateBody: string) => client.send(new ValidateTemplateCommand({ TemplateBody }));
@@ -475,7 +475,7 @@ describe('stacks', () => {
     await expect(valid(wrong)).rejects.toThrow('Unresolved resource dependencies [Nope] in the Resources block');
   });
 
-  it('are described by their templates', async () => {
+  it('have a template summary', async () => {
     const { Parameters } = await client.send(new GetTemplateSummaryCommand({ TemplateBody: SWARM }));
     expect(Parameters).toMatchObject([
       { ParameterKey: 'Type', DefaultValue: 't3.small', NoEcho: false },
@@ -486,7 +486,7 @@ describe('stacks', () => {
   describe('that are nested', () => {
     const root = { ...shop, TemplateURL: 'file:///templates/root.yaml' };
 
-    it('are made from files beside the template, and change with them', async () => {
+    it('are created from files next to the template, and updated when those change', async () => {
       const { StackId } = await client.send(new CreateStackCommand(root));
       await reach('CREATE_COMPLETE');
       expect(isThere()).toEqual(['First 1', 'Vpc']);
@@ -521,7 +521,7 @@ describe('stacks', () => {
       expect(isThere()).toEqual([]);
     });
 
-    it('replace what is gone in them', async () => {
+    it('recreate their missing resources', async () => {
       await client.send(new CreateStackCommand(root));
       await reach('CREATE_COMPLETE');
       for (const [key, what] of there) if (what.startsWith('First')) there.delete(key);
@@ -530,7 +530,7 @@ describe('stacks', () => {
       expect(isThere()).toEqual(['First 1', 'Vpc']);
     });
 
-    it('that fail take back everything, and say why', async () => {
+    it('roll everything back on failure, and report why', async () => {
       refused = ['First'];
       await client.send(new CreateStackCommand(root));
       await reach('ROLLBACK_COMPLETE');
@@ -538,7 +538,7 @@ describe('stacks', () => {
       expect(isThere()).toEqual([]);
     });
 
-    it('need a template that lies somewhere', async () => {
+    it('require a template with a location', async () => {
       // The other one says where it is.
       await expect(create(FILES['root.yaml'] ?? '')).rejects.toThrow(
         'Nodes: there is no file nodes.yaml beside the template\nSuch files are found when the template comes as TemplateURL',

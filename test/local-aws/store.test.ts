@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openStore, type Store } from '../../src/local-aws/store.ts';
 
-describe('what a region knows', () => {
+describe('the state of a region', () => {
   const ann = { account: '000000000001', region: 'eu-west-3' };
   const bob = { account: '000000000002', region: 'eu-west-3' };
   let directory: string;
@@ -27,7 +27,7 @@ describe('what a region knows', () => {
     rmSync(directory, { recursive: true });
   });
 
-  it('is there after the process ended, for whom it belongs to', () => {
+  it('persists across restarts, separately for each owner', () => {
     store.collection('stack', ann).put('b', { name: 'ü' });
     store.collection('stack', ann).put('a', { name: 'one' });
     store.collection('stack', ann).put('a', { name: 'two' });
@@ -46,7 +46,7 @@ describe('what a region knows', () => {
     expect([store.owners('stack'), store.owners('group')]).toEqual([[], [bob]]);
   });
 
-  it('is written together or not at all', () => {
+  it('is written atomically', () => {
     const write = (): void => {
       store.collection('stack', ann).put('a', { name: 'one' });
       throw new Error('no');
@@ -55,11 +55,11 @@ describe('what a region knows', () => {
     expect(store.collection('stack', ann).list()).toEqual([]);
   });
 
-  it('is nobody else’s to read', () => {
+  it('is not readable by other users', () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  it('belongs to one process at a time, and is free when that one is killed', async () => {
+  it('is locked by one process at a time, and unlocked when that process is killed', async () => {
     expect(openStore(path)).toBeNull();
     store.close();
     const script = `const db = require('better-sqlite3')(${JSON.stringify(path)});

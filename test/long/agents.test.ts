@@ -37,7 +37,7 @@ const LIMIT_MS = 420_000;
  * A cluster whose controller has no connection to any engine: an agent on each node, a table, and an instance metadata
  * service for each. State and lease of the controller are in the same table.
  */
-describe('a real cluster kept through agents and a table', { timeout: BUSY * LIMIT_MS }, () => {
+describe('a real cluster managed through agents and a table', { timeout: BUSY * LIMIT_MS }, () => {
   let engine: RealEngine;
   let store: StandIn;
   let table: TestTable;
@@ -142,7 +142,7 @@ describe('a real cluster kept through agents and a table', { timeout: BUSY * LIM
     await Promise.all([engine?.down(), store?.end(), place?.remove()]);
   });
 
-  it('is made: three managers and a worker in the one swarm that was published', async () => {
+  it('is created with three managers and a worker in the one published swarm', async () => {
     await commit(1, 0);
     await whole(4);
     swarm = await engine.inNode(await manager(), 'info', '-f', '{{.Swarm.Cluster.ID}}');
@@ -152,14 +152,14 @@ describe('a real cluster kept through agents and a table', { timeout: BUSY * LIM
     expect(members.every(({ availability, labels }) => availability === 'active' && labels['skep.pool'])).toBe(true);
   });
 
-  it('grows and shrinks', async () => {
+  it('scales up and down', async () => {
     await commit(2, 0);
     await whole(5);
     await commit(1, 0);
     await whole(4);
   });
 
-  it('is healed of a worker and of a manager that went', async () => {
+  it('replaces a lost worker and a lost manager', async () => {
     for (const pool of ['web', 'managers']) {
       const since = now();
       const [victim = ''] = await nodes(pool);
@@ -170,7 +170,7 @@ describe('a real cluster kept through agents and a table', { timeout: BUSY * LIM
     }
   });
 
-  it('is replaced node by node under a service that runs on', async () => {
+  it('is replaced node by node while a service keeps running', async () => {
     const web = ['--constraint', 'node.labels.skep.pool==web', '--update-order', 'start-first'];
     const surge = ['--label', 'skep.drain=surge', '--replicas', '2', '--no-resolve-image', '--detach'];
     await engine.inNode(await manager(), 'service', 'create', '--name', 'app', ...web, ...surge, ...SLEEP);
@@ -184,7 +184,7 @@ describe('a real cluster kept through agents and a table', { timeout: BUSY * LIM
     expect(await runningTasks(engine, await manager(), 'app')).toHaveLength(2);
   });
 
-  it('had no connection to an engine but the agents, and no token of managers in the table', async () => {
+  it('had engine connections only from the agents, and no manager join token in the table', async () => {
     const streams = (await execs.stop()).filter((line) => line.includes('dial-stdio'));
     expect(streams.length).toBeGreaterThan(0);
     expect(streams.length).toBeLessThanOrEqual(instances.dials());

@@ -35,7 +35,7 @@ describe('a load balancer on a real engine', () => {
     return { id: name, address };
   }
 
-  it('is reached from this machine and from its VPC, and follows the members of groups', async () => {
+  it('is reachable from the host and from its VPC, and tracks the instances of groups', async () => {
     const subnet = { ...bare('EC2::Subnet', { VpcId: 'vpc-1' }) };
     const balancer = bare('ElasticLoadBalancing::LoadBalancer', {
       Subnets: [subnet.returnValues.ref],
@@ -83,7 +83,7 @@ describe('a load balancer on a real engine', () => {
     other.close();
   });
 
-  it('gives each request to the target group that the rules of its listener name', async () => {
+  it('routes each request to the target group that its listener rules select', async () => {
     const target = async (name: string) => {
       const { address } = await serve(name);
       const properties = { Port: '8080', Protocol: 'HTTP', Targets: [{ Id: address }] };

@@ -10,7 +10,7 @@ import { aDesired, aMember, anObserved, aSwarm } from '../support/planner/builde
 
 const WISH = { managers: 3, workers: { web: 2 } } as const;
 
-describe('what people do to a swarm by hand', () => {
+describe('after manual changes to a swarm', () => {
   let c: KeptCluster;
   let worker = '';
   let paste: Terminal;
@@ -29,11 +29,11 @@ describe('what people do to a swarm by hand', () => {
   });
   afterAll(() => c?.down());
 
-  it('a command that looks once asks also nodes that came a moment ago', async () => {
+  it('a one-shot command also probes nodes that just started', async () => {
     expect(await paste('skep plan')).toContain('No changes: all is as declared.');
   });
 
-  it('a drained worker is told within seconds, with a cure that works as pasted', async () => {
+  it('a drained worker is reported within seconds, with a remediation that runs as printed', async () => {
     await c.swarm('node', 'update', '--availability', 'drain', worker);
     const { status } = await c.until('told', (file) => file.status.drift.length > 0, 30_000);
     expect(status.because).toContain(`node ${worker}: availability is drain by hand`);
@@ -41,7 +41,7 @@ describe('what people do to a swarm by hand', () => {
     await c.until('well', (file) => file.status.drift.length === 0, 30_000);
   });
 
-  it('a closed port is found by the doctor, and opened by what it says', async () => {
+  it('the doctor finds a closed port, and its advice opens it', async () => {
     const rule = (how: '-I' | '-D') =>
       c.engine.docker('exec', worker, 'iptables', how, 'INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP');
     await rule('-I');
@@ -53,7 +53,7 @@ describe('what people do to a swarm by hand', () => {
     await rule('-D');
   });
 
-  it('a full network is found by the doctor, and left by what it says', async () => {
+  it('the doctor finds an exhausted network, and its advice resolves it', async () => {
     await c.swarm('network', 'create', '-d', 'overlay', '--subnet', '10.99.0.0/29', 'tiny');
     await c.swarm('network', 'create', '-d', 'overlay', 'larger');
     const how = ['--detach', '--no-resolve-image', '--network', 'tiny', '--name', 'many', '--replicas', '6'];
@@ -73,14 +73,14 @@ describe('what people do to a swarm by hand', () => {
     await c.swarm('network', 'rm', 'tiny', 'larger');
   });
 
-  it('a paused node is told with what ends it', async () => {
+  it('a paused node is reported with the command that resumes it', async () => {
     await c.engine.docker('pause', worker);
     const { status } = await c.until('told', (file) => file.status.because.includes(`${worker} is paused`), 30_000);
     await obey(status.because, REMEDIATION_COMMANDS.unpause(worker), paste);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
-  it('a node that lost the networks of the swarm comes back by the command that is told', async () => {
+  it('a node that lost the overlay networks recovers with the advised command', async () => {
     // Docker gets into this by chance, once in many recoveries.
     const member = aMember(worker);
     const swarm = { ok: true, value: aSwarm({ members: [member], withoutNetworks: [member.id] }) } as const;
@@ -89,7 +89,7 @@ describe('what people do to a swarm by hand', () => {
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
-  it('a lost leader is told within seconds: the others elect one', async () => {
+  it('a lost leader is reported within seconds, and the other managers elect a new one', async () => {
     const leader = (await c.members()).find(({ manager }) => manager === 'leader')?.hostname ?? '';
     await c.engine.docker('pause', leader);
     const { status } = await c.until('told', (file) => file.status.phase !== 'Ready', 30_000);
@@ -98,7 +98,7 @@ describe('what people do to a swarm by hand', () => {
     await c.until('well', (file) => file.status.phase === 'Ready', 120_000);
   });
 
-  describe('each cure that skep tells works as pasted', () => {
+  describe('each remediation runs as printed', () => {
     interface Case {
       readonly subject: () => Promise<string>;
       /** Brings about what it cures. */

@@ -19,7 +19,7 @@ const CLUSTER = 'rent';
 /** Each machine runs systemd, cloud-init and an engine: on two cores five of them start in a minute. */
 const LIMIT_MS = 400_000;
 
-describe('a swarm on machines that a program makes', { timeout: 900_000 }, () => {
+describe('a swarm on machines from a cloud plugin', { timeout: 900_000 }, () => {
   let rented: Rented;
   let place: Place;
   let controller: ControllerProcess | null = null;
@@ -68,13 +68,13 @@ describe('a swarm on machines that a program makes', { timeout: 900_000 }, () =>
     await eventually('nothing is left over', 60_000, () => expectNoDebris(rented.engine, CLUSTER, 3).then(() => true));
   }
 
-  it('is made: three managers and two workers in three zones', async () => {
+  it('is created with three managers and two workers in three zones', async () => {
     await declare();
     controller = startController(place, rented.engine.dockerHost, { SKEP_RESYNC: '5s' });
     await whole(5);
   });
 
-  it('has a closed port found by the doctor, and opened by what it says', async () => {
+  it('has a closed port found by the doctor, and opened by its advice', async () => {
     const [worker = ''] = await nodes('web');
     const rule = (how: '-I' | '-D') =>
       rented.engine.docker('exec', worker, 'iptables', how, 'INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP');
@@ -89,7 +89,7 @@ describe('a swarm on machines that a program makes', { timeout: 900_000 }, () =>
     await rule('-D');
   });
 
-  it('has a manager switched on again, with its disk', async () => {
+  it('powers a stopped manager on again, with its disk', async () => {
     const before = await nodes();
     const [manager = ''] = await nodes('managers');
     await rented.engine.docker('kill', manager);
@@ -98,7 +98,7 @@ describe('a swarm on machines that a program makes', { timeout: 900_000 }, () =>
     expect(await nodes()).toEqual(before);
   });
 
-  it('has a manager and a worker replaced that were deleted at the cloud', async () => {
+  it('replaces a manager and a worker that were deleted in the cloud', async () => {
     const [[manager = ''], [worker = '']] = [await nodes('managers'), await nodes('web')];
     await rented.engine.docker('rm', '-fv', manager, worker);
     await eventually('others in their places', LIMIT_MS, async () => {
@@ -108,7 +108,7 @@ describe('a swarm on machines that a program makes', { timeout: 900_000 }, () =>
     await whole(5);
   });
 
-  it('has a machine more for a task that waits, and one less when it is gone', async () => {
+  it('scales up for a pending task, and down when the task is removed', async () => {
     await declare({ web: 'range' });
     const total = Number(await swarm('info', '-f', '{{.MemTotal}}'));
     const how = ['--replicas', '3', '--reserve-memory', `${Math.floor(total * 0.6)}`];

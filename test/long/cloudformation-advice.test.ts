@@ -49,7 +49,7 @@ afterAll(async () => {
   await place?.remove();
 });
 
-it('shows what an instance does, has its stacks served, and removes what failed', async () => {
+it("the advised commands show an instance's log, serve the stacks, and delete a failed stack", async () => {
   const template = join(place.state, 'one.yaml');
   await writeFile(template, TEMPLATE);
   const up = await type(`skep cloudformation up ${template}`);

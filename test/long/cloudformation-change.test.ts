@@ -29,7 +29,7 @@ async function skep(...args: readonly string[]): Promise<string> {
   return run.log();
 }
 
-it('the swarm of the shipped template gets a larger manager, and is back after a restart by the shortest command', async () => {
+it('the swarm of the shipped template gets a larger manager, and returns after a restart with the shortest command', async () => {
   const template = join(place.state, 'swarm.yaml');
   const up = () => skep('up', template, 'Workers=2', 'Image=instance:engine');
   const text = await readFile(file('manifests/templates/swarm.yaml'), 'utf8');

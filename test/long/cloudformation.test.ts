@@ -144,7 +144,7 @@ Outputs:
   Routes: {Value: !GetAtt Inside.Said}
 `;
 
-describe('a template on one machine', () => {
+describe('a template deployed locally', () => {
   let here: RealRegion;
   let client: CloudFormationClient;
 
@@ -183,7 +183,7 @@ describe('a template on one machine', () => {
     return list.split('\n').filter(Boolean);
   };
 
-  it('becomes a swarm, grows, goes back when an update fails, and leaves nothing over', {
+  it('creates a swarm, scales up, rolls back a failed update, and leaves nothing behind', {
     timeout: 1_200_000,
   }, async () => {
     const { StackId = '' } = await client.send(new CreateStackCommand(template(1)));

@@ -37,7 +37,7 @@ const pointsOf = (kinds: readonly string[], point: string): string[] =>
     .filter((kind) => point !== 'during' || (kind !== 'write-status' && kind !== 'forget-record'))
     .map((kind) => `${kind}:${point}`);
 
-describe('a controller that dies by kill -9', () => {
+describe('a controller that is killed with kill -9', () => {
   let engine: RealEngine;
   let place: Place;
   const engineName = 'crash';
@@ -52,7 +52,7 @@ describe('a controller that dies by kill -9', () => {
   afterAll(() => engine?.down());
 
   it.each(POINTS.map((points) => ({ points, where: points.join(' and ') })))(
-    `$where each effect, ${LIVES} time(s): converges after every restart, makes nothing twice, leaves nothing`,
+    `$where each side effect, ${LIVES} time(s): converges after every restart, without duplicates or leftovers`,
     async ({ points }) => {
       for (let round = 0; round < LIVES; round++) {
         const kinds = [...CREATING, ...SCALING, ...DELETING];

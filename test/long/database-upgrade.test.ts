@@ -13,7 +13,7 @@ const SERVERS = ['postgres-17', 'mariadb-11', 'mysql-8.4'] as const;
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Runs the provider of skep 0.6 from the git history. */
-describe('what skep 0.6 left behind', () => {
+describe('data from skep 0.6', () => {
   let bench: DatabaseBench;
   let directory: string;
   let old: Version;
@@ -34,7 +34,7 @@ describe('what skep 0.6 left behind', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it.each(SERVERS)('can be restored, and undone where it restored: %s', async (server) => {
+  it.each(SERVERS)('can be restored, and its restores can be undone: %s', async (server) => {
     const service = server.replace(/\W/g, '');
     const db = await createDatabase(bench, server, service, { hasDefaultAddress: true });
     await db.ready();

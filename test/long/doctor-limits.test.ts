@@ -96,7 +96,7 @@ describe('in a swarm with --data-path-addr', () => {
     expect(code).toBe(0);
   });
 
-  it('gives a user who is not root no tick for what needs root', async () => {
+  it('does not pass checks that need root for a non-root user', async () => {
     const { code, said } = await doctor('deploy');
     expect(said).toContain("(the ssh user is not root): the node's certificate, the kernel log");
     expect(said).toContain('(the ssh user is not root): overlay connectivity');
@@ -112,7 +112,7 @@ describe('in a swarm with --data-path-addr', () => {
     expect(await doctor()).toEqual({ code: 0, said: expect.stringContaining('packets pass on 1 way') });
   });
 
-  it('mends a lost forwarding entry with the data path address, and notices skipped checks', async () => {
+  it('repairs a lost forwarding entry with the data path address, and reports skipped checks', async () => {
     const id = await hosts.docker('alpha', 'network', 'inspect', '-f', '{{.Id}}', 'shop');
     const fdb = (words: string) =>
       on('alpha')(`nsenter --net=$(ls -d /var/run/docker/netns/*-${id.slice(0, 9)}*) bridge fdb ${words}`);

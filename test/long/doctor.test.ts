@@ -18,7 +18,7 @@ import { obey } from '../support/obey.ts';
 
 const never = new AbortController().signal;
 
-describe('the exam of a host', () => {
+describe("the doctor's host check", () => {
   let engine: RealEngine;
   let exam: HostPreflight;
   const told: string[] = [];
@@ -39,7 +39,7 @@ describe('the exam of a host', () => {
   const local = async (wish: object) => ({ ...(await demoLocalCluster()).local, image: NODE_IMAGES.newest, ...wish });
   const probes = () => engine.docker('ps', '-aq', '--filter', 'name=skep-probe-');
 
-  it('says of the engine what docker says', async () => {
+  it('reports the same engine facts as docker', async () => {
     const port = '127.0.0.1:38080';
     await engine.docker('network', 'create', '--subnet', engine.subnet(9), '--label', 'skep.cluster=x', 'seen');
     await engine.docker('run', '-d', '--name', 'holder', '-p', `${port}:80`, 'skep-test-service:1');
@@ -62,14 +62,14 @@ describe('the exam of a host', () => {
     expect(Math.abs(answer.facts.clockAheadMs ?? Number.NaN)).toBeLessThan(1_000);
   });
 
-  it('runs a node as it is declared, and leaves nothing', async () => {
+  it('runs a node as declared, and leaves nothing behind', async () => {
     const volumes = await engine.docker('volume', 'ls', '-q');
     expect(await exam.tryNode(await local(NODE_FLAGS), false, never)).toMatchObject({ kind: 'runs', further: {} });
     expect(await probes()).toBe('');
     expect(await engine.docker('volume', 'ls', '-q')).toBe(volumes);
   });
 
-  it('finds what a node needs where privileged is refused', async () => {
+  it('finds what a node needs where privileged containers are refused', async () => {
     expect(await exam.tryNode(await local({}), false, never)).toMatchObject({
       kind: 'runs',
       further: { privileged: false, capAdd: ['SYS_ADMIN', 'NET_ADMIN'] },
@@ -77,13 +77,13 @@ describe('the exam of a host', () => {
     expect(await probes()).toBe('');
   });
 
-  it('says why a node does not run', async () => {
+  it('reports why a node does not run', async () => {
     const trial = await exam.tryNode(await local({ privileged: false }), false, never);
     expect(trial).toMatchObject({ kind: 'fails', why: expect.stringMatching(/its engine ended with code \d+: ./) });
     expect(await probes()).toBe('');
   });
 
-  it('pulls nothing unless it is told to', async () => {
+  it('pulls nothing unless requested', async () => {
     expect(await exam.tryNode(await local({ image: 'nowhere.invalid/none:1' }), false, never)).toEqual({
       kind: 'no-image',
       why: null,
@@ -92,7 +92,7 @@ describe('the exam of a host', () => {
     expect(pulled).toMatchObject({ kind: 'no-image', why: expect.stringContaining('nowhere.invalid') });
   });
 
-  it('tells commands that help, also where an image cannot be pulled', async () => {
+  it('prints commands that work, even if an image cannot be pulled', async () => {
     const place = await createPlace();
     onTestFinished(() => place.remove());
     const type = await openTerminal(place, engine.dockerHost);
@@ -121,7 +121,7 @@ describe('the exam of a host', () => {
     expect(await obey(untried.cure ?? '', SKEP.doctor(), type.said)).toContain('Docker');
   });
 
-  it('runs a node of an image that was pulled as it says', async () => {
+  it('runs a node from an image that was pulled as advised', async () => {
     const place = await createPlace();
     const registry = startRegistry('127.0.0.1:5444');
     onTestFinished(async () => {
@@ -141,7 +141,7 @@ describe('the exam of a host', () => {
     expect(await exam.tryNode(wish, false, never)).toMatchObject({ kind: 'runs' });
   });
 
-  it('leaves nothing when it is interrupted, and removes what an earlier one that was killed left', async () => {
+  it('cleans up when it is interrupted, and removes the leftovers of an earlier run that was killed', async () => {
     const old = String(Date.now() - 11 * 60_000);
     const label = (name: string, value: string) => ['--label', `${name}=${value}`];
     const left = (name: string, created: string) =>

@@ -8,7 +8,7 @@ import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-clus
 import type { LocalWish } from '../support/kept-cluster/local-spec.ts';
 
 /** Services that a drain would hurt, with Docker's own rules about updates and restarts. Each case has one node fewer than the one before. */
-describe('a drain on real engines that speak as Docker 29 does', () => {
+describe('a drain on real engines that emulate the Docker 29 API', () => {
   let c: KeptCluster;
   let api: SwarmApi;
   const wish = (web: number): LocalWish => ({ managers: 1, workers: { web } });
@@ -33,7 +33,7 @@ describe('a drain on real engines that speak as Docker 29 does', () => {
     await c?.down();
   });
 
-  it('that is taken back while a service moves start-first leaves it at full strength, and as it was', async () => {
+  it('that is canceled during a start-first move leaves the service unchanged, with all replicas', async () => {
     const slowly = ['--health-cmd', 'test -e /tmp/up', '--health-interval', '500ms', '--health-retries', '60'];
     const script = 'sleep 6; touch /tmp/up; exec sleep 100000';
     // Docker 29 takes no swap without a limit of memory.
@@ -61,7 +61,7 @@ describe('a drain on real engines that speak as Docker 29 does', () => {
     await c.swarm('service', 'rm', 'moved');
   });
 
-  it('leaves the tasks alone that a failed update has spared, until it is rolled back', async () => {
+  it('leaves the remaining old tasks of a failed update alone until it is rolled back', async () => {
     await service('web', 3, SERVICE_IMAGE, 'sleep', '100000');
     await c.swarm('service', 'update', '--detach', '--entrypoint', '/nothing', 'web');
     await eventually(
@@ -78,7 +78,7 @@ describe('a drain on real engines that speak as Docker 29 does', () => {
     await c.swarm('service', 'rm', 'web');
   });
 
-  it('does not take the last restart of a replica, which an earlier drain can have used', async () => {
+  it("does not use up a replica's last restart attempt, counting those used by an earlier drain", async () => {
     await service('few', 1, '--restart-max-attempts', '1', SERVICE_IMAGE, 'sleep', '100000');
     const [first = ''] = await running('few');
     await c.swarm('node', 'update', '--availability', 'drain', first);

@@ -25,7 +25,7 @@ describe('drift', () => {
     worker = await c.node('web');
   });
 
-  it('a changed and a removed label are put right; one of somebody else stays', async () => {
+  it('changed and removed labels are restored, and an unmanaged label stays', async () => {
     await c.swarm(
       'node',
       'update',
@@ -43,7 +43,7 @@ describe('drift', () => {
     await c.swarm('node', 'update', '--label-rm', 'rack', worker);
   });
 
-  it('a label of the file follows the file, and goes with it', async () => {
+  it('a label is updated and removed with the spec', async () => {
     const workers = { web: { count: 2, nodeLabels: { tier: 'web', disk: 'ssd' } } };
     await c.commit({ ...wish(), workers });
     await eventually('the new label', 30_000, async () => (await label('disk')) === 'ssd');
@@ -51,7 +51,7 @@ describe('drift', () => {
     await eventually('the old set', 30_000, async () => (await label('disk')) === '');
   });
 
-  it('a label war is fought with growing pauses, and told', async () => {
+  it('a label that keeps being changed is corrected with backoff, and reported', async () => {
     const end = Date.now() + 15_000;
     let lost = 0;
     while (Date.now() < end) {
@@ -67,7 +67,7 @@ describe('drift', () => {
     await eventually('peace', 120_000, async () => (await label('tier')) === 'web');
   });
 
-  it('a swarm option changed by hand is put right; one changed in the file is applied', async () => {
+  it('a manually changed swarm option is reverted, and one changed in the spec is applied', async () => {
     const limit = () => c.swarm('info', '-f', '{{.Swarm.Cluster.Spec.Orchestration.TaskHistoryRetentionLimit}}');
     await c.swarm('swarm', 'update', '--task-history-limit', '1');
     await eventually('the limit', 30_000, async () => (await limit()) === '5');
@@ -77,7 +77,7 @@ describe('drift', () => {
     await eventually('the old limit', 30_000, async () => (await limit()) === '5');
   });
 
-  it("somebody's drain is kept and shown; undoManualDrain undoes it", async () => {
+  it('a manual drain is kept and shown, and undoManualDrain reverts it', async () => {
     const availability = async () => (await c.members()).find((m) => m.hostname === worker)?.availability;
     await c.swarm('node', 'update', '--availability', 'drain', worker);
     const shown = await c.until('drift', (file) => file.status.drift.length > 0);
@@ -89,7 +89,7 @@ describe('drift', () => {
     await c.commit(wish());
   });
 
-  it('a node that carries skep.hold is left alone', async () => {
+  it('a node with the label skep.hold is left alone', async () => {
     await c.swarm('node', 'update', '--label-add', 'skep.hold=me', '--label-add', 'tier=db', worker);
     await c.until('held', (file) => JSON.stringify(file.status).includes('skep.hold'));
     await new Promise((resolve) => setTimeout(resolve, 3_000));
@@ -98,7 +98,7 @@ describe('drift', () => {
     await eventually('put right', 30_000, async () => (await label('tier')) === 'web');
   });
 
-  it('a removed forwarder is made again', async () => {
+  it('a removed forwarder is recreated', async () => {
     const forwarder = `skep-${c.name}-forwarder`;
     await c.engine.docker('rm', '-f', forwarder);
     await eventually('it runs', 30_000, async () => {
@@ -106,7 +106,7 @@ describe('drift', () => {
     });
   });
 
-  it('a deleted network is made again, with every node back at its own address, and it is the same swarm', async () => {
+  it('a deleted network is recreated, and every node returns to the same swarm at its old address', async () => {
     const network = `skep-${c.name}`;
     const before = { nodes: await c.nodes(), swarm: await c.swarmId() };
     const since = now();
@@ -117,7 +117,7 @@ describe('drift', () => {
     expect({ nodes: await c.nodes(), swarm: await c.swarmId() }).toEqual(before);
   });
 
-  it('a container of somebody else on the network is shown and left', async () => {
+  it('an unmanaged container on the network is shown and left alone', async () => {
     await c.engine.docker(
       'run',
       '-d',
@@ -136,7 +136,7 @@ describe('drift', () => {
     await c.engine.docker('rm', '-f', 'guest');
   });
 
-  it('a member that somebody joined by hand is shown and left', async () => {
+  it('a manually joined member is shown and left alone', async () => {
     const { capAdd, securityOpt, binds } = NODE_FLAGS;
     const flags = [
       ...capAdd.flatMap((cap) => ['--cap-add', cap]),

@@ -20,7 +20,7 @@ const ONCE = [
 const nameIn = ({ subject }: Write): string => /name=([^&]+)/.exec(subject)?.[1] ?? '';
 
 /** The shipped numbers of the lease, on a table; a rollout of three nodes under way. */
-describe('a controller that ends in the middle of an upgrade', { timeout: 2 * ROLLOUT_MS }, () => {
+describe('a controller that stops during an upgrade', { timeout: 2 * ROLLOUT_MS }, () => {
   let engine: RealEngine;
   let both: TwoControllers;
 
@@ -83,13 +83,13 @@ describe('a controller that ends in the middle of an upgrade', { timeout: 2 * RO
     return (taken.atMs - endedMs) / 1_000;
   }
 
-  it('is followed within 17 s of kill -9, and nothing is done twice', async () => {
+  it('fails over within 17 s of kill -9, and nothing is done twice', async () => {
     const seconds = await upgrade(2, (leader) => leader.process().kill());
     console.info(`taken over ${seconds.toFixed(1)} s after kill -9`);
     expect(seconds).toBeLessThan(17);
   });
 
-  it('is followed within 3 s of a clean exit, and nothing is done twice', async () => {
+  it('fails over within 3 s of a clean exit, and nothing is done twice', async () => {
     const { other } = both.roles();
     other.start();
     await standsBy(other);

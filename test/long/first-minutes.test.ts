@@ -76,7 +76,7 @@ afterAll(async () => {
   await removeFolder(place);
 });
 
-it('leads from nothing to a swarm that is kept, and out again, without a task restarted', async () => {
+it('the first steps lead from nothing to a managed swarm and back, without restarting a task', async () => {
   const tasks = () => hosts.docker('m1', 'service', 'ps', 'web', '-q', '--no-trunc');
   const before = await tasks();
   await typed('sh /srv/place/release/install.sh');

@@ -25,7 +25,7 @@ describe('ports that follow services', () => {
   };
   const forwarder = (port: number) => c.engine.docker('inspect', '-f', '{{.Id}}', `skep-fp-forwarder.${port}`);
 
-  it('answer on localhost, and the cluster stays Ready meanwhile', async () => {
+  it('respond on localhost, and the cluster stays Ready meanwhile', async () => {
     await create('web', WEB);
     const began = performance.now();
     expect(await eventually('it answers', 30_000, () => ask(WEB))).not.toBe('');
@@ -34,7 +34,7 @@ describe('ports that follow services', () => {
     expect(status).toMatchObject({ phase: 'Ready', endpoints: [`127.0.0.1:${WEB} -> ${WEB} (web)`] });
   });
 
-  it('name one that is taken, and do not touch the others', async () => {
+  it('report a port that is in use, without affecting the others', async () => {
     const other = createServer().listen(API, '127.0.0.1');
     const before = await forwarder(WEB);
     await create('api', API);
@@ -49,7 +49,7 @@ describe('ports that follow services', () => {
     expect(await forwarder(WEB)).toBe(before);
   });
 
-  it('follow the nodes that take tasks, with the same forwarder', async () => {
+  it('track the nodes that accept tasks, with the same forwarder', async () => {
     const before = await forwarder(WEB);
     const says = () => c.engine.docker('logs', '--tail', '1', `skep-fp-forwarder.${WEB}`);
     const leadsTo = (count: number) =>
@@ -65,7 +65,7 @@ describe('ports that follow services', () => {
     expect(await forwarder(WEB)).toBe(before);
   });
 
-  it('say how to find out why a forwarder does not work', async () => {
+  it('explain how to diagnose a failing forwarder', async () => {
     const name = `skep-fp-forwarder.${WEB}`;
     const image = await c.engine.docker('inspect', '-f', '{{.Config.Image}}', name);
     const good = await c.engine.docker('image', 'inspect', '-f', '{{.Id}}', image);
@@ -94,7 +94,7 @@ describe('ports that follow services', () => {
     await expect(ask(WEB)).rejects.toThrow();
   });
 
-  it('go with the cluster', async () => {
+  it('are removed with the cluster', async () => {
     await create('web', WEB);
     await eventually('it answers', 30_000, () => ask(WEB));
     await c.place.uncommit('fp.yaml');

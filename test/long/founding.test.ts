@@ -38,7 +38,7 @@ const ROUND_MS = NODES * 48_000;
 const CLEAR_MS = NODES * 12_000;
 
 /** Each node has a real engine and a process `skep agent` of its own; what became of them is asked of Docker in each node. */
-describe(`${NODES} real nodes and two controllers of different terms that name different founders`, {
+describe(`${NODES} real nodes and two controllers of different terms that appoint different founders`, {
   // Making the nodes takes a part of it too. A round that fails clears up after itself before the next one begins.
   timeout: ROUND_MS + 2 * CLEAR_MS,
 }, () => {
@@ -114,7 +114,7 @@ describe(`${NODES} real nodes and two controllers of different terms that name d
   }
 
   it.each(Array.from({ length: ROUNDS }, (_, round) => [round, PLACES[round % PLACES.length] ?? '']))(
-    'round %i: one swarm, with founders that die at %s',
+    'round %i: create one swarm, with founders that crash at %s',
     async (round, place) => {
       const name = `fr${round}`;
       const ref = await makeNodes(name, round);

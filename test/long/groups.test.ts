@@ -80,7 +80,7 @@ describe('an Auto Scaling group of real machines', () => {
   const reach = (StackName: string, status: string) =>
     expect.poll(() => statusOf(StackName), { timeout: 60_000, interval: 250 }).toBe(status);
 
-  it('replaces one that dies, moves to another VPC, and gives one up when its hook is answered', {
+  it('replaces a dead instance, moves to another VPC, and terminates an instance when its hook completes', {
     timeout: 1_200_000,
   }, async () => {
     const { StackId = '' } = await stacks.send(new CreateStackCommand({ StackName: 'shop', TemplateBody: TEMPLATE }));

@@ -43,20 +43,20 @@ describe('a manager', () => {
     expect(await c.swarm('secret', 'ls', '--format', '{{.Name}}')).toBe('planted');
   });
 
-  it('that was killed is started again, the same peer', async () => {
+  it('that was killed is restarted as the same peer', async () => {
     const victim = await manager(false);
     await c.engine.docker('kill', victim);
     await eventually('it runs', 60_000, async () => (await c.nodes()).includes(victim));
     await c.whole(4);
   });
 
-  it('that was removed is replaced: the dead one out of raft first', async () => {
+  it('that was removed is replaced, after it is removed from Raft', async () => {
     const victim = await manager(false);
     await c.engine.docker('rm', '-f', '-v', victim);
     await wasReplaced(victim);
   });
 
-  it('that led and was removed is replaced', async () => {
+  it('that was the leader and was removed is replaced', async () => {
     const victim = await manager(true);
     await c.engine.docker('rm', '-f', '-v', victim);
     await wasReplaced(victim);
@@ -74,7 +74,7 @@ describe('a manager', () => {
     await wasReplaced(victim);
   });
 
-  it('with another, frozen: held, nothing is touched; both back: released', async () => {
+  it('that is frozen along with another causes a hold without changes, which clears when both return', async () => {
     const nodes = await c.nodes();
     const frozen = (await c.nodes('managers')).slice(0, 2);
     for (const node of frozen) await c.engine.docker('pause', node);
@@ -90,7 +90,7 @@ describe('a manager', () => {
     expect(await c.nodes()).toEqual(nodes);
   });
 
-  it('and every other node stopped at once: all are started, none is made anew', async () => {
+  it('that stopped along with all other nodes is restarted with them, and none is recreated', async () => {
     const nodes = await c.nodes();
     await c.engine.docker('kill', ...nodes);
     await eventually('all run', 60_000, async () => (await c.nodes()).length === nodes.length);
@@ -98,7 +98,7 @@ describe('a manager', () => {
     expect(await c.nodes()).toEqual(nodes);
   });
 
-  it('and all else on an engine that was restarted: the same nodes, the same swarm', async () => {
+  it("returns with the same nodes and the same swarm after the host's engine restarts", async () => {
     const nodes = await c.nodes();
     // Its nodes come back one after the other, the last one when the swarm has called it Down.
     await c.commit({ ...wish, spec: { health: { ...SHORT_HEALTH, unhealthyAfter: '60s' } } });
@@ -110,7 +110,7 @@ describe('a manager', () => {
 });
 
 describe('two of three managers', () => {
-  it('lost with their disks: QuorumLost, nothing is touched, in the words that a person needs', async () => {
+  it('that are lost with their disks cause QuorumLost with clear advice, and nothing is changed', async () => {
     const [first, second, survivor] = await c.nodes('managers');
     // Both at once, as far as skep can see: of two lost one after the other the first is rightly replaced.
     await c.controller.stop();

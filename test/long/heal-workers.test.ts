@@ -41,17 +41,17 @@ describe('a worker', () => {
     expect(await c.engine.docker('ps', '-aq', '--filter', `name=${victim}`)).toBe('');
   };
 
-  it('that was killed is started again as the same node', async () => {
+  it('that was killed is restarted as the same node', async () => {
     await c.engine.docker('kill', victim);
     await cameBack();
   });
 
-  it('that was stopped is started again as the same node', async () => {
+  it('that was stopped is restarted as the same node', async () => {
     await c.engine.docker('stop', '-t', '3', victim);
     await cameBack();
   });
 
-  it('that was removed is replaced at once', async () => {
+  it('that was removed is replaced immediately', async () => {
     await c.engine.docker('rm', '-f', '-v', victim);
     await wasReplaced();
   });
@@ -66,13 +66,13 @@ describe('a worker', () => {
     await wasReplaced();
   });
 
-  it('that left the swarm by hand is a member again', async () => {
+  it('that left the swarm manually is joined again', async () => {
     await c.engine.inNode(victim, 'swarm', 'leave');
     await c.until('it is noticed', (file) => file.status.phase !== 'Ready');
     await c.whole(4, since);
   });
 
-  it('that dies over and over is started three times and then replaced', async () => {
+  it('that keeps dying is restarted three times and then replaced', async () => {
     for (let deaths = 0; deaths < 4; deaths++) {
       await eventually('it runs', 30_000, async () => (await c.nodes('web')).includes(victim));
       await c.engine.docker('kill', victim);
@@ -80,7 +80,7 @@ describe('a worker', () => {
     await wasReplaced();
   });
 
-  it('whose zone and half of whose pool look bad is not replaced: Braked, until they come back', async () => {
+  it('is not replaced while its zone and half of its pool are unhealthy: Braked until they return', async () => {
     // Longer than the swarm takes from the first to the last of three to call them Down.
     await c.commit({ ...wish, spec: { health: { ...SHORT_HEALTH, unhealthyAfter: '10s' } } });
     const frozen = await c.nodes('web');
@@ -95,7 +95,7 @@ describe('a worker', () => {
 
 /** At the end: nothing brings this swarm back. */
 describe('the only manager', () => {
-  it('lost with its disk is no reason for a second swarm, nor is an empty machine in its place', async () => {
+  it('does not cause a second swarm when it is lost with its disk, or replaced by an empty machine', async () => {
     const workers = await c.nodes('web');
     await c.engine.docker('rm', '-f', '-v', await c.node('managers'));
     const lost = await c.until('held', (file) => file.status.holds.length > 0);

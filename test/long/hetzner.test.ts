@@ -48,7 +48,7 @@ function hostOn({ engine, options }: Rented): Host {
   };
 }
 
-describe('programs that come with skep', { timeout: 900_000 }, () => {
+describe('the bundled plugins', { timeout: 900_000 }, () => {
   let rented: Rented;
   let place: Place;
   let cloud: StandIn;
@@ -66,7 +66,7 @@ describe('programs that come with skep', { timeout: 900_000 }, () => {
     await place?.remove();
   });
 
-  it('docker does all that skep needs, and its machines let skep in', async () => {
+  it('docker passes the plugin test, and its machines accept SSH logins', async () => {
     const settings = join(place.state, '..', 'machine.json');
     await writeFile(settings, JSON.stringify({ image: MACHINE_IMAGES[0], options: rented.options }));
     const args = ['provider', 'test', 'docker', '--settings', settings, '--yes-i-know', 'docker'];
@@ -75,7 +75,7 @@ describe('programs that come with skep', { timeout: 900_000 }, () => {
     expect(await rented.engine.docker('ps', '-aq')).toBe('');
   });
 
-  it('hetzner makes a swarm, and leaves neither network nor firewall when it is deleted', async () => {
+  it('hetzner creates a swarm, and leaves no network or firewall after its deletion', async () => {
     const documentWith = (web: number): string =>
       JSON.stringify({
         ...{ apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name: CLUSTER } },

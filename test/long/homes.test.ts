@@ -10,7 +10,7 @@ import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-clus
 type Stack = NonNullable<StatusFile['status']['stacks']>[number];
 
 /** A service of a stack writes its first row, and has to find it again wherever skep lets it start. */
-describe('the data of a service', () => {
+describe('a service with local data', () => {
   let c: KeptCluster;
   let home = '';
 
@@ -59,7 +59,7 @@ describe('the data of a service', () => {
   });
   afterAll(() => c?.down());
 
-  it('gets a home where Docker started the service, and that restarts nothing', async () => {
+  it('is pinned to the node where Docker started it, without a restart', async () => {
     await write(1);
     const stacks = [{ name: 'shop', compose: ['stacks/compose.yaml'] }];
     await c.commit({ managers: 1, workers: { web: 2 }, spec: { stacks } });
@@ -74,7 +74,7 @@ describe('the data of a service', () => {
     expect((await tasks()).trim().split('\n'), 'its first task runs on').toHaveLength(1);
   });
 
-  it('is there for each new version', async () => {
+  it('keeps its data through each new version', async () => {
     const row = await rowOn(home);
     for (const version of [2, 3]) {
       await write(version);
@@ -87,7 +87,7 @@ describe('the data of a service', () => {
     expect(await rowOn(home)).toBe(row);
   });
 
-  it('is waited for while its node does not answer', async () => {
+  it('waits while its node is unreachable', async () => {
     const row = await rowOn(home);
     await c.engine.docker('pause', home);
     await until('Degraded', ({ because }) => because.includes(`it waits for ${home}, where its data is`));
@@ -97,7 +97,7 @@ describe('the data of a service', () => {
     expect(await rowOn(home)).toBe(row);
   });
 
-  it('is not left for another node before a person agrees', async () => {
+  it('does not move to another node until an operator confirms', async () => {
     const other = (await c.nodes('web')).find((node) => node !== home);
     await write(4, `node.hostname==${other}`);
     const { change = '', because } = await until('Held');

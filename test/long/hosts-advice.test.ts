@@ -89,7 +89,7 @@ afterAll(async () => {
   await place?.remove();
 });
 
-it('a server leads to a swarm that skep can adopt', async () => {
+it('the advice for a server leads to a swarm that skep can adopt', async () => {
   await on('alpha')('systemctl stop docker.socket docker');
   const off = await refusal();
   expect(await obey(off, ON_SERVER.showEngineLog(), on('alpha'))).toContain('Stopped docker.service');
@@ -117,7 +117,7 @@ it('a server leads to a swarm that skep can adopt', async () => {
   expect([code, said]).toEqual([0, expect.stringContaining('prod is adopted')]);
 }, 600_000);
 
-it('the doctor tells what is wrong with an engine, and is content when that is done', async () => {
+it('the doctor reports engine problems, and passes once its advice is followed', async () => {
   const path = join(place.state, 'wish.yaml');
   const document = parse(await withWorkers('echo'));
   const examine = async () => (await skep('doctor', path)).said;
@@ -147,7 +147,7 @@ it('the doctor tells what is wrong with an engine, and is content when that is d
   expect(await examine()).not.toContain('overlay');
 }, 600_000);
 
-it('a server that cannot serve yet comes to serve', async () => {
+it('the advice for an unusable server makes it usable', async () => {
   // Another swarm, and everything else that may be in the way.
   await hosts.docker('echo', 'swarm', 'init');
   await joinSwarm('delta', 'worker', 'echo');
@@ -173,7 +173,7 @@ it('a server that cannot serve yet comes to serve', async () => {
   expect(await hosts.docker('delta', 'inspect', '-f', '{{.State.Running}}', 'mine')).toBe('true');
 }, 900_000);
 
-it('a server that ssh does not reach is asked for, and one with another host key is trusted again', async () => {
+it('the advice for an unreachable server diagnoses it, and a changed host key can be trusted', async () => {
   const terminal = await openTerminal(place, engine.dockerHost);
   await on('echo')('systemctl stop ssh');
   const said = (await skep('doctor', join(place.specs, 'prod.yaml'))).said;
@@ -190,7 +190,7 @@ it('a server that ssh does not reach is asked for, and one with another host key
   await place.untilPhase('prod', 'Ready', LIMIT_MS);
 }, 600_000);
 
-it('a swarm that is on no engine any more, and still on disks, is begun anew', async () => {
+it('a swarm that no engine runs but whose state is still on disk can be reinitialized', async () => {
   const managers = ['alpha', 'bravo', 'charlie'];
   const forget =
     'systemctl stop docker.socket docker; mv /var/lib/docker/swarm/docker-state.json /root; systemctl start docker';
@@ -208,7 +208,7 @@ it('a swarm that is on no engine any more, and still on disks, is begun anew', a
   await place.until('prod', 'led', ({ status }) => status.managers?.reachable === 3, LIMIT_MS);
 }, 600_000);
 
-it('a swarm is given back, and nothing of skep stays', async () => {
+it('a released swarm keeps nothing of skep', async () => {
   const terminal = await openTerminal(place, engine.dockerHost);
   await place.uncommit('prod.yaml');
   const isTold = ({ status }: StatusFile) => JSON.stringify(status).includes('skep release prod');

@@ -59,7 +59,7 @@ afterAll(async () => {
 });
 
 it(
-  'a swarm is founded on servers that have engines; the spare stands by',
+  'a swarm is initialized on servers that have Docker, and the spare stays on standby',
   async () => {
     await place.commit('prod.yaml', document());
     await place.untilPhase('prod', 'Ready', LIMIT_MS);
@@ -70,7 +70,7 @@ it(
 );
 
 it(
-  'the spare takes the place of a server that is lost, and that one stays away when it comes back',
+  'the spare replaces a lost server, which stays excluded when it returns',
   async () => {
     await engine.docker('kill', 'delta');
     await eventually('the spare is in', LIMIT_MS, async () => {
@@ -99,7 +99,7 @@ const signalSshd = (name: string, signal: 'STOP' | 'CONT') =>
   );
 
 it(
-  'a server whose line is gone is drained and leaves, also while the ssh of a manager hangs',
+  'a server that is removed from the spec is drained and leaves, even while SSH to a manager hangs',
   async () => {
     await signalSshd('alpha', 'STOP');
     await place.commit('prod.yaml', document({ web: 1, lines: [] }));
@@ -111,7 +111,7 @@ it(
 );
 
 it(
-  'a swarm that is lost is never begun anew by itself',
+  'a lost swarm is never reinitialized automatically',
   async () => {
     await place.untilPhase('prod', 'Ready', LIMIT_MS);
     await Promise.all(

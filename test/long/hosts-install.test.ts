@@ -64,7 +64,7 @@ function document(name: string, version: string, machines: readonly string[]): s
 const line = (name: string, more = '', user = ''): string =>
   `name: ${name}, ssh: "${user}${hosts.addressOf(name)}"${more}`;
 
-it('a swarm is founded on servers without Docker, and a spare serves for one that is somebody else’s', async () => {
+it('a swarm is initialized on servers without Docker, and a spare replaces one that runs other workloads', async () => {
   // As an upgrade that was cut off leaves it, while somebody else uses apt.
   await sh('alpha', 'dpkg --unpack /srv/packages/docker-ce_*.deb');
   const holds = `import fcntl, time; f = open("/var/lib/dpkg/lock-frontend", "w"); fcntl.lockf(f, fcntl.LOCK_EX); time.sleep(15)`;
@@ -84,7 +84,7 @@ it('a swarm is founded on servers without Docker, and a spare serves for one tha
   expect(await sh('bravo', 'command -v dockerd || echo none')).toBe('none');
 }, 900_000);
 
-it('a user who is not root is told what is missing; what no source of the host has comes from Docker itself', async () => {
+it("a non-root user is told what is missing, and a version that the host's sources lack comes from Docker's repository", async () => {
   await place.commit(
     'prod.yaml',
     document('prod', '28.5.2', [line('alpha', ', pool: managers'), line('charlie', ', pool: web')]),
@@ -108,7 +108,7 @@ it('a user who is not root is told what is missing; what no source of the host h
   expect((await hosts.on('bravo', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');
 }, 900_000);
 
-it('apt upgrades Docker again where skep gave the servers back', async () => {
+it('apt upgrades Docker again after skep releases the servers', async () => {
   const release = startSkep(place, ['release', 'prod', '--yes-i-know', 'prod']);
   expect([await release.ended, release.log()]).toEqual([0, expect.stringContaining('prod is yours again')]);
   await obey(release.log(), ON_SERVER.letAptUpgrade(), (line) => sh('alpha', line));

@@ -81,7 +81,7 @@ const heldWith = async (words: string) => {
   return status.holds.find(({ why }) => why.includes(words))?.release;
 };
 
-it('a login that is refused is no loss: no engine stops, even when an operator gives the whole swarm up', async () => {
+it('a refused login does not count as a lost server, so no engine stops even if an operator abandons the swarm', async () => {
   const before = await engines();
   await moveKeys('authorized', 'away');
   expect(await heldWith('skep cannot log in to alpha, bravo, charlie')).not.toContain('--lost');
@@ -101,7 +101,7 @@ it('a login that is refused is no loss: no engine stops, even when an operator g
   expect(await engines()).toEqual(before);
 }, 300_000);
 
-it('a bastion that is off is no loss of the servers behind it, and another one leads to them', async () => {
+it('servers behind a bastion that is down do not count as lost, and another bastion reaches them', async () => {
   const document = parse(await readFile(join(place.specs, 'prod.yaml'), 'utf8'));
   // The controller was started elsewhere: a relative path is found beside the document.
   await copyFile(hosts.sshConfig, join(place.specs, 'ssh.conf'));

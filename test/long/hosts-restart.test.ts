@@ -87,7 +87,7 @@ afterAll(async () => {
   await place?.remove();
 });
 
-it('two managers and a worker that need a restart at once restart one after the other, and no request is lost', async () => {
+it('two managers and a worker that all need a reboot are rebooted one at a time, and no request is lost', async () => {
   const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
   expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('swarm is adopted')]);
   await needRestart('bravo', 'charlie', 'delta');
@@ -122,7 +122,7 @@ it('two managers and a worker that need a restart at once restart one after the 
   expect(await hosts.docker('delta', 'inspect', '-f', '{{.State.Running}}', 'byhand')).toBe('true');
 }, 1_500_000);
 
-it('a server that does not come back stops the others, and the command that skep tells restarts servers', async () => {
+it('a server that does not return blocks further reboots, and the advised command reboots servers', async () => {
   board.restarted.length = 0;
   const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
   await place.commit('swarm.yaml', document.replace('WhenNeeded', 'Report'));

@@ -53,7 +53,7 @@ afterAll(async () => {
   await place?.remove();
 });
 
-it('their engines are upgraded one at a time, though skep dies on the way, and what people run there runs again', async () => {
+it('manager engines are upgraded one at a time despite controller crashes, and standalone containers are restarted', async () => {
   const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
   expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('swarm is adopted')]);
   const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
@@ -72,7 +72,7 @@ it('their engines are upgraded one at a time, though skep dies on the way, and w
   expect((await hosts.on('bravo', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');
 });
 
-it('one that needs a restart is drained and restarts once somebody types what skep tells', async () => {
+it('a manager that needs a reboot is drained and rebooted once an operator runs the advised command', async () => {
   const reason = 'echo linux-image-6.1.0-31 >/run/reboot-required.pkgs; touch /run/reboot-required';
   await hosts.on('bravo', 'sh', '-c', reason);
   controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });

@@ -107,7 +107,7 @@ async function obey(reason: string, update: RegExp): Promise<void> {
   await hosts.docker('alpha', 'service', 'update', '--detach', ...typed.split(' '), 'db');
 }
 
-it('engines are upgraded where they stand, one at a time, and skep may die at each step', async () => {
+it('engines are upgraded in place one at a time, despite a controller crash at each step', async () => {
   const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
   expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('swarm is adopted')]);
   const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
@@ -166,7 +166,7 @@ it('engines are upgraded where they stand, one at a time, and skep may die at ea
   expect(starts.split('\n')).toHaveLength(2);
 }, 1_200_000);
 
-it('what is in the way on one host is said before the first is touched', async () => {
+it('a blocker on one host is reported before any host is changed', async () => {
   const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
   await place.commit('swarm.yaml', document.replace('28.5.2', '29.9.9'));
   const told = await place.until('swarm', 'held', ({ status }) => status.holds.length > 0, 60_000);

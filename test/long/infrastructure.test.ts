@@ -6,7 +6,7 @@ const NAMES = '{{range .Containers}}{{.Name}} {{end}}';
 const CONFIG = { 'log-opts': { 'max-size': '7m' }, labels: ['rack=7'], 'shutdown-timeout': 3 };
 
 /** What carries the machines and what their engines are told, asked of Docker. */
-describe('a cluster whose network and forwarder are taken away', () => {
+describe('a cluster whose network and forwarder are removed', () => {
   let c: KeptCluster;
   const options = {
     workers: { web: 1 },
@@ -26,14 +26,14 @@ describe('a cluster whose network and forwarder are taken away', () => {
   });
   afterAll(() => c?.down());
 
-  it('has engines that go by engine.config', async () => {
+  it('has engines that use engine.config', async () => {
     for (const node of await c.nodes()) {
       expect(await c.engine.inNode(node, 'info', '-f', '{{json .Labels}}')).toBe('["rack=7"]');
       expect(JSON.parse(await c.engine.docker('exec', node, 'cat', '/etc/docker/daemon.json'))).toEqual(CONFIG);
     }
   });
 
-  it('gets its network back under stopped machines: same addresses, same swarm, same nodes', async () => {
+  it('has its network recreated for stopped machines, with the same addresses, swarm and nodes', async () => {
     const before = { swarm: await c.swarmId(), nodes: await c.nodes(), addresses: await addresses() };
     await c.controller.stop();
     for (const name of await onNetwork()) await c.engine.docker('kill', name);

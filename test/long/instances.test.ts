@@ -102,7 +102,7 @@ const wish = (userData: string): InstanceSpec => ({
   },
 });
 
-it('an instance runs its user data, asks AWS, and is found again by the next process', async () => {
+it('an instance runs its user data, calls AWS, and is found again after a restart', async () => {
   const userData = `#!/bin/bash -e
     cfn-init --region eu-west-1 --stack shop --resource Manager
     docker swarm init
@@ -134,7 +134,7 @@ it('an instance runs its user data, asks AWS, and is found again by the next pro
   expect(await engine.docker('volume', 'ls', '-q')).toBe('');
 });
 
-it('user data that fails says which command did, and its log is kept', async () => {
+it('failed user data reports the failing command, and its log is retained', async () => {
   const userData =
     '#!/bin/bash -e\necho begins\ncurl -fsS http://get.docker.com/ | cat\ncurl -fsS http://get.docker.com/\n';
   const waiting = { to: [signalAddressOf(context, 'shop/Workers')], from: () => ['i-2'], count: 1, limitMs: 60_000 };
@@ -265,7 +265,7 @@ describe('a stack of instances', () => {
   beforeAll(open);
   afterAll(() => close());
 
-  it('has disks: its own, and a volume that keeps its files while instances come and go', {
+  it('has instance disks, and a volume that keeps its files when instances are replaced', {
     timeout: 1_200_000,
   }, async () => {
     const loops = async (): Promise<string> => (await run('losetup', ['--all'])).stdout;
@@ -316,7 +316,7 @@ describe('a stack of instances', () => {
     expect(await loops()).toBe(before);
   });
 
-  it('has its group replaced member by member, and an update that fails is taken back', {
+  it('has its group replaced one instance at a time, and a failed update is rolled back', {
     timeout: 1_200_000,
   }, async () => {
     await ask('CreateStack', { TemplateBody: TEMPLATE });
@@ -333,7 +333,7 @@ describe('a stack of instances', () => {
     await expect.poll(workers, { timeout: 60_000 }).toHaveLength(first.length);
   });
 
-  it('is a swarm again after a restart of the host, and leaves nothing over', { timeout: 1_200_000 }, async () => {
+  it('is a swarm again after a host restart, and leaves nothing behind', { timeout: 1_200_000 }, async () => {
     const manager = /<OutputValue>(i-\w+)</.exec(await ask('DescribeStacks'))?.[1] ?? '';
     const ready = async (): Promise<readonly string[]> => {
       const nodes = await engine.inNode(manager, 'node', 'ls', '--format', '{{.ID}} {{.Status}}').catch(String);

@@ -6,7 +6,7 @@ import { type KeptCluster, keptCluster, now } from '../support/kept-cluster/kept
 import type { LocalWish } from '../support/kept-cluster/local-spec.ts';
 
 /** What real engines keep on a node's disk when its tasks are elsewhere, and what becomes of the node. */
-describe('data that only one node has', () => {
+describe('local data', () => {
   let c: KeptCluster;
   /** Where the service's volume was made first. */
   let left = '';
@@ -48,7 +48,7 @@ describe('data that only one node has', () => {
   });
   afterAll(() => c?.down());
 
-  it('keeps its node: a volume whose task has moved, and a container outside the swarm', async () => {
+  it('blocks the removal of its node: a volume whose task has moved, and a standalone container', async () => {
     await c.commit(wish(0));
     await heldFor(home, 'volume rows of service db');
     await heldFor(own, 'container mydb');
@@ -59,7 +59,7 @@ describe('data that only one node has', () => {
     expect(await c.nodes('web')).toEqual([left, home, own]);
   });
 
-  it('lets its node go once the volume is gone', async () => {
+  it('stops blocking once the volume is removed', async () => {
     // The swarm keeps the ended task's container for a while, and Docker removes no volume of a container that is there.
     await expect(c.engine.inNode(left, 'volume', 'rm', 'rows')).rejects.toThrow('volume is in use');
     // As docs/guides/drains.md says.
@@ -69,7 +69,7 @@ describe('data that only one node has', () => {
     expect(await c.nodes('web')).toEqual([home, own]);
   });
 
-  it('lets its node go once the container is gone', async () => {
+  it('stops blocking once the container is removed', async () => {
     await c.engine.inNode(own, 'rm', '--force', 'mydb');
     await eventually(`${own} is gone`, 60_000, async () => !(await c.nodes('web')).includes(own));
     await c.commit(wish(1));
@@ -77,7 +77,7 @@ describe('data that only one node has', () => {
     expect(await c.nodes('web')).toEqual([home]);
   });
 
-  it('stays on the host when somebody removes its node, and the status names it', async () => {
+  it('stays on the host when its node is removed manually, and the status reports it', async () => {
     await c.swarm('service', 'rm', 'db');
     await c.engine.docker('rm', '-f', home);
     const { status } = await c.until(
@@ -96,7 +96,7 @@ describe('data that only one node has', () => {
     await c.whole(2);
   });
 
-  it('is not looked for where there is none: nothing is left of a node that somebody removes', async () => {
+  it('is not reported for a node that had none, which leaves nothing behind when it is removed manually', async () => {
     const before = now();
     const node = await c.node('web');
     // Docker takes a second to remove so many files, and skep looks meanwhile.

@@ -9,7 +9,7 @@ import { expire, knownAuthority } from '../support/kept-cluster/expired.ts';
 import { type KeptCluster, keptCluster, now } from '../support/kept-cluster/kept-cluster.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
-describe('a cluster that was off for longer than its certificates live', { timeout: 1_200_000 }, () => {
+describe('a cluster that was down until its certificates expired', { timeout: 1_200_000 }, () => {
   let c: KeptCluster;
   let dir = '';
 
@@ -25,7 +25,7 @@ describe('a cluster that was off for longer than its certificates live', { timeo
     if (dir) await removeFolder(dir);
   });
 
-  it('goes on with the nodes, services and volumes that it had', async () => {
+  it('recovers with its nodes, services and volumes', async () => {
     const [nodes, swarm, worker] = await Promise.all([c.nodes(), c.swarmId(), c.node('web')]);
     const kept = ['--name', 'kept', '--mount', 'source=kept,target=/kept', '--constraint', `node.hostname==${worker}`];
     await c.swarm('service', 'create', '--no-resolve-image', '--quiet', ...kept, SERVICE_IMAGE);

@@ -46,7 +46,7 @@ describe('a database that moves', () => {
   afterAll(() => c?.down());
 
   it.each(['postgres', 'mariadb'] as const)(
-    'has each confirmed row after each move: %s',
+    'keeps every committed row after each move: %s',
     async (kind) => {
       const { image, folder, port, env, start, open, make, write, read } = DATABASES[kind];
       const [w1 = '', w2 = ''] = await c.nodes('web');

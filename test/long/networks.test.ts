@@ -26,7 +26,7 @@ afterAll(async () => {
 });
 
 it.each(ENTRY_FAULTS)(
-  `finds and mends each of ${FAULTS} entries that are %s, by one act`,
+  `skep finds and repairs each of ${FAULTS} entries that are %s, with one action`,
   { timeout: 1_800_000 },
   async (how) => {
     /** For how many looks each fault was known. */
@@ -51,7 +51,7 @@ it.each(ENTRY_FAULTS)(
   },
 );
 
-it(`finds each of ${FAULTS} closed ports, and that they are open again`, { timeout: 1_800_000 }, async () => {
+it(`skep detects each of ${FAULTS} closed ports, and their reopening`, { timeout: 1_800_000 }, async () => {
   for (let i = 0; i < FAULTS; i += 1) {
     const server = (['m1', 'w1', 'w2'] as const)[i % 3] ?? 'm1';
     const rule = (how: '-I' | '-D') =>
@@ -65,7 +65,9 @@ it(`finds each of ${FAULTS} closed ports, and that they are open again`, { timeo
   }
 });
 
-it(`brings each of ${FAULTS} lost names back by one restart of the service`, { timeout: 1_800_000 }, async () => {
+it(`skep restores each of ${FAULTS} lost DNS records with one restart of the service`, {
+  timeout: 1_800_000,
+}, async () => {
   const before = await world.tasksOfApi();
   for (let i = 0; i < FAULTS; i += 1) {
     await world.loseName();
@@ -78,13 +80,13 @@ it(`brings each of ${FAULTS} lost names back by one restart of the service`, { t
   expect(await world.tasksOfApi()).toBe(Math.min(before + FAULTS, 5));
 });
 
-it(`keeps each of ${FAULTS} servers drained that come back with a closed port`, { timeout: 1_800_000 }, async () => {
+it(`skep keeps each of ${FAULTS} servers drained that return with a closed port`, { timeout: 1_800_000 }, async () => {
   for (let i = 0; i < FAULTS; i += 1) await comeBackClosed(engine, world);
 });
 
 const LOOKS = 50 * FAULTS;
 
-it(`harms no engine by ${LOOKS} looks while a service is updated again and again`, { timeout: 1_800_000 }, async () => {
+it(`${LOOKS} network checks harm no engine while a service is updated repeatedly`, { timeout: 1_800_000 }, async () => {
   const { hosts } = world;
   const inspect = async (kind: string, ...list: string[]) =>
     JSON.parse(await hosts.docker('m1', 'inspect', '--type', kind, ...(await hosts.docker('m1', ...list)).split('\n')));

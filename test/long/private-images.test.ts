@@ -53,7 +53,7 @@ describe('a stack with a private image', () => {
     await c?.down();
   });
 
-  it('keeps the tasks of a service that did not change, though the login did', async () => {
+  it('keeps the tasks of an unchanged service when the registry login changes', async () => {
     await write('1');
     await c.commit(wish(1, [shop]));
     await until('Healthy', 2);
@@ -67,7 +67,7 @@ describe('a stack with a private image', () => {
     expect(await c.swarm('service', 'inspect', '-f', PLATFORMS, 'shop_api')).toContain('"OS":"linux"');
   });
 
-  it('gets the deployed digest back after somebody changed its image', async () => {
+  it('returns to the deployed digest after its image is changed manually', async () => {
     const image = () => c.swarm('service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'shop_web');
     const deployed = await image();
     expect(deployed).toContain('@sha256:');
@@ -82,7 +82,7 @@ describe('a stack with a private image', () => {
     await until('Healthy', 2);
   });
 
-  it('gets another image when its tag leads there, and images is Follow', async () => {
+  it('gets a new image when its tag moves and images is Follow', async () => {
     const digest = () => c.swarm('service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'shop_web');
     await c.commit(wish(1, [{ ...shop, images: 'Follow' }]));
     await until('Healthy', 2);
@@ -100,7 +100,7 @@ describe('a stack with a private image', () => {
     expect(await running('shop_web')).not.toEqual(web);
   });
 
-  it('gets its image on a new node by a fresh login, which restarts no task', async () => {
+  it('pulls its image on a new node with a fresh login, without restarting a task', async () => {
     const web = await running('shop_web');
     renew('third');
     await c.commit(wish(2, [shop]));
@@ -108,7 +108,7 @@ describe('a stack with a private image', () => {
     expect(await running('shop_web')).toEqual(expect.arrayContaining([...web]));
   });
 
-  it('says where to log in when the registry refuses, and goes on after that and a retry', async () => {
+  it('reports where to log in when the registry denies access, and continues after a login and a retry', async () => {
     const web = await running('shop_web');
     registry.setPassword('fourth');
     await c.commit(wish(3, [shop]));

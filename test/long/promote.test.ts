@@ -6,7 +6,7 @@ import { createPromotion, expectPromotion, type Promotion } from '../support/kep
 const quick = { interval: '1s', timeout: '1s', retries: 2 };
 
 /** The same job as in test/process, with three real clusters and Docker's own health checks. */
-describe('the job that brings stacks from cluster to cluster', () => {
+describe('the job that promotes stacks across clusters', () => {
   let engine: RealEngine;
   let promotion: Promotion;
   beforeAll(async () => {
@@ -33,6 +33,6 @@ describe('the job that brings stacks from cluster to cluster', () => {
     await engine?.down();
   });
 
-  it('takes a good version to all, and stops at the first cluster where the next one fails its health check', () =>
+  it('deploys a good version to all clusters, and stops at the first cluster where a version fails its health check', () =>
     expectPromotion(promotion));
 });

@@ -48,7 +48,7 @@ describe('published ports and planted secrets', () => {
     await place?.remove();
   });
 
-  it('carries a port of the host to the nodes, and says where in status', async () => {
+  it('forwards a host port to the nodes, and reports it in the status', async () => {
     await commit(2);
     await ready(3);
     const service = ['service', 'create', '--detach', '--no-resolve-image', '--name', 'web', '--mode', 'global'];
@@ -59,7 +59,7 @@ describe('published ports and planted secrets', () => {
     expect(JSON.stringify(endpoints)).toContain(String(HOST_PORT));
   });
 
-  it('follows the nodes: after one went and another came, no request is sent to where nothing is', async () => {
+  it('sends no request to a removed node after a replacement', async () => {
     await commit(1);
     await ready(2);
     await commit(3);
@@ -106,7 +106,7 @@ describe('published ports and planted secrets', () => {
     await ready(4);
   });
 
-  it('lets no token out: not into a file, a log, a label or a process argument', async () => {
+  it('leaks no token into a file, a log, a label or a process argument', async () => {
     const token = async (role: string) => engine.inNode(await manager(), 'swarm', 'join-token', '-q', role);
     const secrets = [await token('worker'), await token('manager')];
     for (const secret of secrets) expect(secret).toMatch(/^SWMTKN-1-/);
@@ -124,7 +124,7 @@ describe('published ports and planted secrets', () => {
     for (const secret of secrets) for (const text of outputs) expect(text.includes(secret)).toBe(false);
   });
 
-  it('frees the port with the cluster', async () => {
+  it('frees the port when the cluster is deleted', async () => {
     await place.uncommit('shop.yaml');
     await place.untilPhase('shop', 'Deleted');
     await expect(ask()).rejects.toThrow();

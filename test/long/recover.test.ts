@@ -80,7 +80,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     if (dir) await removeFolder(dir);
   });
 
-  it('is left alone while it answers', async () => {
+  it('is left alone while it is reachable', async () => {
     const { code, said } = await skep('recover', 'rec', '--yes-i-know', 'rec');
     expect([code, said]).toEqual([1, expect.stringContaining('there is nothing to recover')]);
   });
@@ -103,7 +103,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     expect(c.controller.log()).not.toContain('force-new-cluster');
   });
 
-  it('goes on with the third of three managers, and heals; nothing else is touched', async () => {
+  it('recovers from the last of three managers and heals, without other changes', async () => {
     const managers = await c.nodes('managers');
     const survivor = managers.at(-1) ?? '';
     await lose(...managers.slice(0, -1));
@@ -128,7 +128,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     expect(await readFile(join(dir, 'unlock-key'), 'utf8')).toContain(await c.swarm('swarm', 'unlock-key', '-q'));
   });
 
-  it('is archived from a manager that does not lead, which is the same one afterwards', async () => {
+  it('is backed up from a follower, which remains the same node', async () => {
     const nodes = await c.nodes();
     const leader = (await c.members()).find((m) => m.manager === 'leader')?.hostname;
     const { code, said } = await skep('backup', 'rec', '--key-file', key(), '-o', file());
@@ -142,7 +142,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     await sameSwarm();
   });
 
-  it('is restored from the backup after all of them are lost', async () => {
+  it('is restored from the backup after all managers are lost', async () => {
     await lose(...(await c.nodes('managers')));
     await quorumLost();
     const since = now();
@@ -156,7 +156,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     await sameSwarm();
   });
 
-  it('is given up for a new one after all of them are lost, around the worker that is there', async () => {
+  it('is abandoned for a new swarm with the remaining worker after all managers are lost', async () => {
     await lose(...(await c.nodes('managers')));
     await quorumLost();
     const since = now();

@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(() => removeFolder(place));
 
-it.runIf(`${process.platform}-${process.arch}` === TARGET)('a release, installed, keeps a cluster', async () => {
+it.runIf(`${process.platform}-${process.arch}` === TARGET)('an installed release manages a cluster', async () => {
   const release = join(place, 'release');
   await run(process.execPath, ['build/release.mjs', release, TARGET], {
     cwd: root,

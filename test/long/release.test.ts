@@ -28,7 +28,7 @@ beforeAll(async () => {
 }, LIMIT_MS);
 afterAll(() => removeFolder(place));
 
-it('is installed on a server with arm64, keeps a cluster there, and goes again', async () => {
+it('a release is installed on an arm64 server, manages a cluster there, and is uninstalled', async () => {
   const arm64 = async (...args: readonly string[]) => (await run(path('test/env/arm64'), args)).stdout;
   const script = 'sh release/install.sh && skep create one --provider simulated && skep validate clusters';
   expect(await arm64(place, 'sh', '-c', script)).toContain('1 document in 1 file: good.');
@@ -40,7 +40,7 @@ it('is installed on a server with arm64, keeps a cluster there, and goes again',
   );
 });
 
-it('has programs for Macs with processors of Apple', async () => {
+it('a release has binaries for Apple silicon', async () => {
   const at = join(place, 'mac');
   await mkdir(at);
   await run('sh', ['-c', `tar -xzf ${release}/skep-*-darwin-arm64.tgz -C ${at}`]);
@@ -53,7 +53,7 @@ it('has programs for Macs with processors of Apple', async () => {
   }
 });
 
-it('is published by the script that the pipeline calls, and is the same byte for byte from that clone', async () => {
+it("a release is published by the pipeline's script, and is reproducible byte for byte from that clone", async () => {
   const { version } = JSON.parse(await readFile(path('package.json'), 'utf8'));
   const clone = join(place, 'clone');
   await run('git', ['clone', '--quiet', path('.'), clone]);
@@ -100,7 +100,7 @@ describe('the image', () => {
     await engine?.down();
   });
 
-  it('keeps a swarm on servers, typed as the docs have it', async () => {
+  it('manages a swarm on servers with the commands in the docs', async () => {
     const typed = typedIn(await readFile(path('docs/guides/server.md'), 'utf8'));
     const plugins = join(place, 'docker/cli-plugins');
     await mkdir(plugins, { recursive: true });

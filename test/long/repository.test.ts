@@ -10,7 +10,7 @@ import { removeFolder } from '../support/remove-folder.ts';
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-it('skep is installed from a repository, which holds no built program', async () => {
+it('skep can be installed from a git repository that contains no build output', async () => {
   const place = await mkdtemp(join(tmpdir(), 'skep-repository-'));
   onTestFinished(() => removeFolder(place));
   // People get better-sqlite3 prebuilt from its releases; here it comes from what was compiled for the project.

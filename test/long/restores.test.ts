@@ -130,7 +130,7 @@ describe('a service whose node is lost', () => {
     await place?.remove();
   });
 
-  it('has backups: its files stand still for some seconds, its databases do not', async () => {
+  it('has backups that pause file writes for a few seconds, but not databases', async () => {
     for (const name of NAMES) {
       await eventually(`${name} answers`, 90_000, async () => (await sql('bravo', name, 'select 1')) === '1');
       await sql('bravo', name, DATABASES[name].make);
@@ -144,7 +144,7 @@ describe('a service whose node is lost', () => {
   }, 600_000);
 
   it.each(NAMES)(
-    'has what was there before back when a restore of %s is undone',
+    'gets its previous data back when a restore of %s is undone',
     async (name) => {
       await sql('bravo', name, `delete from ${DATABASES[name].table} where i > 7`);
       await restore(name);

@@ -53,7 +53,7 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     expect(await c.swarmId()).toBe(swarm);
   });
 
-  it('replaces the only manager, which is said before, and moves a surge service start-first', async () => {
+  it('replaces the only manager after a warning, and moves a surge service start-first', async () => {
     await service('surge', '--replicas', '2', '--label', 'skep.drain=surge', '--update-order', 'start-first', ...SLEEP);
     await running('surge', 2);
     const before = await c.nodes();
@@ -77,14 +77,14 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     await c.swarm('service', 'rm', 'surge');
   });
 
-  it('goes from 1 to 3 to 5 to 3 managers', async () => {
+  it('scales from 1 to 3 to 5 to 3 managers', async () => {
     for (const managers of [3, 5, 3] as const) {
       await declare(wish(managers, 1));
       await whole(managers + 2);
     }
   });
 
-  it('goes on when the leader is lost and a worker dies in the middle', async () => {
+  it('continues when the leader is lost and a worker dies midway', async () => {
     const before = await c.nodes();
     await declare(wish(3, 2));
     await c.until('a new manager', (f) =>
@@ -99,12 +99,12 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     expect((await c.nodes()).filter((name) => before.includes(name))).toEqual([]);
   });
 
-  it('goes from 3 managers to 1', async () => {
+  it('scales from 3 managers to 1', async () => {
     await declare(wish(1, 2));
     await whole(3);
   });
 
-  it('stops at a canary that never starts; a mended document goes on, and back', async () => {
+  it('stops at a canary that never starts, and continues with a corrected or reverted spec', async () => {
     const before = await c.nodes();
     // It ends at once however often it is started.
     await declare(wish(1, 2, { image: SERVICE_IMAGE }));
@@ -121,7 +121,7 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     expect(kept.length).toBeGreaterThanOrEqual(2);
   });
 
-  it('keeps what has local data, and what does not stop; both go when somebody says so', async () => {
+  it('holds nodes with local data or a task that does not stop, until an operator releases them', async () => {
     const [one] = await c.nodes('web');
     const at = (node = '') => ['--constraint', `node.hostname==${node}`];
     await service(
@@ -153,7 +153,7 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     expect(await c.nodes('web')).not.toContain(one);
   });
 
-  it('spreads services again when somebody asks for it, and only then', async () => {
+  it('rebalances services only on request', async () => {
     const [one, other] = await c.nodes('web');
     await c.swarm('node', 'update', '--availability', 'drain', one ?? '');
     await service('crowd', '--replicas', '4', ...SLEEP);

@@ -74,7 +74,7 @@ describe('the controller in a container', () => {
   });
   const start = (name: string) => engine.docker('run', '-d', '--name', name, ...flags);
 
-  it('keeps clusters by what the compose file gives it, and nothing of it can be changed', async () => {
+  it("manages clusters with the Compose file's settings, and is read-only", async () => {
     await start('first');
     const status = () => said('first', '/opt/skep/skep', 'status', 'sim', '-o', 'json');
     await expect.poll(status, { timeout: READY_MS }).toContain('"phase": "Ready"');
@@ -88,7 +88,7 @@ describe('the controller in a container', () => {
     await expect.poll(health, { timeout: READY_MS }).toBe('healthy');
   });
 
-  it('ends at once when it is told, and another one leads as soon as it is there', async () => {
+  it('exits promptly on a signal, and its successor becomes the leader immediately', async () => {
     expect(await lease('composed')).toMatchObject({ term: 1, released: false });
     await engine.docker('stop', 'first');
     expect(await engine.docker('inspect', '--format', '{{.State.ExitCode}}', 'first')).toBe('0');
@@ -97,7 +97,7 @@ describe('the controller in a container', () => {
     await expect.poll(() => lease('composed'), { timeout: READY_MS }).toMatchObject({ term: 2, released: false });
   });
 
-  it('is healthy only as long as a status is kept up to date', async () => {
+  it('is healthy only while it keeps a status up to date', async () => {
     const judged = (...env: string[]) =>
       said(...env, 'second', '/opt/skep/node', '/opt/skep/manifests/docker/healthy.mjs');
     await expect.poll(() => judged(), { timeout: READY_MS }).toMatch(/^leading, \d+ s ago$/);
@@ -142,7 +142,7 @@ describe('the controller under systemd', () => {
       systemctl daemon-reload`);
   });
 
-  it('has a unit in which systemd finds nothing wrong and little exposed', async () => {
+  it('has a unit that systemd verifies and rates with low exposure', async () => {
     expect(await host('systemd-analyze verify skep.service 2>&1')).toBe('');
     const security = await host('systemd-analyze security --no-pager skep.service');
     expect(Number(/Overall exposure level for skep.service: ([\d.]+)/.exec(security)?.[1])).toBeLessThanOrEqual(1.5);
@@ -153,7 +153,7 @@ describe('the controller under systemd', () => {
     ]);
   });
 
-  it('keeps clusters as a user of its own, and ends at once when it is told', async () => {
+  it('manages clusters as a dedicated user, and exits promptly when it is stopped', async () => {
     await host('systemctl start skep');
     const status = () =>
       said('host', '/opt/skep/skep', 'status', 'sim', '-o', 'json', '--status', '/var/lib/skep/status');

@@ -29,7 +29,7 @@ function rclone(): string {
 }
 
 /** A controller backs up a PostgreSQL to S3, which rclone serves from a small disk. */
-describe('a store of S3', () => {
+describe('an S3 repository', () => {
   let c: MovingCluster;
   let node = '';
   let task = '';
@@ -109,7 +109,7 @@ describe('a store of S3', () => {
   }, 900_000);
   afterAll(() => c?.down());
 
-  it('that refuses the key is told of within minutes, and takes the right one at once', async () => {
+  it('that rejects the key is reported within minutes, and accepts the right key immediately', async () => {
     await backUp();
     const failed = await until('the wrong key is told', ({ state }) => state === 'Failed');
     expect(failed.because).toMatch(/signature|denied|forbidden/i);
@@ -120,7 +120,7 @@ describe('a store of S3', () => {
     expect(restore).toMatchObject({ of: 'rows', count: rows });
   });
 
-  it('that falls silent in the middle of a backup stops no database, and gets a whole backup afterwards', async () => {
+  it('that becomes unreachable during a backup stops no database, and gets a complete backup afterwards', async () => {
     const before = await now();
     await addRows();
     // The dump waits for this, so that it has begun and not ended.
@@ -150,7 +150,7 @@ describe('a store of S3', () => {
     expect(await c.engine.inNode(node, 'ps', '-q', '-f', 'name=db')).toBe(task);
   }, 1_800_000);
 
-  it('whose disk is full is told of, and gets the backup when there is room again', async () => {
+  it('whose disk is full is reported, and gets the backup once there is space', async () => {
     const before = await now();
     await addRows();
     // There is room for the lock.
@@ -163,7 +163,7 @@ describe('a store of S3', () => {
     await expectGoodAfter(before);
   });
 
-  it('has keys that nothing of skep shows', async () => {
+  it('has keys that skep never discloses', async () => {
     const shown = JSON.stringify(await c.place.statusOf(NAME)) + c.controller.log();
     for (const secret of Object.values(SECRETS)) expect(shown).not.toContain(secret);
   });

@@ -7,7 +7,7 @@ import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-clus
 const ROUNDS = Number(process.env.SKEP_TEST_SCALING_ROUNDS ?? 1);
 
 /** Reservations are not use: every local node reports all memory of the host, and these tasks sleep. */
-describe('a pool with a range, on real engines', () => {
+describe('an autoscaled pool on real engines', () => {
   let c: KeptCluster;
   const asked: number[] = [];
 
@@ -20,7 +20,7 @@ describe('a pool with a range, on real engines', () => {
   });
 
   it.each(Array.from({ length: ROUNDS }, (_, i) => i + 1))(
-    'has three nodes for three tasks that reserve most of one each, and fewer when they are gone (round %i)',
+    'scales to three nodes for three tasks that each reserve most of a node, and down when they are removed (round %i)',
     async () => {
       await c.whole(2);
       const first = await c.nodes('web');

@@ -32,13 +32,13 @@ describe('checkov', () => {
     report = JSON.parse(stdout);
   });
 
-  it('finds nothing in the shipped templates that has no answer', () => {
+  it('has no unexplained findings in the shipped templates', () => {
     expect(report.summary).toMatchObject({ parsing_errors: 0 });
     expect(report.summary.resource_count).toBeGreaterThan(30);
     expect(report.results.failed_checks).toEqual([]);
   });
 
-  it('is answered in the templates where a finding stays', () => {
+  it('has each accepted finding explained in the templates', () => {
     const stay = report.results.skipped_checks;
     expect(stay.map(({ check_id, resource }) => `${check_id} ${resource.split('.')[1]}`).sort()).toEqual([
       'CKV_AWS_119 Table',
@@ -54,7 +54,7 @@ describe('ruff', () => {
   it.each([
     ['format', '--diff'],
     ['check', '--select', 'E,F,I,B,UP,RUF'],
-  ])('finds nothing to %s in the patches of moto', async (...how) => {
+  ])('finds nothing to %s in the moto patches', async (...how) => {
     const args = [...how, '--line-length', '120', at('test/env/moto_skep.py')];
     const found = run(await program('ruff'), args).then(
       () => 'nothing',

@@ -90,7 +90,7 @@ afterAll(async () => {
   await removeFolder(place);
 });
 
-it('a controller on a server goes on with the clusters of a laptop, and changes nothing in them', async () => {
+it('a controller on a server takes over the clusters from a laptop without changing them', async () => {
   const adopt = `skep adopt deploy@${hosts.addressOf('m1')} --name prod --yes-i-know prod`;
   await on('laptop', `${adopt} && timeout 120 skep run --once --web off`, 'ada');
   const before = await nodes();
@@ -108,7 +108,7 @@ it('a controller on a server goes on with the clusters of a laptop, and changes 
   expect(await nodes()).toBe(before);
 });
 
-it('skep there has the settings and the key of the service, for root and for the group', async () => {
+it("the skep command on the server uses the service's settings and key, for root and for the group", async () => {
   expect(await on('server', 'skep docker prod -- node ls')).toContain('Leader');
   await on('server', `useradd --create-home ada\n${typed('On the server', 2)}`);
   expect(await on('server', 'skep docker prod -- node ls', 'ada')).toContain('Leader');
@@ -118,7 +118,7 @@ it('skep there has the settings and the key of the service, for root and for the
   await expect.poll(statusThere, { timeout: LIMIT_MS }).toContain('"phase": "Ready"');
 });
 
-it('a newer skep goes on with the same nodes', async () => {
+it('an upgraded skep continues with the same nodes', async () => {
   const before = await nodes();
   await on('server', typed('Upgrade the controller', 0));
   await on('server', 'skep wait prod --for Ready --timeout 60s');
@@ -126,14 +126,14 @@ it('a newer skep goes on with the same nodes', async () => {
   expect(await nodes()).toBe(before);
 });
 
-it('it follows the repository', async () => {
+it('the controller follows the git repository', async () => {
   const change = "sed -i 's/name: prod/&\\n  labels: {team: shop}/' clusters/prod.yaml";
   await on('laptop', `${change} && skep validate clusters && git commit -qam Labels && git push -q`, 'ada');
   const seen = () => on('server', 'grep -c team /var/lib/skep/repository/clusters/prod.yaml').catch(String);
   await expect.poll(seen, { timeout: LIMIT_MS }).toBe('1');
 });
 
-it('pipelines find how clusters are on a branch with one commit', async () => {
+it('pipelines read cluster statuses from a branch with one commit', async () => {
   await on('laptop', typed('Publish status files for CI', 0), 'ada');
   const show = 'git fetch -q && git show origin/skep-status:prod.json && git rev-list --count origin/skep-status';
   await expect
@@ -141,7 +141,7 @@ it('pipelines find how clusters are on a branch with one commit', async () => {
     .toMatch(/"phase": "Ready"[\s\S]*\n1$/);
 });
 
-it('people log in to its page, and skep knows them by name', async () => {
+it('users log in to the web page, and skep identifies them by name', async () => {
   await on(
     'server',
     typed('Serve the web UI with HTTPS and a login', 0, {

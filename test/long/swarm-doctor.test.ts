@@ -41,7 +41,7 @@ afterAll(async () => {
   await place?.remove();
 });
 
-it('finds a closed port between servers that are in no swarm yet, and what it says opens it', async () => {
+it('the doctor finds a closed port between servers that are not in a swarm yet, and its advice opens it', async () => {
   await on('charlie')('iptables -I INPUT -p tcp --dport 7946 -j DROP');
   const closed = await examine(...NAMES);
   expect(closed).toEqual({
@@ -53,7 +53,7 @@ it('finds a closed port between servers that are in no swarm yet, and what it sa
   expect(await examine(...NAMES)).toEqual({ code: 0, said: expect.stringContaining('answer the others') });
 }, 600_000);
 
-describe('in a swarm', () => {
+describe('the doctor in a swarm', () => {
   beforeAll(async () => {
     await hosts.makeSwarm(3);
     await hosts.docker('alpha', 'network', 'create', '--driver=overlay', 'shop');
@@ -69,7 +69,7 @@ describe('in a swarm', () => {
     await new Promise((go) => setTimeout(go, SETTLED_MS));
   }, 600_000);
 
-  it('finds a way and a neighbour that are gone, and puts both back without a restart', async () => {
+  it('finds missing FDB and neighbor entries, and restores both without a restart', async () => {
     expect(await examine()).toEqual({ code: 0, said: expect.stringContaining('1 service found by name') });
     const table = await tableOn('alpha');
     const inTable = (line: string) => on('alpha')(`nsenter --net=/var/run/docker/netns/${table} ${line}`);

@@ -103,7 +103,7 @@ describe('a manager that Auto Scaling terminates', { timeout: BUSY * LIMIT_MS },
     await Promise.all([engine?.down(), store?.end(), scaling?.close()]);
   });
 
-  it('says so and keeps the hook, and stays in raft while nobody could take its place', async () => {
+  it('reports the termination and extends the hook, and stays in Raft while it has no replacement', async () => {
     const service = ['--replicas', '4', '--no-resolve-image', '--detach', SERVICE_IMAGE, 'sleep', '100000'];
     await engine.inNode(HERE, 'service', 'create', '--name', 'app', '--stop-grace-period', '1s', ...service);
     await eventually('it runs there', 60_000, async () => (await runningTasks(engine, HERE, 'app')).includes(GOING));
@@ -127,7 +127,7 @@ describe('a manager that Auto Scaling terminates', { timeout: BUSY * LIMIT_MS },
     expect(actions()).not.toContain('CompleteLifecycleAction');
   });
 
-  it('is drained, leaves, and only then lets itself be terminated, by its own instance alone', async () => {
+  it('is drained and leaves, and only then completes the hook, from its own instance only', async () => {
     const drain = { availability: 'drain', labels: {} } as const;
     const drained = async () => swarm.setNode(ref, HERE, await memberOf(GOING), drain, signal);
     // Who planned before the manager went by itself plans again.

@@ -15,7 +15,7 @@ import { PROXMOX_TOKEN, type ProxmoxStandIn, startProxmox } from '../support/pro
  * Needs `terraform` or `tofu` in the PATH, and the providers of the modules: from the registry, or from where the file in
  * TF_CLI_CONFIG_FILE says. With SKEP_TEST_RECORD=1 it writes the tapes of test/process/modules.test.ts.
  */
-describe('modules that come with skep, with their real providers', { timeout: 600_000 }, () => {
+describe('the bundled modules, with their real providers', { timeout: 600_000 }, () => {
   const isRecording = process.env.SKEP_TEST_RECORD === '1';
   const { TF_CLI_CONFIG_FILE = '' } = process.env;
   const command = execFileSync('/bin/sh', ['-c', 'command -v tofu || command -v terraform'], {
@@ -88,12 +88,12 @@ describe('modules that come with skep, with their real providers', { timeout: 60
     },
   );
 
-  it('proxmox pulls the plug of a machine that is deleted, since it may hang', () => {
+  it('proxmox powers off a machine that is deleted, because a shutdown may hang', () => {
     expect(proxmox.asked.filter((asked) => asked.endsWith('/status/stop'))).toHaveLength(1);
     expect(proxmox.asked.filter((asked) => asked.endsWith('/status/shutdown'))).toEqual([]);
   });
 
-  it('are noted as tried', () => {
+  it('are recorded as tested in tried.json', () => {
     const tried = Object.fromEntries(['hetzner', 'proxmox'].map((module) => [module, codeOf(module)]));
     const file = new URL('../programs/modules/tried.json', import.meta.url);
     if (isRecording) writeFileSync(file, `${JSON.stringify(tried, null, 2)}\n`);

@@ -12,7 +12,7 @@ const ROUNDS = Number(process.env.SKEP_TEST_TOFU_ROUNDS ?? 20);
  * Needs `tofu` in the PATH, and its provider kreuzwerker/docker: from the registry, or from where the file in
  * TF_CLI_CONFIG_FILE says.
  */
-describe('the program tofu with a real OpenTofu', { timeout: 600_000 }, () => {
+describe('the tofu plugin with a real OpenTofu', { timeout: 600_000 }, () => {
   let engine: RealEngine;
   let real: { command: string; env: Record<string, string> };
   beforeAll(async () => {
@@ -53,7 +53,7 @@ describe('the program tofu with a real OpenTofu', { timeout: 600_000 }, () => {
     expect(await known(module)).not.toContain('docker_container.machine');
   }
 
-  it('makes what is asked for at once in one run, and deletes it so', async () => {
+  it('creates concurrently requested machines in one run, and deletes them in one run', async () => {
     const module = layModule(null, real);
     await listed(module);
     const names = ['one', 'two', 'three'];
@@ -65,7 +65,7 @@ describe('the program tofu with a real OpenTofu', { timeout: 600_000 }, () => {
     await clear(module);
   });
 
-  it('has one machine after a kill -9 at any moment of OpenTofu, once it is asked for again', async () => {
+  it('has exactly one machine after OpenTofu is killed at any point and the request is retried', async () => {
     const module = layModule(null, real);
     await listed(module);
     const moments = { before: 0, between: 0, after: 0 };
@@ -89,7 +89,7 @@ describe('the program tofu with a real OpenTofu', { timeout: 600_000 }, () => {
     expect(moments.between).toBeGreaterThan(0);
   });
 
-  it('lets OpenTofu end its work when only the program is killed', async () => {
+  it('lets OpenTofu finish if only the plugin is killed', async () => {
     const module = layModule(null, real);
     await listed(module);
     const run = module.start(creation('one'));
@@ -104,7 +104,7 @@ describe('the program tofu with a real OpenTofu', { timeout: 600_000 }, () => {
   it.each([
     { when: 'as soon as the machine is listed', filter: {}, noted: '' },
     { when: 'when the machine runs', filter: { status: ['running'] }, noted: '"one"' },
-  ])('ends in good order with SIGTERM $when, and has one machine when it is asked again', async ({ filter, noted }) => {
+  ])('shuts down gracefully on SIGTERM $when, and has exactly one machine after a retry', async ({ filter, noted }) => {
     const module = layModule(null, real);
     await listed(module);
     const run = module.start(creation('one'));

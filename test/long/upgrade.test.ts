@@ -130,7 +130,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
   });
 
   it.each(ROLLS.map((points) => ({ points, at: points.join(', ') })))(
-    `${UNTOUCHED}, after kill -9 of the controller at $at; nothing is done twice, also when a standby takes over`,
+    `${UNTOUCHED}, after kill -9 of the controller at $at; nothing is done twice, even if a standby takes over`,
     async ({ points }) => {
       const made = followContainers(`kept-${c.name}`, c.name, 'create');
       const gone = followContainers(`kept-${c.name}`, c.name, 'destroy');
@@ -164,7 +164,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
     return standby;
   }
 
-  it('a worker and the leader are killed on the way: it comes back without a human', async () => {
+  it('recover automatically if a worker and the leader are killed during the upgrade', async () => {
     await begin();
     await c.until('the canary lives', (f) =>
       f.status.nodes.some((n) => n.name.includes('-managers-') && !before.includes(n.name)),

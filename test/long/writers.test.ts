@@ -114,7 +114,7 @@ describe('two controllers on two hosts', { timeout: 120_000 + ROUNDS * 4 * TAKEO
     return { writes, late, lateInTable, terms: new Set(writes.map(({ term }) => term)).size - 1 };
   }
 
-  it(`never write at once, in ${ROUNDS} rounds of faults`, async () => {
+  it(`never write concurrently, in ${ROUNDS} rounds of faults`, async () => {
     const random = seededRandom(Number(process.env.SKEP_TEST_SEED ?? 7));
     /** Of each kind, how long it took until somebody wrote again, s, in the order of the rounds. */
     const met = new Map<Kind, string[]>(KINDS.map((kind) => [kind, []]));
@@ -156,7 +156,7 @@ describe('two controllers on two hosts', { timeout: 120_000 + ROUNDS * 4 * TAKEO
     expect(new Set(late.map(({ connection }) => connection)).size, told(late)).toBe(late.length);
   });
 
-  it('write what is listed, and tell each event under a key of its own', () => {
+  it('make only the listed writes, and emit each event with a unique key', () => {
     const page = readFileSync(new URL('../providers/two-writers.md', import.meta.url), 'utf8');
     const toDocker = both.ledger.writes.filter(isToDocker).map(({ what }) => what);
     expect([...new Set(toDocker)].filter((what) => !page.includes(`| \`${what}\` |`))).toEqual([]);

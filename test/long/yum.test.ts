@@ -60,7 +60,7 @@ describe('user data for Amazon Linux', () => {
     await place?.remove();
   });
 
-  it('installs Docker with yum on the image that stands for its own, by a script and by cloud-config', async () => {
+  it('installs Docker with yum on the substitute image, from a script and from cloud-config', async () => {
     const template = join(place.specs, 'web.yaml');
     await writeFile(template, TEMPLATE);
     const env = { DOCKER_HOST: engine.dockerHost, SKEP_STATE: place.state };

@@ -41,7 +41,7 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
       run('sh', ['-c', line], { cwd: place, env: { ...env, ...more } });
   };
 
-  it('has a controller that makes what somebody declares', async () => {
+  it('runs a controller that creates a declared cluster', async () => {
     expect(await readdir(join(place, 'node_modules/skep/programs'))).toContain('docker.js');
     const type = typing();
     await type('skep create one --provider simulated --set spec.simulated.bootTime=100ms');
@@ -74,7 +74,7 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
   });
 
   it.runIf(LONG && existsSync(join(HEADERS, 'include')))(
-    'says on the newest Node what that lacks, and works then',
+    'prints how to build the missing native module on the latest Node.js, and then works',
     async () => {
       const type = typing(dirname(NEWEST_NODE));
       await type('skep create two --provider simulated --set spec.simulated.bootTime=100ms');

@@ -21,13 +21,13 @@ function ask(path: string, request: object) {
   return JSON.parse(execFileSync('/bin/sh', ['-c', shell], { input, env: { PATH: path }, encoding: 'utf8' }));
 }
 
-it('says that there is no docker', () => {
+it('the docker plugin reports a missing docker command', () => {
   expect(ask(aFolder(), { do: 'list' })).toEqual({
     error: { kind: 'refused', message: expect.stringContaining('docker cannot be run here') },
   });
 });
 
-it('gives a machine a private key that only root reads, and leaves its other folders open', () => {
+it('the docker plugin gives a machine a private key that only root can read, and leaves other directories readable', () => {
   const folder = aFolder();
   // An engine that only copies. test/real/cloud.test.ts has a real one.
   const copy = `[ "$1" != cp ] || cp -Rp "$2" "${folder}/machine"`;
@@ -41,7 +41,7 @@ it('gives a machine a private key that only root reads, and leaves its other fol
   expect([modeOf(), modeOf('lib')]).toEqual([0o755, 0o755]);
 });
 
-it('wants to be asked again while another request has the name, and there is no container yet', () => {
+it('the docker plugin asks for a retry while another request holds the name and the container does not exist yet', () => {
   const folder = aFolder();
   const create = '[ "$1" != create ] || { echo "Conflict. The container name is already in use" >&2; exit 1; }';
   const none = '[ "$1" != container ] || { echo No such container >&2; exit 1; }';
@@ -51,7 +51,7 @@ it('wants to be asked again while another request has the name, and there is no 
 });
 
 it.each(['Cannot connect to the Docker daemon', 'failed to connect to the docker API'])(
-  'wants to be asked again while no engine answers: %s',
+  'the docker plugin asks for a retry while the engine is unreachable: %s',
   (said) => {
     const folder = aFolder();
     writeFileSync(join(folder, 'docker'), `#!/bin/sh\necho ${said} >&2; exit 1\n`, { mode: 0o755 });

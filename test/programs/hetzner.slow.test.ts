@@ -30,7 +30,7 @@ const on = (act: 'delete' | 'start', id: number | string): Request => ({
   machine: { id: String(id), name: '' },
 });
 
-describe('the program hetzner', () => {
+describe('the hetzner plugin', () => {
   let cloud: StandIn;
   const never = new AbortController().signal;
 
@@ -62,7 +62,7 @@ describe('the program hetzner', () => {
   const count = () =>
     [cloud.servers, cloud.networks, cloud.firewalls, cloud.placement_groups].map(({ length }) => length);
 
-  it('makes a server in a network of its cluster, behind a firewall that lets only ssh in', async () => {
+  it("creates a server in its cluster's network, behind a firewall that allows only SSH", async () => {
     const answer = await ask(create());
     const [server] = cloud.servers;
     expect(answer).toEqual({ done: { id: String(server?.id) } });
@@ -78,7 +78,7 @@ describe('the program hetzner', () => {
     expect(count()).toEqual([1, 1, 1, 0]);
   });
 
-  it('tells what can be ordered where, and what that costs with an address and taxes', async () => {
+  it('reports the server types per location, with prices that include an IP address and taxes', async () => {
     const answer = await ask({ do: 'about' });
     if (!('about' in answer)) throw new Error(JSON.stringify(answer));
     const { sizeIn, sizes, zones, zone, networks, imageIn, images } = answer.about;
@@ -96,7 +96,7 @@ describe('the program hetzner', () => {
     expect(one?.perMonth).toBeCloseTo((6 + 0.5) * 1.19, 3);
   });
 
-  it('makes one network for machines that are made at once, and spreads managers over hosts', async () => {
+  it('creates one network for concurrently created machines, and spreads managers across hosts', async () => {
     const names = ['a', 'b', 'c'].map((zone) => `prod-managers-${zone}`);
     const answers = await Promise.all(names.map((name) => ask(create(name, 'managers'))));
     expect(answers).toEqual(answers.map(() => ({ done: { id: expect.any(String) } })));
@@ -104,14 +104,14 @@ describe('the program hetzner', () => {
     expect(new Set(cloud.servers.map(({ private_net }) => JSON.stringify(private_net).slice(0, 16))).size).toBe(1);
   });
 
-  it('makes no machine twice that is asked for at once, or again', async () => {
+  it('creates no duplicates for concurrent or repeated requests', async () => {
     const answers = await Promise.all([ask(create()), ask(create())]);
     expect(new Set([...answers, await ask(create())].map((each) => JSON.stringify(each))).size).toBe(1);
     expect(count()).toEqual([1, 1, 1, 0]);
   });
 
   it.each(['lost', 'killed'] as const)(
-    'makes one machine when it is %s after any of its requests, and asked again',
+    'creates one machine if it is %s after any of its requests and then retried',
     async (how) => {
       const all = [cloud.servers, cloud.networks, cloud.firewalls, cloud.placement_groups];
       let isOver = false;
@@ -135,7 +135,7 @@ describe('the program hetzner', () => {
     120_000,
   );
 
-  it('lists the servers of every owner from all pages, also while one of them is deleted', async () => {
+  it('lists the servers of every owner from all pages, even while one is being deleted', async () => {
     await ask(create());
     const [first] = cloud.servers;
     for (let id = 1; id <= 110; id++)
@@ -156,15 +156,15 @@ describe('the program hetzner', () => {
   });
 
   it.each<[string, Fault, object]>([
-    ['no room', [412, 'resource_unavailable'], { kind: 'full' }],
-    ['no host that is free', [422, 'placement_error'], { kind: 'full' }],
+    ['no capacity', [412, 'resource_unavailable'], { kind: 'full' }],
+    ['no free host', [422, 'placement_error'], { kind: 'full' }],
     ['too many requests', [429, 'rate_limit_exceeded'], { kind: 'busy', retryAfterMs: 60_000 }],
-    ['another action', [423, 'locked'], { kind: 'busy' }],
+    ['a concurrent action', [423, 'locked'], { kind: 'busy' }],
     ['a conflict', [409, 'conflict'], { kind: 'busy' }],
-    ['a fault of the API', [500, 'server_error'], { kind: 'busy' }],
-    ['a limit of the project', [403, 'resource_limit_exceeded'], { kind: 'refused' }],
-    ['a token that may only read', [401, 'token_readonly'], { kind: 'denied' }],
-  ])('tells %s by its kind', async (_, fault, error) => {
+    ['an internal API error', [500, 'server_error'], { kind: 'busy' }],
+    ['a project limit', [403, 'resource_limit_exceeded'], { kind: 'refused' }],
+    ['a read-only token', [401, 'token_readonly'], { kind: 'denied' }],
+  ])('returns the right error kind for %s', async (_, fault, error) => {
     cloud.fault = (asked) => (asked === 'POST /servers' ? fault : null);
     expect(await ask(create())).toMatchObject({ error });
     expect(cloud.servers).toEqual([]);
@@ -174,26 +174,26 @@ describe('the program hetzner', () => {
     [{ image: 'debian-13' }, 'machine.type is missing'],
     [{ type: 'cx33', image: 'debian-13', disk: 3 }, 'machine.disk is unknown'],
     [{ type: 'cx99', image: 'debian-13' }, 'cx99 not found'],
-  ])('refuses the settings %j and names what is wrong', async (settings, message) => {
+  ])('rejects the settings %j and reports what is wrong', async (settings, message) => {
     const error = { kind: 'refused', message: expect.stringContaining(message) };
     expect(await ask(create(), { settings })).toMatchObject({ error });
   });
 
-  it('says that there is no room where a type is not sold, so that skep tries the next zone', async () => {
+  it('reports no capacity where a type is not offered, so that skep tries the next zone', async () => {
     const message = 'cpx21 in nbg1: unsupported location for server type (invalid_input)';
     const settings = { type: 'cpx21', image: 'debian-13' };
     expect(await ask(create(), { settings })).toMatchObject({ error: { kind: 'full', message } });
   });
 
-  it.each([4711, '4711'])('takes the id of an image of your own: %j', async (image) => {
+  it.each([4711, '4711'])('accepts the ID of a custom image: %j', async (image) => {
     expect(await ask(create(), { settings: { type: 'cx33', image } })).toHaveProperty('done');
   });
 
-  it('refuses a location that does not exist', async () => {
+  it('rejects a location that does not exist', async () => {
     expect(await ask(create('x', 'web', 'moon'))).toMatchObject({ error: { message: 'there is no location moon' } });
   });
 
-  it('deletes only what its owner has, and is content when that is gone', async () => {
+  it("deletes only its owner's servers, and succeeds if the server is already deleted", async () => {
     await ask(create());
     const id = String(cloud.servers[0]?.id);
     expect(await ask(on('delete', id), { owner: 'you' })).toMatchObject({ error: { kind: 'refused' } });
@@ -203,7 +203,7 @@ describe('the program hetzner', () => {
     expect(await ask(on('delete', id))).toEqual({ done: { id: null } });
   });
 
-  it('takes no thing of somebody else for its own', async () => {
+  it('does not adopt resources that belong to others', async () => {
     cloud.networks.push({ id: 7, name: 'skep-prod', labels: {} });
     expect(await ask(create())).toMatchObject({
       error: { kind: 'refused', message: expect.stringContaining('skep-prod') },
@@ -212,7 +212,7 @@ describe('the program hetzner', () => {
     expect(cloud.networks).toHaveLength(1);
   });
 
-  it('switches a server on', async () => {
+  it('powers a server on', async () => {
     await ask(create());
     const server = cloud.servers[0] as StandIn['servers'][number];
     server.status = 'off';
@@ -221,7 +221,7 @@ describe('the program hetzner', () => {
     expect(await machines()).toMatchObject([{ state: 'running' }]);
   });
 
-  it('removes network, firewall and groups at the end, and not while something uses them', async () => {
+  it('removes the network, firewall and placement groups at the end, but not while they are in use', async () => {
     await ask(create('prod-managers-a', 'managers'));
     expect(await ask(END)).toMatchObject({ error: { kind: 'busy' } });
     await ask(on('delete', cloud.servers[0]?.id ?? 0));
@@ -234,7 +234,7 @@ describe('the program hetzner', () => {
     expect(count()).toEqual([0, 0, 0, 0]);
   });
 
-  it('reads its token from a file too, and tells it to nobody else', async () => {
+  it('can read its token from a file, and never discloses it', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-token-'));
     onTestFinished(() => removeFolder(folder));
     const file = join(folder, 'token');

@@ -19,7 +19,7 @@ function aSocket(): string {
 const answersTo = (requests: readonly Request[], by: string) =>
   new Map(requests.map((each) => [each, `${each.name} by ${by}`]));
 
-it('one process does what others ask for meanwhile', async () => {
+it('one tofu process handles the requests that others submit meanwhile', async () => {
   const path = aSocket();
   const first = together(path, { name: 'one' }, async (take) => {
     await expect.poll(() => take()).toHaveLength(3);
@@ -31,7 +31,7 @@ it('one process does what others ask for meanwhile', async () => {
   expect(await Promise.all([first, ...others])).toEqual(['one', 'two', 'three'].map((name) => `${name} by the first`));
 });
 
-it('what the first process did not take is done by the next', async () => {
+it('the next tofu process handles the requests that the first did not take', async () => {
   const path = aSocket();
   const first = together(path, { name: 'one' }, async (take) => {
     const taken = take();
@@ -42,7 +42,7 @@ it('what the first process did not take is done by the next', async () => {
   expect(await Promise.all([first, second])).toEqual(['one by the first', 'two by the second']);
 });
 
-it('a process that failed leaves its work to the next', async () => {
+it('a failed tofu process leaves its work to the next', async () => {
   const path = aSocket();
   const first = together(path, { name: 'one' }, async (take) => {
     await expect.poll(() => take()).toHaveLength(2);
@@ -55,7 +55,7 @@ it('a process that failed leaves its work to the next', async () => {
   ]);
 });
 
-it('the socket of a killed process stops nobody', async () => {
+it('the socket of a killed tofu process does not block others', async () => {
   const path = aSocket();
   // A file that nobody listens on refuses like the socket of a dead process.
   writeFileSync(path, '');

@@ -32,7 +32,7 @@ const rows = Object.entries(PASSED_IN).flatMap(([kind, suites]) =>
   Object.entries(suites).flatMap(([suite, file]) => (file === null ? [] : { kind, suite, file })),
 );
 
-it.each(rows)('$kind passes the suite of its $suite port: $file', ({ suite, file }) => {
+it.each(rows)('$kind runs the conformance suite for its $suite port: $file', ({ suite, file }) => {
   const text = readFileSync(new URL(`../${file}.test.ts`, import.meta.url), 'utf8');
   expect(text).toContain(`${suite}Conformance(`);
 });

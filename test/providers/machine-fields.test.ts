@@ -145,7 +145,7 @@ const rows = KINDS.flatMap((kind) => {
 
 describe('a machine', () => {
   it.each(rows)(
-    'on $kind is made from $field, and replaced when that changes',
+    'on $kind is created from $field, and replaced when it changes',
     async ({ kind, field, path, value }) => {
       const cloud = { program: 'docker', pools: { web: {} } };
       const usual = anAwsSpec({}, { provider: kind, cloud, workers: [{ name: 'web', count: 1, machine: {} }] });

@@ -49,8 +49,8 @@ function aWatch(say: Say = () => ({}), tell = (all: SwarmNetworks): SwarmNetwork
   return { clock, asked, news, machines, see, live, watch };
 }
 
-describe('the look at networks beside the passes', () => {
-  it('asks each server for its address first, and then for its ways', async () => {
+describe('the background network check', () => {
+  it('asks each server for its address first, and then probes its paths', async () => {
     const { see, live, asked, news } = aWatch();
     expect(see()).toEqual({ asked: [], faults: [] });
     expect(await live(5_000)).toEqual({ asked: NAMES, faults: [] });
@@ -58,7 +58,7 @@ describe('the look at networks beside the passes', () => {
     expect(news).toHaveLength(1);
   });
 
-  it('comes with each routine pass while all is well, also with one that is early', async () => {
+  it('runs with each routine reconciliation while the network is healthy, even an early one', async () => {
     const { see, clock, asked } = aWatch();
     for (let pass = 0; pass < 5; pass += 1) {
       see();
@@ -68,13 +68,13 @@ describe('the look at networks beside the passes', () => {
     expect(asked.length / NAMES.length).toBe(6);
   });
 
-  it('does not come with each pass when those are many', async () => {
+  it('does not run with each reconciliation when they are frequent', async () => {
     const { live, asked } = aWatch();
     await live(5 * 60_000);
     expect(asked.length / NAMES.length).toBe(8);
   });
 
-  it('finds no fault where checks cannot run, and reports a timeout only after three looks', async () => {
+  it('finds no fault where checks cannot run, and reports a timeout only after three rounds', async () => {
     const { live } = aWatch((machine) => (machine === 'w1' ? null : noFindings('not-root')));
     const lasting = { m1: noFindings('not-root').unknown, w2: noFindings('not-root').unknown };
     expect((await live(10_000))?.skipped).toEqual(lasting);
@@ -82,12 +82,12 @@ describe('the look at networks beside the passes', () => {
     expect(await live(120_000)).toEqual({ asked: NAMES, faults: [], skipped });
   });
 
-  it('does not count a server as asked while its probes return no result', async () => {
+  it('does not count a server as checked while its probes return no result', async () => {
     const { live } = aWatch((machine) => (machine === 'w1' ? noFindings('no-result') : {}));
     expect((await live(10_000))?.asked).toEqual(['m1', 'w2']);
   });
 
-  it('asks a server again that did not answer, before it counts as asked', async () => {
+  it('retries an unreachable server before it counts as checked', async () => {
     let isSilent = true;
     const { live, see } = aWatch((machine) => (machine === 'w1' && isSilent ? null : {}));
     expect((await live(10_000))?.asked).toEqual(['m1', 'w2']);
@@ -96,19 +96,19 @@ describe('the look at networks beside the passes', () => {
     expect(see()?.faults).toEqual([]);
   });
 
-  it('waits only for three looks where no way can be asked for: the swarm has no ingress network', async () => {
+  it('waits only three rounds if no path can be probed because the swarm has no ingress network', async () => {
     const { live } = aWatch(undefined, (all) => ({ ...all, networks: all.networks.filter((one) => !one.isIngress) }));
     expect((await live(40_000))?.asked).toEqual(NAMES);
   });
 
-  it('asks a server again whose Docker has no namespaces yet', async () => {
+  it('retries a server whose Docker has no network namespaces yet', async () => {
     const early = { ...noFindings('no-result'), isEarly: true } as const;
     const { live } = aWatch((machine) => (machine === 'w1' ? early : {}));
     expect((await live(10_000))?.asked).toEqual(['m1', 'w2']);
     expect((await live(30_000))?.asked).toEqual(NAMES);
   });
 
-  it('takes nobody for asked because the managers failed once, and everybody after three times', async () => {
+  it('counts no server as checked after the managers fail once, and all servers after three failures', async () => {
     const { live } = aWatch(undefined, () => {
       throw new Error('the swarm does not have a leader');
     });
@@ -116,7 +116,7 @@ describe('the look at networks beside the passes', () => {
     expect((await live(30_000))?.asked).toEqual(NAMES);
   });
 
-  it('comes again soon when no manager was there yet', async () => {
+  it('runs again soon if there was no manager yet', async () => {
     let isThere = false;
     const { live } = aWatch(undefined, (all) => (isThere ? all : null));
     await live(5_000);
@@ -124,7 +124,7 @@ describe('the look at networks beside the passes', () => {
     expect((await live(15_000))?.asked).toEqual(NAMES);
   });
 
-  it('forgets what a server said before its engine was upgraded, and asks it at once', async () => {
+  it("discards a server's results from before an engine upgrade, and checks it immediately", async () => {
     const { live, machines, see, asked } = aWatch();
     await live(20_000);
     const newer = machines.map((one) =>
@@ -136,7 +136,7 @@ describe('the look at networks beside the passes', () => {
     expect(asked).toContain('w1 2');
   });
 
-  it('goes on after a look that could not be made', async () => {
+  it('continues after a failed round', async () => {
     let isBroken = true;
     const { live } = aWatch(() => {
       if (isBroken) throw new Error('a fault of this test');

@@ -158,7 +158,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await place?.remove();
   });
 
-  it('is made: stacks, groups that nobody else changes, managers and workers in one swarm', async () => {
+  it('is created with stacks, groups that only skep changes, and managers and workers in one swarm', async () => {
     await commit();
     await whole(NODES);
     await expectWhole({ managers: MANAGERS, web: WORKERS });
@@ -170,12 +170,12 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     swarm = await inNode(await manager(), 'info', '-f', '{{.Swarm.Cluster.ID}}');
   });
 
-  it.runIf(LONG)('keeps a compose stack deployed, through a manager that lets it in by ssh', async () => {
+  it.runIf(LONG)('keeps a Compose stack deployed, over SSH to a manager', async () => {
     await deployed('1');
     await deployed('2');
   });
 
-  it.runIf(LONG)('says within a minute which step of a boot failed, and what was said last', async () => {
+  it.runIf(LONG)('reports the failed boot step and its last output within a minute', async () => {
     const { status, afterMs } = await (failedBoot ?? untilSaid());
     const [node] = status.nodes;
     expect(node?.message).toBe('its boot failed at "agent": sha256sum: WARNING: 1 computed checksum did NOT match');
@@ -186,26 +186,23 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await place.untilPhase('broken', 'Deleted', LIMIT_MS);
   });
 
-  it.runIf(LONG)(
-    'installs the engine that is declared on a bare image, from a repository of Docker, and pins it',
-    async () => {
-      await place.until('bare', 'whole', ({ status }) => status.phase === 'Ready', LIMIT_MS);
-      const [machine = ''] = await idsOf('bare', 'managers');
-      expect(await inNode(machine, 'version', '-f', '{{.Server.Version}}')).toMatch(/^20\.10\.24/);
-      const run = (...args: string[]) => account.engine.docker('exec', machine, ...args);
-      expect(await run('systemctl', 'show', 'docker', '--property=Environment')).toContain(
-        'GRPC_ENFORCE_ALPN_ENABLED=false',
-      );
-      expect(await run('apt-mark', 'showhold')).toBe('containerd.io\ndocker-ce\ndocker-ce-cli');
-      expect(await run('cat', '/etc/apt/sources.list.d/docker.list')).toContain(
-        'https://download.docker.com/linux/debian',
-      );
-      await place.uncommit('bare.yaml');
-      await place.untilPhase('bare', 'Deleted', LIMIT_MS);
-    },
-  );
+  it.runIf(LONG)('installs the declared engine on a bare image from a Docker repository, and pins it', async () => {
+    await place.until('bare', 'whole', ({ status }) => status.phase === 'Ready', LIMIT_MS);
+    const [machine = ''] = await idsOf('bare', 'managers');
+    expect(await inNode(machine, 'version', '-f', '{{.Server.Version}}')).toMatch(/^20\.10\.24/);
+    const run = (...args: string[]) => account.engine.docker('exec', machine, ...args);
+    expect(await run('systemctl', 'show', 'docker', '--property=Environment')).toContain(
+      'GRPC_ENFORCE_ALPN_ENABLED=false',
+    );
+    expect(await run('apt-mark', 'showhold')).toBe('containerd.io\ndocker-ce\ndocker-ce-cli');
+    expect(await run('cat', '/etc/apt/sources.list.d/docker.list')).toContain(
+      'https://download.docker.com/linux/debian',
+    );
+    await place.uncommit('bare.yaml');
+    await place.untilPhase('bare', 'Deleted', LIMIT_MS);
+  });
 
-  it.runIf(LONG)('grows by a worker and by a pool, and shrinks', async () => {
+  it.runIf(LONG)('scales up by a worker and by a pool, and scales down', async () => {
     await commit({ workers: { web: 3, batch: 1 } });
     await whole(NODES + 2);
     await expectWhole({ managers: 3, web: 3, batch: 1 });
@@ -216,7 +213,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     );
   });
 
-  it.runIf(LONG)('is mended when somebody changes parameters, sizes and processes behind its back', async () => {
+  it.runIf(LONG)('is repaired after manual changes to parameters, sizes and processes', async () => {
     const before = [await ids('managers'), await ids('web')];
     const stack = `skep-${NAME}-Pool-web`;
     const group = ['--auto-scaling-group-name', stack];
@@ -243,7 +240,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     expect(await ids('managers')).toEqual(before[0]);
   });
 
-  it.runIf(LONG)('is healed of a worker that was terminated', async () => {
+  it.runIf(LONG)('replaces a terminated worker', async () => {
     const since = now();
     const [victim = ''] = await ids('web');
     await account.aws('ec2', 'terminate-instances', '--instance-ids', victim);
@@ -255,7 +252,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   });
 
   it.runIf(LONG)(
-    'has a worker that Auto Scaling terminates drained when another serves; it leaves, and is let go by its agent',
+    'drains a worker that Auto Scaling terminates once its replacement is ready, and its agent completes the hook',
     async () => {
       const [id = ''] = await ids('web');
       await takeAway(id);
@@ -265,7 +262,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     },
   );
 
-  it.runIf(LONG)('lets such a worker go itself where agent and engine are dead', async () => {
+  it.runIf(LONG)('completes the hook of such a worker itself if the agent and the engine are dead', async () => {
     const [id = ''] = await ids('web');
     await account.engine.docker('exec', id, 'systemctl', 'stop', 'skep-agent', 'docker.socket', 'docker');
     await takeAway(id);
@@ -275,7 +272,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     );
   });
 
-  it('is replaced node by node by another instance type, under a service that runs on', async () => {
+  it('is rolled to another instance type node by node, while a service keeps running', async () => {
     const how = ['--constraint', 'node.labels.skep.pool==web', '--update-order', 'start-first', '--replicas', '2'];
     const more = ['--label', 'skep.drain=surge', '--no-resolve-image', '--detach'];
     const create = ['service', 'create', '--name', 'app', ...how, ...more, SERVICE_IMAGE, 'sleep', '100000'];
@@ -303,7 +300,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     }
   });
 
-  it('has no token of managers in its table', async () => {
+  it('has no manager join token in its table', async () => {
     const [worker, own] = await Promise.all(
       ['worker', 'manager'].map(async (role) => inNode(await manager(), 'swarm', 'join-token', '-q', role)),
     );
@@ -312,7 +309,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     expect(texts.filter((text) => text.includes(worker ?? ''))).not.toEqual([]);
   });
 
-  it('goes with its document, and nothing of it is left', async () => {
+  it('is deleted with its spec, and leaves nothing behind', async () => {
     await place.uncommit('prod.yaml');
     await place.untilPhase(NAME, 'Deleted', LIMIT_MS);
     expect(await stacksOf(account, NAME)).toEqual([]);

@@ -10,7 +10,7 @@ const PROGRAMS = {
 };
 
 /** Backups on one real engine. Scripts stand for PostgreSQL's programs: `databases.test.ts` has the real ones. */
-describe('backups on an engine', () => {
+describe('a backup on a real engine', () => {
   let bench: BackupBench;
   let docker: BackupBench['docker'];
   /** `dump`: the shell script that stands for `pg_dumpall`. */
@@ -30,7 +30,7 @@ describe('backups on an engine', () => {
   });
   afterAll(() => bench?.down());
 
-  it('has the whole dump, which restic itself reads, and shows no secret', async () => {
+  it('contains the complete dump, is readable by restic itself, and discloses no secret', async () => {
     await database('shop_db', 'seq 1 5000');
     const { problem, made, backups } = await bench.work('shop_db', { kind: 'backup', way: 'postgres' });
     expect(problem).toBeNull();
@@ -42,13 +42,13 @@ describe('backups on an engine', () => {
     expect(await bench.look()).toEqual({ ok: true, value: null });
   });
 
-  it("gives the task's programs its password, and neither root's rights nor the keys of the store", async () => {
+  it("gives the task's tools their password, but neither root privileges nor the repository keys", async () => {
     const tells = 'echo "$(id -u) $PGPASSWORD [$RESTIC_PASSWORD]" >&2; exit 1';
     await database('plain_db', tells, '-e', 'POSTGRES_PASSWORD_FILE=/password');
     expect(await bench.work('plain_db', { kind: 'backup', way: 'postgres' })).toEqual({ problem: '65533 hidden []' });
   });
 
-  it('keeps nothing of a dump that fails, or whose task is killed', async () => {
+  it('saves nothing if the dump fails or its task is killed', async () => {
     await database('bad_db', 'seq 1 5000; echo no such role >&2; exit 1');
     expect(await bench.work('bad_db', { kind: 'backup', way: 'postgres' })).toEqual({ problem: 'no such role' });
     await database('cut_db', 'seq 1 5000; exec sleep 1000');
@@ -61,7 +61,7 @@ describe('backups on an engine', () => {
     expect(await bench.restic('snapshots', '--json', '--host', 'bad_db', '--host', 'cut_db')).toBe('[]');
   });
 
-  it('has the volumes of a task with their owners, and forgets what it is told', async () => {
+  it('contains the volumes of a task with their ownership, and can be forgotten on request', async () => {
     await bench.task(
       'files',
       '-v',
@@ -80,7 +80,7 @@ describe('backups on an engine', () => {
     expect(left).toEqual({ problem: null, backups: [second.made] });
   });
 
-  it('restores files while nobody uses them, and brings back what was there', async () => {
+  it('restores files while they are not in use, and can undo the restore', async () => {
     await docker(
       'run',
       '--rm',
@@ -127,7 +127,7 @@ describe('backups on an engine', () => {
     await docker('unpause', 'store');
   });
 
-  it('says in one sentence why it could not begin', async () => {
+  it('reports in one sentence why it could not start', async () => {
     expect((await bench.work('gone', { kind: 'backup', way: 'files' })).problem).toBe('no task of gone runs there now');
   });
 });

@@ -17,7 +17,7 @@ const CLUSTER = 'rent';
 /** Each machine runs systemd, cloud-init and an engine, and Docker is installed there first. */
 const LIMIT_MS = 400_000;
 
-describe('a swarm on machines that a program makes', () => {
+describe('a swarm on machines from a cloud plugin', () => {
   let rented: Rented;
   let place: Place;
   let controller: ControllerProcess | null = null;
@@ -60,7 +60,7 @@ describe('a swarm on machines that a program makes', () => {
     });
   };
 
-  it('is made of images without Docker and with another version, no machine twice, though the controller dies', async () => {
+  it('is created from images with no Docker or another version, without duplicates, despite a controller crash', async () => {
     const made = followContainers('cloud', CLUSTER, 'create');
     await place.commit('rent.yaml', JSON.stringify(document()));
     const left = new Set(['ensure-carriers:during', 'grow-pool:during', 'grow-pool:after']);
@@ -74,7 +74,7 @@ describe('a swarm on machines that a program makes', () => {
     }
   });
 
-  it('has a machine replaced that was deleted at the cloud', async () => {
+  it('replaces a machine that was deleted in the cloud', async () => {
     controller = startController(place, rented.engine.dockerHost, { SKEP_RESYNC: '5s' });
     const worker = await nodeOf('web');
     await rented.engine.docker('rm', '-fv', worker);
@@ -84,7 +84,7 @@ describe('a swarm on machines that a program makes', () => {
     controller = null;
   });
 
-  it('is deleted with everything once somebody agrees, though the controller dies on the way', async () => {
+  it('is deleted completely after confirmation, despite a controller crash', async () => {
     await place.uncommit('rent.yaml');
     const left = new Set(['remove-machine:during', 'destroy-carriers:before']);
     await killing(place, rented.engine, left, async () => {

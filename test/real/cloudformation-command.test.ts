@@ -64,7 +64,7 @@ describe('skep cloudformation', () => {
   const up = (path = template): ControllerProcess =>
     skep('up', path, '--stack-name', 'swarm', 'Workers=1', 'Image=instance:engine');
 
-  it('makes a swarm, goes on after it was killed, goes back when a change fails, and leaves nothing over', async () => {
+  it('creates a swarm, resumes after it is killed, rolls back a failed update, and leaves nothing behind', async () => {
     const killed = up();
     await expect.poll(killed.log).toContain('Manager  CREATE_IN_PROGRESS');
     await killed.kill();

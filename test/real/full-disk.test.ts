@@ -21,7 +21,7 @@ function fill(directory: string): () => void {
   return () => rmSync(path);
 }
 
-it('a controller whose status and state directories are full keeps its lease and its clusters, and says so', async () => {
+it('a controller whose status and state directories are full keeps its lease, manages its clusters, and reports it', async () => {
   const place = await createPlace();
   onTestFinished(() => place.remove());
   for (const directory of [place.status, place.state]) {

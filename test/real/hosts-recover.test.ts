@@ -73,7 +73,7 @@ afterAll(async () => {
   if (dir) await removeFolder(dir);
 });
 
-it('a manager that does not lead is read while its engine is stopped, and nothing of that stays', async () => {
+it('a follower is backed up while its engine is stopped, and nothing is left behind', async () => {
   const file = join(dir, 'prod.skepbackup');
   const { code, said } = await skep('backup', 'prod', '--key-file', join(dir, 'key'), '-o', file);
   expect([code, said]).toEqual([0, expect.stringContaining(file)]);
@@ -85,7 +85,7 @@ it('a manager that does not lead is read while its engine is stopped, and nothin
   }
 });
 
-it('a swarm goes on without servers that are off for good; those that come back are no second one', async () => {
+it('a swarm recovers without permanently lost servers, and returning servers do not form a second swarm', async () => {
   await engine.docker('kill', 'bravo', 'charlie');
   await place.until('prod', 'held', ({ status }) => status.phase === 'Held', LIMIT_MS);
   // On a busy machine alpha may not answer at once, and skep says to run it again.
@@ -106,7 +106,7 @@ it('a swarm goes on without servers that are off for good; those that come back 
   expect(controller?.log()).toContain('it was given up as lost, and came back with the swarm as it knew it');
 });
 
-it('a backup is restored into the server that it was made of', async () => {
+it('a backup is restored to the server that it was taken from', async () => {
   // At once: skep would bring back a single one that left.
   await Promise.all(NAMES.map((name) => hosts.docker(name, 'swarm', 'leave', '--force')));
   await place.until('prod', 'held', ({ status }) => status.phase === 'Held', LIMIT_MS);

@@ -18,7 +18,7 @@ import { obey } from '../support/obey.ts';
 
 const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo'];
 
-describe('a swarm that people made on servers of their own', () => {
+describe("an existing swarm on the user's servers", () => {
   let engine: RealEngine;
   let place: Place;
   let hosts: Hosts;
@@ -79,7 +79,7 @@ describe('a swarm that people made on servers of their own', () => {
     await place?.remove();
   });
 
-  it('is shown as a document, and nothing changes', async () => {
+  it('is exported as a spec, and nothing changes', async () => {
     const { code, text } = await skep(
       'adopt',
       hosts.addressOf('alpha'),
@@ -94,7 +94,7 @@ describe('a swarm that people made on servers of their own', () => {
     expect(await labels('alpha')).toEqual({});
   });
 
-  it('is left alone when somebody only writes the document: nobody gave it to skep', async () => {
+  it('is left alone if its spec is written but it was never adopted', async () => {
     const shown = await skep('adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--name', 'prod', '--show');
     const [text = ''] = shown.text.slice(shown.text.indexOf('apiVersion:')).split('This computer has never seen');
     await place.commit('prod.yaml', text);
@@ -108,7 +108,7 @@ describe('a swarm that people made on servers of their own', () => {
     expect(await labels('alpha')).toEqual({});
   });
 
-  it('is adopted without touching anything that runs there, and the plan has no step', async () => {
+  it('is adopted without disturbing any workload, and the plan is empty', async () => {
     const [, manager = ''] = /skep adopt (\S+)/.exec(advice) ?? [];
     const { code, text } = await obey(advice, SKEP.adopt(manager, 'prod', { config: hosts.sshConfig }), (line) =>
       skep(...line.split(' ').slice(1), '--stacks', '--yes-i-know', 'prod'),
@@ -121,12 +121,12 @@ describe('a swarm that people made on servers of their own', () => {
     expect([plan.code, plan.text]).toEqual([0, expect.stringContaining('No changes')]);
   });
 
-  it('is looked at by the doctor, host by host', async () => {
+  it('is checked by the doctor, host by host', async () => {
     const { code, text } = await skep('doctor', join(place.specs, 'prod.yaml'));
     expect([code, text]).toEqual([0, expect.stringMatching(/host \(prod\): alpha: Docker 28\.\S+, a manager/)]);
   });
 
-  it('is kept by a controller, which changes labels as its document does', async () => {
+  it('is managed by a controller, which updates labels to match the spec', async () => {
     controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
     await place.untilPhase('prod', 'Ready');
     await place.commit('prod.yaml', (await document()).replace('tier: web', 'tier: front'));
@@ -135,7 +135,7 @@ describe('a swarm that people made on servers of their own', () => {
     expect(await hosts.docker('alpha', 'service', 'ls', '--format', '{{.Replicas}}')).toBe('3/3');
   });
 
-  it('loses what services left on a full disk, and no image that a service or a container may need', async () => {
+  it('has unused service images removed from a full disk, but none that a service or container may need', async () => {
     const [a, b] = engine.subnet(1).split('.');
     const registry = startRegistry(`${a}.${b}.255.1:5444`);
     onTestFinished(() => registry.close());
@@ -197,7 +197,7 @@ describe('a swarm that people made on servers of their own', () => {
     await docker('rm', 'stopped');
   });
 
-  it('is kept from another folder with the owner that skep names there, and the controller before holds it', async () => {
+  it('is managed from another directory with the owner that skep suggests, and the previous controller holds it', async () => {
     const moved = await createPlace();
     onTestFinished(() => moved.remove());
     const start = (...args: string[]): ControllerProcess => {
@@ -243,7 +243,7 @@ describe('a swarm that people made on servers of their own', () => {
     await place.until('prod', 'kept again', (file) => file.status.phase === 'Ready' && !isHeld(file));
   });
 
-  it('is given back as it was found', async () => {
+  it('is released in its original state', async () => {
     await place.commit('prod.yaml', (await document()).replace('tier: front', 'tier: web'));
     await eventually('the labels are as they were', 30_000, async () => (await labels('delta'))?.tier === 'web');
     const { code, text } = await skep('release', 'prod', '--yes-i-know', 'prod');
@@ -253,7 +253,7 @@ describe('a swarm that people made on servers of their own', () => {
     expect(await hosts.docker('alpha', 'config', 'ls', '-q')).toBe('');
   });
 
-  it('the doctor sees packets that get lost, which Docker does not show, and what it says helps', async () => {
+  it('has packet loss that Docker does not show detected by the doctor, whose advice fixes it', async () => {
     const drop = (verb: string) =>
       hosts.on('echo', 'iptables', verb, 'INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP');
     const examine = () => skep('doctor', `root@${hosts.addressOf('alpha')}`, '-F', hosts.sshConfig);

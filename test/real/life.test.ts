@@ -20,7 +20,7 @@ const HOST_PORT = 18_080;
 const CONFIG = { 'log-opts': { 'max-size': '7m' }, labels: ['rack=7'] };
 
 /** The main job, on real engines, in the order in which a person meets it. Everything is checked by asking Docker. */
-describe('a file and its real swarm', () => {
+describe('a real swarm managed from a spec file', () => {
   let c: KeptCluster;
   let swarm = '';
   const dockerConfig = mkdtempSync(join(tmpdir(), 'skep-docker-'));
@@ -48,7 +48,7 @@ describe('a file and its real swarm', () => {
     rmSync(dockerConfig, { recursive: true, force: true });
   });
 
-  it('are 3 managers and 2 workers, each at an address of its own and as its pool says', async () => {
+  it("has 3 managers and 2 workers, each with its own address and its pool's settings", async () => {
     await c.whole(5);
     swarm = await c.swarmId();
     const members = await c.members();
@@ -64,7 +64,7 @@ describe('a file and its real swarm', () => {
     }
   });
 
-  it('run a service that somebody deploys through the context of skep connect', async () => {
+  it('runs a service that is deployed through the context of skep connect', async () => {
     const connect = startSkep(c.place, ['connect', c.name], {
       DOCKER_HOST: c.engine.dockerHost,
       DOCKER_CONFIG: dockerConfig,
@@ -86,7 +86,7 @@ describe('a file and its real swarm', () => {
     expect(listed.trim().split('\n')).toHaveLength(6);
   });
 
-  it('answer at the published port, where no request goes to a node without a task or to a frozen one', async () => {
+  it('responds on the published port, and sends no request to a frozen node or one without a task', async () => {
     const manager = await c.node('managers');
     await eventually(
       'both tasks run',
@@ -105,7 +105,7 @@ describe('a file and its real swarm', () => {
     }
   });
 
-  it('let people into a task wherever it runs, and to its logs, with the bytes and exit codes of docker, and to its port', async () => {
+  it('supports exec, logs and port forwarding for a task on any node, with the output and exit codes of docker', async () => {
     const type = await openTerminal(c.place, c.engine.dockerHost);
     const node = await c.node('web', 1);
     const task = `${c.name} hello --node ${node}`;
@@ -134,7 +134,7 @@ describe('a file and its real swarm', () => {
     await forward.end();
   });
 
-  it('grow with the preloaded images, and shrink, but for a node with a container that the swarm did not make', async () => {
+  it('scales up with the preloaded images, and scales down except for a node with a standalone container', async () => {
     await c.commit(wish(4, { batch: 1 }));
     await c.whole(8);
     for (const node of await c.nodes()) expect(await c.engine.inNode(node, 'images', '-q', SERVICE_IMAGE)).not.toBe('');
@@ -149,7 +149,7 @@ describe('a file and its real swarm', () => {
     expect(await runningTasks(c.engine, await c.node('managers'), 'hello')).toHaveLength(2);
   });
 
-  it('are healed of a leader that went with its disk, a worker without power and a label that was changed', async () => {
+  it('heals after a leader is lost with its disk, a worker loses power, and a label is changed', async () => {
     const since = now();
     const [worker = '', other = ''] = await c.nodes('web');
     const leader = (await c.members()).find(({ manager }) => manager === 'leader')?.hostname ?? '';
@@ -166,7 +166,7 @@ describe('a file and its real swarm', () => {
     expect((await c.members()).filter(({ labels }) => labels.tier === 'web')).toHaveLength(2);
   });
 
-  it('let no token out: not into a file, a log, a label or a process argument', async () => {
+  it('leaks no token into a file, a log, a label or a process argument', async () => {
     const secrets = await Promise.all(['worker', 'manager'].map((role) => c.swarm('swarm', 'join-token', '-q', role)));
     for (const secret of secrets) expect(secret).toMatch(/^SWMTKN-1-/);
     const outputs = [c.controller.log()];
@@ -183,7 +183,7 @@ describe('a file and its real swarm', () => {
     for (const secret of secrets) for (const text of outputs) expect(text.includes(secret)).toBe(false);
   });
 
-  it('are not disturbed by files beside theirs that are wrong: each says its own trouble', async () => {
+  it('is not affected by invalid spec files next to it, which each report their own error', async () => {
     const { place } = c;
     await place.commit(
       'broken.yaml',
@@ -203,7 +203,7 @@ describe('a file and its real swarm', () => {
     await place.untilPhase('noimage', 'Deleted');
   });
 
-  it('go together: no container, volume, network or port of ours is left', async () => {
+  it('is deleted with its file, leaving no container, volume, network or port', async () => {
     await c.place.uncommit(`${c.name}.yaml`);
     await c.place.untilPhase(c.name, 'Deleted');
     expect(await c.engine.labelled('skep.owner')).toEqual([]);

@@ -33,7 +33,7 @@ describe('services that move with their data', () => {
   const told = async (): Promise<readonly string[]> =>
     (await c.engine.docker('exec', 'store', 'ls', '/told/keys').catch(() => '')).split('\n').filter(Boolean);
 
-  it('have each row that somebody counts on, though their controller is killed at each step', async () => {
+  it('keep every committed row, although their controller is killed at each step', async () => {
     const [w1 = '', w2 = ''] = await c.nodes('web');
     await eventually('rows are written', 60_000, async () => (await told()).length > 5);
     const move = c.move('db', w2);

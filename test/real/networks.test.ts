@@ -6,7 +6,7 @@ import { type EntryFault, type WatchedNetworks, watchNetworks } from '../support
 /** CI has what only real networks show; the rest is tested there in virtual time. `test/long/networks.test.ts` plants many of each fault. */
 const LONG = process.env.SKEP_TEST_LONG === '1';
 
-describe('the networks of a swarm that skep mends', () => {
+describe('the overlay networks of a swarm with repair enabled', () => {
   let engine: RealEngine;
   let world: WatchedNetworks;
 
@@ -21,7 +21,7 @@ describe('the networks of a swarm that skep mends', () => {
 
   const well = () => world.until('well', ({ lost, network }) => lost.length + (network?.faults.length ?? 0) === 0);
 
-  it.runIf(LONG)('raise no alarm while every service is rolled', async () => {
+  it.runIf(LONG)('raise no alert while every service is updated', async () => {
     const { hosts, look } = world;
     let isOver = false;
     const rolled = Promise.all(
@@ -36,7 +36,7 @@ describe('the networks of a swarm that skep mends', () => {
     await rolled;
   });
 
-  it('get lost entries back, each by one act and without a restart', async () => {
+  it('have each lost forwarding entry repaired by one action, without a restart', async () => {
     const tasks = await world.tasksOfApi();
     const rounds: readonly (readonly ['m1' | 'w1', EntryFault])[][] = [
       [
@@ -59,7 +59,7 @@ describe('the networks of a swarm that skep mends', () => {
     expect(await world.tasksOfApi()).toBe(tasks);
   });
 
-  it.runIf(LONG)('get a lost name back by one restart of its service', async () => {
+  it.runIf(LONG)('have a lost DNS record repaired by one restart of its service', async () => {
     const tasks = await world.tasksOfApi();
     await world.loseName();
     await world.until('told', ({ lost }) => lost.some((what) => /do not find api by its name/.test(what)));
@@ -67,10 +67,9 @@ describe('the networks of a swarm that skep mends', () => {
     expect(await world.tasksOfApi()).toBe(tasks + 1);
   });
 
-  it('keep a server drained that restarted, and whose firewall then closed a port', () =>
-    comeBackClosed(engine, world));
+  it('keep a rebooted server drained if its firewall now blocks a port', () => comeBackClosed(engine, world));
 
-  it.runIf(LONG)('are told before they have no address left for a task', async () => {
+  it.runIf(LONG)('are reported before they run out of IP addresses', async () => {
     const { hosts, until } = world;
     await hosts.docker('m1', 'network', 'create', '-d', 'overlay', '--subnet', '10.99.0.0/29', 'tiny');
     const how = ['--detach', '--no-resolve-image', '--network', 'tiny', '--name', 'many', '--replicas', '6'];

@@ -39,15 +39,15 @@ async function ask(address: string, options: HostsBlock['ssh']): Promise<string>
 it.each([
   ['nothing', []],
   [
-    'a port that another ssh forwards already',
+    'a port that another ssh already forwards',
     ['LocalForward 127.0.0.78:22079 127.0.0.1:1', 'ExitOnForwardFailure yes'],
   ],
   ['a command', ['RemoteCommand tmux attach', 'RequestTTY yes']],
   ['a local command', ['PermitLocalCommand yes', 'LocalCommand echo skep no 1 1']],
   ['no session', ['SessionType none']],
-  ['no input, and a place in the background', ['StdinNull yes', 'ForkAfterAuthentication yes']],
+  ['no stdin and background mode', ['StdinNull yes', 'ForkAfterAuthentication yes']],
   ['silence', ['LogLevel QUIET']],
-])('a configuration that has %s for people does not keep skep out', async (_, lines) => {
+])('an SSH configuration with %s for interactive use does not block skep', async (_, lines) => {
   const taken = createServer().listen(22_079, '127.0.0.78');
   onTestFinished(() => void taken.close());
   const host = await aHost({ address: '127.0.0.78' });
@@ -55,14 +55,14 @@ it.each([
 });
 
 it.each([{ sshd: ['DisableForwarding yes'] }, { sshd: ['AllowStreamLocalForwarding no'] }, { key: 'restrict ' }])(
-  'a server that forwards nothing is reached by its docker client: %o',
+  'a server that forbids forwarding is reached through its docker client: %o',
   async (wish) => {
     const host = await aHost({ address: '127.0.0.79', ...wish });
     expect(await ask('127.0.0.79', host.client())).toBe('28.5.2');
   },
 );
 
-it('where there is no docker client either, skep names what forbids it', async () => {
+it('skep names the setting that forbids forwarding if there is no docker client either', async () => {
   const bin = mkdtempSync(join(tmpdir(), 'skep-bin-'));
   onTestFinished(() => removeFolder(bin));
   for (const tool of ['sh', 'grep']) symlinkSync(`/bin/${tool}`, join(bin, tool));
@@ -70,7 +70,7 @@ it('where there is no docker client either, skep names what forbids it', async (
   await expect(ask('127.0.0.79', host.client())).rejects.toThrow(/AllowStreamLocalForwarding.*docker.*not found/);
 });
 
-it('a port that the server reaches is reached through it, both ways to their end', async () => {
+it('a port is forwarded through the server, with all data in both directions', async () => {
   const host = await aHost({ address: '127.0.0.79' });
   const there = createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket));
   await new Promise<void>((resolve) => there.listen(0, '127.0.0.78', resolve));
@@ -96,7 +96,7 @@ describe('a bastion', () => {
     return Promise.all(hosts.map((ssh) => ask(ssh).catch((error: Error) => error.message)));
   };
 
-  it('is logged in to once for all hosts behind it, also when it is the second one on the way', async () => {
+  it('needs one login for all hosts behind it, even as the second hop', async () => {
     const outer = await aHost({ address: '127.0.0.84' });
     const others = [outer.userKey];
     const inner = await aHost({ address: '127.0.0.85', others });
@@ -105,7 +105,7 @@ describe('a bastion', () => {
     expect([logins(outer.log()), logins(inner.log())]).toEqual([1, 1]);
   });
 
-  it('says what it met where a host does not let skep in', async () => {
+  it('reports the error when a host refuses skep', async () => {
     const outer = await aHost({ address: '127.0.0.84' });
     await aHost({ address: '127.0.0.81' });
     const silence = async (ssh: string, jump: string) => {
@@ -119,7 +119,7 @@ describe('a bastion', () => {
     expect(await silence('127.0.0.81', '127.0.0.86')).toBe('no-way');
   });
 
-  it('that refuses is asked once for all hosts, and the next one of the list is taken', async () => {
+  it('that refuses the login is tried once for all hosts, and then the next bastion is used', async () => {
     const good = await aHost({ address: '127.0.0.84' });
     const others = [good.userKey];
     const bad = await aHost({ address: '127.0.0.85' });

@@ -100,12 +100,15 @@ describe('drift of a service on a real engine', () => {
     expect(options.map(([, option = '']) => option).filter((option) => !used.has(option))).toEqual([]);
   });
 
-  it.each(rows.filter(({ reported }) => reported !== null))('is named and reverted: $title', ({ name, reported }) => {
-    expect(planned.get(`service ${name}`)?.replace('differs from its files: ', '')).toBe(reported);
-    expect(specOf(corrected.get(name))).toEqual(specOf(declared.get(name)));
-  });
+  it.each(rows.filter(({ reported }) => reported !== null))(
+    'is reported and reverted: $title',
+    ({ name, reported }) => {
+      expect(planned.get(`service ${name}`)?.replace('differs from its files: ', '')).toBe(reported);
+      expect(specOf(corrected.get(name))).toEqual(specOf(declared.get(name)));
+    },
+  );
 
-  it.each(rows.filter(({ reported }) => reported === null))('is no drift: $title', ({ name }) => {
+  it.each(rows.filter(({ reported }) => reported === null))('is not reported for: $title', ({ name }) => {
     expect(planned.get(`service ${name}`)).toBeUndefined();
     expect(corrected.get(name)?.Version).toEqual(changed.get(name)?.Version);
   });

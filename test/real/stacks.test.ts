@@ -59,7 +59,7 @@ describe('a stack', () => {
   });
   afterAll(() => c?.down());
 
-  it('of others gets files of what runs, with which skep takes it over and restarts nothing', async () => {
+  it('that is unmanaged is exported to files, with which skep adopts it without restarts', async () => {
     const skep = (...args: string[]) => startSkep(c.place, args, { DOCKER_HOST: c.engine.dockerHost });
     const web = service({
       environment: { DB_PASSWORD: "w0rd$'", LEVEL: 'info' },
@@ -105,7 +105,7 @@ describe('a stack', () => {
     await eventually('two tasks', 20_000, async () => (await services()).join() === 'shop_api 1/1,shop_web 2/2');
   });
 
-  it('gets a new config when its file changes, and loses what it no longer has when it is healthy', async () => {
+  it('gets a new config when its file changes, and has obsolete objects pruned once it is healthy', async () => {
     const file = { services: { web: service({ configs: ['greeting'], deploy: quick }) } };
     const configs = { greeting: { file: './greeting.txt' } };
     const seen: string[] = [];
@@ -123,7 +123,7 @@ describe('a stack', () => {
     await eventually('one task', 20_000, async () => (await services()).join() === 'shop_web 1/1');
   });
 
-  it('is corrected after an update by hand that Docker cannot finish', async () => {
+  it('is corrected after a manual update that Docker cannot finish', async () => {
     for (const options of [
       ['--entrypoint', '/nothing'],
       ['--constraint-add', 'node.labels.nothing==here'],
@@ -181,7 +181,7 @@ describe('a stack', () => {
     expect(await c.swarm(...running)).toBe(home);
   });
 
-  it('gives a port from a service that goes to one that comes', async () => {
+  it('transfers a port from a removed service to a new one', async () => {
     const on = { ports: ['8080:8080'], deploy: quick };
     await deployed({ services: { old: service(on) } });
     await deployed({ services: { fresh: service(on) } });
@@ -189,7 +189,7 @@ describe('a stack', () => {
   });
 
   it.runIf(LONG)(
-    'is not touched by the next controller when one dies between the deployment and its note',
+    'is not redeployed by the next controller after a crash between the deployment and its recording',
     async () => {
       await c.controller.stop();
       c.restart({ SKEP_TEST_FAILPOINTS: 'write-record:before@2' });
@@ -214,49 +214,52 @@ describe('a stack', () => {
     },
   );
 
-  it.runIf(LONG)('says what a swarm does otherwise, and what Docker cannot change', async () => {
-    const file = (version: number, attachable: boolean) => ({
-      services: {
-        web: service({
-          ...{
-            privileged: true,
-            ulimits: { core: 0 },
-            ports: ['127.0.0.1:8081:8081'],
-            environment: { PATH: '', HOME: null },
-          },
-          ...{ secrets: ['key'], networks: ['back'], deploy: quick },
-        }),
-      },
-      secrets: {
-        key: { name: `shop_key_v${version}`, file: './key.txt' },
-        shared: { name: 'shop_for_others', file: './key.txt' },
-      },
-      networks: {
-        back: { name: `shop_back${version}`, attachable, ipam: { config: [{ subnet: `10.77.${version}.0/24` }] } },
-      },
-    });
-    await write('stacks/shop/key.txt', 'one');
-    const { notices } = await deployed(file(1, false));
-    expect(notices).toEqual([
-      'a swarm ignores these options: privileged of web',
-      'web publishes port 8081 on all addresses of the nodes, and not only on 127.0.0.1: a swarm cannot do that',
-      'no registry told the digest of the image of shop_web: nodes may run different versions',
-    ]);
-    expect(JSON.parse(await inspect('shop_web', '{{json .Spec.TaskTemplate.ContainerSpec}}'))).toMatchObject({
-      Env: ['HOME', 'PATH='],
-      Ulimits: [{ Name: 'core' }],
-    });
-    await write('stacks/shop/key.txt', 'two');
-    await until('Failed', ({ because }) => because.includes('secret shop_key_v1 has another content'));
-    await write('stacks/shop/key.txt', 'one');
-    await until('Healthy');
-    await write('stacks/shop/compose.yaml', file(1, true));
-    await until('Failed', ({ because }) => because.includes('network shop_back1 is not attachable'));
-    await deployed(file(2, true));
-    expect([...(await names('secret'))].sort()).toEqual(['shop_for_others', 'shop_key_v1', 'shop_key_v2']);
-  });
+  it.runIf(LONG)(
+    'reports settings that behave differently in a swarm, and those that Docker cannot update',
+    async () => {
+      const file = (version: number, attachable: boolean) => ({
+        services: {
+          web: service({
+            ...{
+              privileged: true,
+              ulimits: { core: 0 },
+              ports: ['127.0.0.1:8081:8081'],
+              environment: { PATH: '', HOME: null },
+            },
+            ...{ secrets: ['key'], networks: ['back'], deploy: quick },
+          }),
+        },
+        secrets: {
+          key: { name: `shop_key_v${version}`, file: './key.txt' },
+          shared: { name: 'shop_for_others', file: './key.txt' },
+        },
+        networks: {
+          back: { name: `shop_back${version}`, attachable, ipam: { config: [{ subnet: `10.77.${version}.0/24` }] } },
+        },
+      });
+      await write('stacks/shop/key.txt', 'one');
+      const { notices } = await deployed(file(1, false));
+      expect(notices).toEqual([
+        'a swarm ignores these options: privileged of web',
+        'web publishes port 8081 on all addresses of the nodes, and not only on 127.0.0.1: a swarm cannot do that',
+        'no registry told the digest of the image of shop_web: nodes may run different versions',
+      ]);
+      expect(JSON.parse(await inspect('shop_web', '{{json .Spec.TaskTemplate.ContainerSpec}}'))).toMatchObject({
+        Env: ['HOME', 'PATH='],
+        Ulimits: [{ Name: 'core' }],
+      });
+      await write('stacks/shop/key.txt', 'two');
+      await until('Failed', ({ because }) => because.includes('secret shop_key_v1 has another content'));
+      await write('stacks/shop/key.txt', 'one');
+      await until('Healthy');
+      await write('stacks/shop/compose.yaml', file(1, true));
+      await until('Failed', ({ because }) => because.includes('network shop_back1 is not attachable'));
+      await deployed(file(2, true));
+      expect([...(await names('secret'))].sort()).toEqual(['shop_for_others', 'shop_key_v1', 'shop_key_v2']);
+    },
+  );
 
-  it('that fails is rolled back, said so at once, and not tried again by itself', async () => {
+  it('that fails is rolled back, reported immediately, and not retried automatically', async () => {
     const how = (entrypoint: readonly string[]) =>
       service({
         ...(entrypoint.length > 0 && { entrypoint }),
@@ -277,7 +280,7 @@ describe('a stack', () => {
     expect((await until('RolledBack')).because).toContain('shop_web was rolled back');
   });
 
-  it('is healthy when a migration has ended well, and starts what Docker gave up after skep retry', async () => {
+  it('is healthy once a migration has succeeded, and skep retry restarts tasks that Docker gave up on', async () => {
     const folder = '/srv/comes-later';
     const once = { restart_policy: { condition: 'on-failure', max_attempts: 1, delay: '0s' } };
     const web = { volumes: [`${folder}:/data`], deploy: { ...quick, ...once } };
@@ -292,7 +295,7 @@ describe('a stack', () => {
     expect(await c.swarm('service', 'ps', '-q', 'shop_migrate'), 'it ran once').not.toContain('\n');
   });
 
-  it('runs a job at its time, and says how it ended', async () => {
+  it('runs a job on schedule, and reports its result', async () => {
     const labels = {
       'swarm.cronjob.enable': 'true',
       'swarm.cronjob.schedule': '*/5 * * * * *',
@@ -305,7 +308,7 @@ describe('a stack', () => {
     expect(await c.swarm('service', 'logs', '--raw', 'shop_job')).toContain('the report');
   });
 
-  it('goes with its services when the document no longer has it', async () => {
+  it('is removed with its services when the spec no longer lists it', async () => {
     await c.commit(wish([]));
     await eventually('nothing is left', 60_000, async () => (await services()).length === 0);
     await c.until('no stack', ({ status }) => status.stacks === undefined);
@@ -314,8 +317,8 @@ describe('a stack', () => {
     expect(await names('config')).toEqual([]);
   });
 
-  describe.runIf(LONG)('also', () => {
-    it('says that an update was paused, and goes on with a new version', async () => {
+  describe.runIf(LONG)('in the long suite', () => {
+    it('reports a paused update, and continues with a new version', async () => {
       const how = (entrypoint?: readonly string[]) =>
         service({ ...(entrypoint && { entrypoint }), deploy: { update_config: { monitor: '3s' } } });
       await write('stacks/shop/compose.yaml', { services: { web: how(), api: how() } });
@@ -328,7 +331,7 @@ describe('a stack', () => {
       await deployed({ services: { web: how(), api: how() } });
     });
 
-    it('keeps its tasks when a node is drained while it is deployed', async () => {
+    it('keeps its tasks when a node is drained during the deployment', async () => {
       const web = (version: string) =>
         service({
           environment: { version },
@@ -348,7 +351,7 @@ describe('a stack', () => {
       expect(await inspect('shop_web', '{{json .Spec}}')).not.toContain('node.id!=');
     });
 
-    it('works as the example has it', async () => {
+    it('works as in the example', async () => {
       const examples = fileURLToPath(new URL('../../manifests/examples/stacks', import.meta.url));
       await cp(examples, join(c.place.specs, 'stacks'), { recursive: true });
       const file = await readFile(`${examples}/shop/compose.yaml`, 'utf8');
@@ -378,7 +381,7 @@ describe('a stack', () => {
     });
   });
 
-  it.runIf(LONG)('is deployed once when many come in one commit, and nobody changed it by hand', async () => {
+  it.runIf(LONG)('is deployed once when one commit adds many stacks, and no drift is reported', async () => {
     const names = Array.from({ length: 30 }, (_, i) => `many${i + 1}`);
     await write('stacks/many.yaml', { services: { app: service({ deploy: quick }) } });
     await c.commit(wish(names.map((name) => ({ name, compose: ['stacks/many.yaml'], drift: 'Report' }))));

@@ -33,7 +33,7 @@ describe('npm start where a Docker engine can run nodes', () => {
     await place?.remove();
   });
 
-  it('says which world it is, where the node image comes from and what it costs, and makes a real swarm', async () => {
+  it('reports the provider, the source of the node image and its cost, and creates a real swarm', async () => {
     await place.until('demo', 'Ready with 3 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 3);
     expect(started.log()).toMatch(/World: local/);
     expect(started.log()).toMatch(/Node image: docker:28-dind, /);
@@ -44,14 +44,14 @@ describe('npm start where a Docker engine can run nodes', () => {
     expect(await engine.labelled('skep.owner=probe')).toEqual([]);
   });
 
-  it('follows the number in the file', async () => {
+  it('scales to the count in the file', async () => {
     const text = await readFile(join(place.specs, 'demo.yaml'), 'utf8');
     await place.commit('demo.yaml', text.replace('count: 2', 'count: 3'));
     await place.until('demo', 'Ready with 4 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 4);
     expect(await containersOf(engine, 'demo')).toHaveLength(4);
   });
 
-  it('goes with the file', async () => {
+  it('deletes the swarm when the file is removed', async () => {
     await place.uncommit('demo.yaml');
     await place.untilPhase('demo', 'Deleted');
     expect(await engine.labelled('skep.cluster=demo')).toEqual([]);

@@ -44,7 +44,7 @@ describe('the twin that loads a dump', () => {
   });
   afterAll(() => bench?.down());
 
-  it('reaches nothing, and nothing reaches it', async () => {
+  it('has no network access in either direction', async () => {
     await bench.docker('run', '-d', '--name=on-node', '--network=host', RESTIC_IMAGE, 'sh', '-c', serve);
     await bench.docker('run', '-d', '--name=on-bridge', RESTIC_IMAGE, 'sh', '-c', serve);
     for (const container of [live, twin]) await bench.docker('exec', '-d', container, 'sh', '-c', serve);

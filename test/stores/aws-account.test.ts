@@ -27,7 +27,7 @@ beforeAll(async () => {
 });
 afterAll(() => region?.end());
 
-it('the stack of an account is made again with the table that an earlier one left, and keeps what it was given', async () => {
+it('the account stack is recreated with the table that an earlier one retained, and keeps its parameters', async () => {
   await type(MAKE);
   await type(DELETE);
   await expect(type(MAKE)).rejects.toThrow('Failed to create');

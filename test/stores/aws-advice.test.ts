@@ -39,7 +39,7 @@ beforeAll(async () => {
 });
 afterAll(() => aws?.end());
 
-it('a pool of a cluster makes machines again', async () => {
+it('the advised command lets a pool launch machines again', async () => {
   const subject = providerOn(aws);
   const ref = refOf(CLUSTER);
   const stuck = async () => (await see(subject, ref)).shared.stuck?.release ?? '';
@@ -58,7 +58,7 @@ it('a pool of a cluster makes machines again', async () => {
   expect((await see(subject, larger)).shared.stuck).toBeUndefined();
 });
 
-it('a role that was made without a boundary gets one', async () => {
+it('the advised command adds a permissions boundary to a role that lacks one', async () => {
   const here = await openAwsTerminal(inject('endpoints').MiniStack);
   const [role, boundary] = ['skep-one-Base-ManagerRole-1A', 'arn:aws:iam::000000000000:policy/skep-nodes'];
   const trust = JSON.stringify({ Version: '2012-10-17', Statement: [] });
@@ -67,7 +67,7 @@ it('a role that was made without a boundary gets one', async () => {
   expect(await here(`aws iam get-role --role-name ${role} --query Role.PermissionsBoundary`)).toContain(boundary);
 });
 
-it('a pool whose machines keep its stack from being deleted goes', async () => {
+it('the advised command deletes a pool whose machines block the deletion of its stack', async () => {
   const stack = 'skep-two-Pool-web';
   const here = await openAwsTerminal(inject('endpoints').MiniStack);
   const statusOf = () =>

@@ -58,8 +58,8 @@ async function follow(subject: Subject, ref: ClusterRef, ...ports: readonly stri
   throw new Error(JSON.stringify((await see(subject, ref)).ports));
 }
 
-describe('the balancer of a cluster on AWS', () => {
-  it('opens the ports that services publish, leads them to the workers, and goes when it is no longer declared', async () => {
+describe('the load balancer of a cluster on AWS', () => {
+  it('forwards published ports to the workers, and is deleted when it is no longer declared', async () => {
     const subject = providerOn(aws);
     const ref = refOf(cluster, { aws: { balancer: { follow: true } } });
     await settle(subject, ref);
@@ -82,7 +82,7 @@ describe('the balancer of a cluster on AWS', () => {
     expect(await listeners()).toBeNull();
   });
 
-  it('whose stack somebody deletes by hand lets its pools go, else they launch nothing, and is made again', async () => {
+  it('is detached from its pools, so that launches work, and recreated if its stack is deleted manually', async () => {
     const subject = providerOn(aws);
     const ref = refOf(cluster, { web: null, aws: { balancer: { follow: true } } });
     await settle(subject, ref);
@@ -107,7 +107,7 @@ describe('the balancer of a cluster on AWS', () => {
     expect([await listeners(), (await targetsOf('managers')).length]).toEqual([['TCP 80'], 2]);
   });
 
-  it('goes first when the cluster is deleted, since it is in its network', async () => {
+  it("is deleted first with the cluster, because it is in the cluster's network", async () => {
     const subject = providerOn(aws);
     const ref = refOf(cluster, { web: null, aws: { balancer: { listeners: [{ port: 443, to: 8443 }] } } });
     await settle(subject, ref);

@@ -94,7 +94,7 @@ afterAll(async () => {
   await stack?.end();
 });
 
-it('a sweep over 200 clusters with machines asks for each page of stacks, each hundred groups, reports and views, once', async () => {
+it('a sweep over 200 clusters makes one request per page of stacks, and per 100 groups, reports and views', async () => {
   const page = await client.send(new DescribeStacksCommand({}));
   expect(page.Stacks).toHaveLength(PAGE);
   const refs = names.map(
@@ -143,7 +143,7 @@ it('a sweep over 200 clusters with machines asks for each page of stacks, each h
   expect(proxy.calls).toEqual(Array(views).fill('BatchGetItem'));
 });
 
-it('a controller looks at eight clusters at a time: these share a sweep, and each asks its nodes by one small item', async () => {
+it('a controller observes eight clusters at a time, which share a sweep and each poll their nodes with one small item', async () => {
   const some = names.slice(0, 3 * WORKERS);
   const by = { look: ANSWERED, through: aReport.machine, ring: null, parts: 'p1', now: Date.now() };
   await mapLimit(some, 8, (name) => writeView(table.table, name, null, by, ok(aSwarm({ members: [] })), signal));

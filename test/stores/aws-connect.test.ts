@@ -87,15 +87,15 @@ const ask = async () => {
   return stdout.trim();
 };
 
-describe('a cluster on AWS is reached over ssh', () => {
-  it('by a proxy command, which is told the instance and its address', async () => {
+describe('the SSH connection to a cluster on AWS', () => {
+  it('uses a proxy command, which receives the instance and its address', async () => {
     await keep({ identityFile: server.key, proxyCommand: proxied() }, [manager(LEADER, ADDRESS, true)]);
     expect(await ask()).toBe('1.41');
     expect(knownHosts()).toContain(LEADER);
     expect(knownHosts()).not.toContain(ADDRESS);
   });
 
-  it('through another manager when the leader does not let in', async () => {
+  it('falls back to another manager if the leader refuses the login', async () => {
     await keep({ identityFile: server.key, proxyCommand: proxied() }, [
       manager(OTHER, ADDRESS),
       manager(LEADER, '127.0.0.78', true),
@@ -103,7 +103,7 @@ describe('a cluster on AWS is reached over ssh', () => {
     expect(await ask()).toBe('1.41');
   });
 
-  it('at each node that the swarm last reported, workers too', async () => {
+  it('reaches each node that the swarm last reported, including workers', async () => {
     const worker = aMember(OTHER, { hostname: OTHER, address: ADDRESS });
     await keep({ identityFile: server.key, proxyCommand: proxied() }, [manager(LEADER, '127.0.0.78', true), worker]);
     must(await provider.reach(cluster, OTHER as MachineId, null, signal)).destroy();
@@ -113,7 +113,7 @@ describe('a cluster on AWS is reached over ssh', () => {
     });
   });
 
-  it('for backups, and a failed login names spec.aws.access.ssh', async () => {
+  it('is used for backups, and a failed login names spec.aws.access.ssh', async () => {
     const worker = aMember(OTHER, { hostname: OTHER, address: '127.0.0.78' });
     await keep({ identityFile: server.key, proxyCommand: proxied() }, [manager(LEADER, ADDRESS, true), worker]);
     expect(await provider.data?.look({ cluster }, OTHER as MachineId, signal)).toMatchObject({
@@ -125,7 +125,7 @@ describe('a cluster on AWS is reached over ssh', () => {
     });
   });
 
-  it('says of each manager why it is not', async () => {
+  it('reports why each manager is unreachable', async () => {
     await keep({ identityFile: server.key, proxyCommand: proxied('127.0.0.78') }, [manager(LEADER, ADDRESS, true)]);
     await expect(ask()).rejects.toThrow('no manager can be reached');
     const answer = await provider.dial(cluster, signal);
@@ -140,7 +140,7 @@ describe('a cluster on AWS is reached over ssh', () => {
     expect(logins()).toBe(before);
   });
 
-  it('not by a name that a node gave itself and ssh would take for an option', async () => {
+  it('rejects a node-reported name that ssh would parse as an option', async () => {
     const before = logins();
     await keep({ identityFile: server.key, proxyCommand: proxied() }, [
       manager('-oProxyCommand=true', ADDRESS, true),
@@ -153,11 +153,11 @@ describe('a cluster on AWS is reached over ssh', () => {
     expect(logins()).toBe(before);
   });
 
-  it('and not where there is none, or nobody ever said who its managers are', async () => {
+  it('fails if no manager exists or was ever reported', async () => {
     expect(await provider.dial(cluster, signal)).toMatchObject({ ok: false, problem: { kind: 'gone' } });
   });
 
-  it('by one login for all connections, which ends with skep', async () => {
+  it('shares one login for all connections, which ends when skep exits', async () => {
     await keep({ identityFile: server.key, proxyCommand: proxied() }, [manager(LEADER, ADDRESS, true)]);
     const before = logins();
     for (const _ of [1, 2]) must(await provider.dial(cluster, signal)).destroy();
@@ -173,7 +173,7 @@ describe('a cluster on AWS is reached over ssh', () => {
     await vi.waitFor(async () => expect(await running()).toBe(0), { timeout: 30_000 });
   });
 
-  it('by the docker client there, where the user may not use the socket', async () => {
+  it('uses the remote docker client if the user has no access to the socket', async () => {
     const socket = join(folder, 'docker.sock');
     const engine = await startEngine(socket, '1.43');
     const sshd = [`SetEnv DOCKER_HOST=unix://${socket} PATH=${process.env.PATH}`];
@@ -197,7 +197,7 @@ describe('a cluster on AWS is reached over ssh', () => {
   }
 });
 
-it('an engine that does not answer is no manager that is reached', async () => {
+it('a manager whose engine does not respond counts as unreachable', async () => {
   const silent = await startSshHost({ address: '127.0.0.79', api: null });
   try {
     await keep({ identityFile: silent.key, proxyCommand: proxied() }, [

@@ -37,8 +37,8 @@ async function make({ name, parameters, tags }: DesiredStack, part: 'base' | 'po
   await aws.cloudformation.send(new CreateStackCommand(stack));
 }
 
-describe('a cluster that the first release made', () => {
-  it('stays as it is, and gets machines whose engine joins older managers with the first change of them', async () => {
+describe('a cluster created by the first release', () => {
+  it('stays unchanged, and gets engines that can join older managers with its first machine replacement', async () => {
     const base = desiredBase(ref(), OPTIONS);
     await make(base, 'base');
     for (const pool of desiredPools(ref(), (await stackOf(base.name)).outputs, OPTIONS)) await make(pool, 'pool');

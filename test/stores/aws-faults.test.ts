@@ -71,13 +71,13 @@ const group = async () => {
 const LOST = { response: { abort_bytes: 0 } };
 const asked = (action: string) => proxy.calls.filter((each) => each === action).length;
 
-describe('AWS that fails', () => {
+describe('when AWS', () => {
   it.each([
-    ['throttles', { error: { code: 'Throttling', status: 400 } }],
-    ['answers 500', { error: { code: 'InternalFailure', status: 500 } }],
-    ['cuts the connection', { reset: true }],
-    ['carries out and does not say so', LOST],
-  ])('once with each kind of request, and %s: all comes to be, once', async (_, fault) => {
+    ['throttling', { error: { code: 'Throttling', status: 400 } }],
+    ['status 500', { error: { code: 'InternalFailure', status: 500 } }],
+    ['a connection reset', { reset: true }],
+    ['a lost response', LOST],
+  ])('fails each kind of request once with %s, everything is created exactly once', async (_, fault) => {
     const kinds = ['DescribeStacks', 'CreateChangeSet', 'DescribeChangeSet', 'ExecuteChangeSet', 'SuspendProcesses'];
     await burst.inject(kinds.map((operation) => ({ service: '*', operation, times: 1, ...fault })));
     await life(async () => {
@@ -90,14 +90,14 @@ describe('AWS that fails', () => {
     expect([...new Set((await burst.fired()).map((each) => each.split(' ')[0]))].sort()).toEqual(kinds.sort());
   });
 
-  it('that throttles all the time is waited for, and nothing is done meanwhile', async () => {
+  it('throttles every request, skep waits and changes nothing', async () => {
     await burst.inject([{ service: 'cloudformation', error: { code: 'Throttling', status: 400 } }]);
     const look = await subject.infrastructure.observe(ref, signal);
     expect(look).toMatchObject({ ok: false, problem: { kind: 'throttled', retryAfterMs: expect.any(Number) } });
     expect(proxy.calls).toEqual(Array(5).fill('DescribeStacks'));
   });
 
-  it('that answers too late is asked again; that never answers is unreachable', async () => {
+  it('responds late, skep retries, and reports it as unreachable if it never responds', async () => {
     await settle(subject, ref);
     // Longer than an answer takes on a busy machine, where moto needed more than a second.
     const patientMs = 5_000;
@@ -109,7 +109,7 @@ describe('AWS that fails', () => {
     expect(look).toMatchObject({ ok: false, problem: { kind: 'unreachable' } });
   });
 
-  it('loses what it answered to a growth and to a termination: the numbers are right all the same', async () => {
+  it('loses the responses to a scale-up and a termination, the counts are still correct', async () => {
     await settle(subject, ref);
     await burst.inject([{ service: '*', operation: 'SetDesiredCapacity', times: 1, ...LOST }]);
     expect(await grow(3)).toEqual({ ok: true });
@@ -131,7 +131,7 @@ describe('AWS that fails', () => {
     expect((await group())?.DesiredCapacity).toBe(2);
   });
 
-  it('fails one request in four all along: a cluster is made, grows, changes and goes', async () => {
+  it('fails one request in four, a cluster is still created, scaled, updated and deleted', async () => {
     const mixed = [
       { error: { code: 'Throttling', status: 400 } },
       { error: { code: 'ServiceUnavailable', status: 503 } },
@@ -166,7 +166,7 @@ async function life(step: () => Promise<unknown>): Promise<void> {
 }
 
 describe('a change that would replace the network', () => {
-  it('stays the same one though every answer is lost once, and what differs besides is put right', async () => {
+  it('stays the same change although every response is lost once, and other drift is corrected', async () => {
     await settle(subject, ref);
     const other = refOf(ref.cluster, { aws: { network: { cidr: '172.21.0.0/16' } } });
     const held = async () => (await see(subject, other)).shared.held ?? [];
@@ -190,8 +190,8 @@ describe('a change that would replace the network', () => {
   });
 });
 
-describe('pages', () => {
-  it('that are short, empty or many are all read', async () => {
+describe('result pages', () => {
+  it('are all read, even if they are short, empty or numerous', async () => {
     await settle(subject, ref);
     const whole = await see(subject, ref);
     for (const [action, list] of [
@@ -224,33 +224,36 @@ describe('a pool’s stack', () => {
 
   const KEEP = { onStackFailure: 'Keep' };
   const cases = [...ALL.map((status) => [status, {}] as const), ['CREATE_FAILED', KEEP] as const];
-  it.each(cases)('that is %s (%o) gets what the table says, and nothing else is touched', async (status, more) => {
-    ref = refOf('rows' as ClusterName, { aws: more });
-    const name = `skep-${ref.cluster}-Pool-web`;
-    const answer = actionForStatus(status as StackStatus, more === KEEP);
-    // What changes something is refused: the stack is in no such state.
-    proxy.through = async (call, forward) => {
-      if (!call.action.startsWith('Describe'))
-        return forward(new URLSearchParams({ Action: 'DescribeStacks', StackName: 'nobody' }).toString());
-      const text = await forward(call.body);
-      const members = text.split(/(?=<StackId>)/);
-      return members
-        .map((each) =>
-          call.action === 'DescribeStacks' && each.includes(`<StackName>${name}</StackName>`)
-            ? each.replace(/<StackStatus>\w+<\/StackStatus>/, `<StackStatus>${status}</StackStatus>`)
-            : each,
-        )
-        .join('');
-    };
-    const { shared } = await see(subject, ref);
-    expect(shared.state).toBe(answer === 'change' ? 'ready' : 'partial');
-    expect(shared.underWay).toEqual(answer === 'wait' ? expect.stringContaining(`${name} is ${status}`) : undefined);
-    if (answer === 'person') expect(shared.stuck).toMatchObject({ why: expect.stringContaining(status) });
-    // What is declared is another than what is there.
-    ref = refOf(ref.cluster, { type: 't3.large', aws: more });
-    proxy.calls.length = 0;
-    await ensure();
-    const writes = proxy.calls.filter((action) => !action.startsWith('Describe'));
-    expect(writes).toEqual(WRITES[answer]);
-  });
+  it.each(cases)(
+    'that is %s (%o) gets the action for that status, and nothing else is changed',
+    async (status, more) => {
+      ref = refOf('rows' as ClusterName, { aws: more });
+      const name = `skep-${ref.cluster}-Pool-web`;
+      const answer = actionForStatus(status as StackStatus, more === KEEP);
+      // What changes something is refused: the stack is in no such state.
+      proxy.through = async (call, forward) => {
+        if (!call.action.startsWith('Describe'))
+          return forward(new URLSearchParams({ Action: 'DescribeStacks', StackName: 'nobody' }).toString());
+        const text = await forward(call.body);
+        const members = text.split(/(?=<StackId>)/);
+        return members
+          .map((each) =>
+            call.action === 'DescribeStacks' && each.includes(`<StackName>${name}</StackName>`)
+              ? each.replace(/<StackStatus>\w+<\/StackStatus>/, `<StackStatus>${status}</StackStatus>`)
+              : each,
+          )
+          .join('');
+      };
+      const { shared } = await see(subject, ref);
+      expect(shared.state).toBe(answer === 'change' ? 'ready' : 'partial');
+      expect(shared.underWay).toEqual(answer === 'wait' ? expect.stringContaining(`${name} is ${status}`) : undefined);
+      if (answer === 'person') expect(shared.stuck).toMatchObject({ why: expect.stringContaining(status) });
+      // What is declared is another than what is there.
+      ref = refOf(ref.cluster, { type: 't3.large', aws: more });
+      proxy.calls.length = 0;
+      await ensure();
+      const writes = proxy.calls.filter((action) => !action.startsWith('Describe'));
+      expect(writes).toEqual(WRITES[answer]);
+    },
+  );
 });

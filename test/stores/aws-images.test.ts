@@ -32,8 +32,8 @@ afterAll(async () => {
 const put = (Value: string) =>
   ssm.send(new PutParameterCommand({ Name: NAME, Value, Type: 'String', Overwrite: true }));
 
-describe('an image that a parameter names', () => {
-  it('is asked for once an hour', async () => {
+describe('an image from an SSM parameter', () => {
+  it('is looked up once an hour', async () => {
     let now = 0;
     const images = createImages({ clock: { ...systemClock, monotonic: () => now } });
     await put('ami-12c6146b');
@@ -45,7 +45,7 @@ describe('an image that a parameter names', () => {
     images.close();
   });
 
-  it('is refused when the parameter is not there, or names something else', async () => {
+  it('is rejected if the parameter does not exist or does not name an image', async () => {
     const images = createImages({ clock: systemClock });
     await put('hello');
     for (const name of [NAME, '/ours/nothing'])
@@ -53,7 +53,7 @@ describe('an image that a parameter names', () => {
     images.close();
   });
 
-  it('is what machines are made of, and stays that when the parameter names a newer one', async () => {
+  it('is used for machines, and stays pinned when the parameter names a newer one', async () => {
     const cluster = 'i1' as ClusterName;
     const image = async (images: Readonly<Record<string, string>>) => {
       const named = createImages({ clock: systemClock });
@@ -73,7 +73,7 @@ describe('an image that a parameter names', () => {
     expect(await image({ [NAME]: 'ami-12c6146b' })).toEqual(['ami-000c540e28953ace2', ['ami-12c6146b']]);
   });
 
-  it('holds the pools of a cluster that it does not name', async () => {
+  it('holds the pools of a cluster if it cannot be resolved', async () => {
     await put('hello');
     const named = createImages({ clock: systemClock });
     const subject = providerOn(aws, 'me', named);

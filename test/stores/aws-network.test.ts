@@ -44,7 +44,7 @@ const subnetsOf = async (pool: string): Promise<readonly string[]> => {
 };
 
 describe('a cluster on AWS', () => {
-  it('is reached from outside as its document says, and differently once that says otherwise', async () => {
+  it('allows the ingress in its spec, and follows changes to it', async () => {
     const subject = providerOn(aws);
     const with_ = (allow: readonly object[], from: readonly string[]) =>
       refOf(cluster, { aws: { network: { allow }, access: { ssh: { from } } } });
@@ -62,7 +62,7 @@ describe('a cluster on AWS', () => {
     expect(await rulesOf('Nodes of')).toEqual([]);
   });
 
-  it('has a pool in the zones that it names, and one that its network is not in is held', async () => {
+  it('places a pool in its declared zones, and holds a pool whose zone is outside the network', async () => {
     const subject = providerOn(aws);
     const all = refOf(cluster);
     await settle(subject, all);
@@ -80,7 +80,7 @@ describe('a cluster on AWS', () => {
     expect(await subnetsOf('web')).toEqual(there.slice(1));
   });
 
-  it('is put into a VPC that is there, and leaves it as it was', async () => {
+  it('uses an existing VPC, and leaves it unchanged', async () => {
     const made = async (body: Readonly<Record<string, string>>, id: RegExp) => id.exec(await aws.ec2(body))?.[0] ?? '';
     const vpcId = await made({ Action: 'CreateVpc', CidrBlock: '10.9.0.0/16' }, /vpc-[0-9a-f]{17}/);
     const subnet = (third: string, zone: string) =>
@@ -110,7 +110,7 @@ describe('a cluster on AWS', () => {
     expect(await aws.ec2({ Action: 'DescribeSubnets' })).toContain(subnetIds[0]);
   });
 
-  it('tells what CloudFormation would change, and leaves everything as it is', async () => {
+  it('previews what CloudFormation would change, without changing anything', async () => {
     const subject = providerOn(aws);
     const preview = async (at: ReturnType<typeof refOf>) => subject.infrastructure.preview?.(at, signal);
     const open = refOf(cluster, { aws: { network: { allow: [{ port: 443, from: ['0.0.0.0/0'] }] } } });
@@ -126,7 +126,7 @@ describe('a cluster on AWS', () => {
     expect(await rulesOf('What reaches')).toEqual([]);
   });
 
-  it('has a log group as long as its document says so', async () => {
+  it('has a log group as long as its spec declares one', async () => {
     const subject = providerOn(aws);
     const logs = async () => {
       const StackName = `skep-${cluster}-Base`;

@@ -67,8 +67,8 @@ const reporting = async () => {
   for (const { id } of (await see(subject, ref())).machines) await subject.report(cluster, id);
 };
 
-describe.each(['Docker.tmpl', 'Amp.tmpl'])('a stack made from %s', (file) => {
-  it('has as many machines as are declared, in pools that are its groups, and nobody else takes them away', async () => {
+describe.each(['Docker.tmpl', 'Amp.tmpl'])('a stack created from %s', (file) => {
+  it('has the declared machines in pools that map to its groups, and only skep removes them', async () => {
     const view = await settle(subject, ref({ file }));
     expect([inPool(view, 'managers').length, inPool(view, 'web').length]).toEqual([3, 2]);
     expect((await stack())?.parameters).toMatchObject({ ManagerSize: '3', ClusterSize: '2' });
@@ -77,7 +77,7 @@ describe.each(['Docker.tmpl', 'Amp.tmpl'])('a stack made from %s', (file) => {
     expect((await stack())?.isProtected).toBe(true);
   });
 
-  it('follows its counts and its other parameters', async () => {
+  it('follows changes to its counts and other parameters', async () => {
     await settle(subject, ref({ file }));
     const before = await see(subject, ref({ file }));
     const view = await settle(subject, ref({ file, web: 4, parameters: { QueueSeconds: 60 } }));
@@ -88,21 +88,21 @@ describe.each(['Docker.tmpl', 'Amp.tmpl'])('a stack made from %s', (file) => {
   });
 });
 
-describe('a cluster with a template of its own', () => {
-  it('keeps the parameters of which nothing is said', async () => {
+describe('a cluster with a custom template', () => {
+  it('keeps parameters that the spec does not set', async () => {
     await settle(subject, ref());
     await settle(subject, ref({ parameters: { QueueSeconds: 60 } }));
     expect((await stack())?.parameters).toMatchObject({ QueueSeconds: '60', InstanceType: 't2.micro' });
   });
 
-  it('without an agent grows smaller by its parameter, and none of its machines is called bad', async () => {
+  it('without an agent scales down through its parameter, and no machine is marked unhealthy', async () => {
     await settle(subject, ref({ web: 4 }));
     const view = await settle(subject, ref({ web: 1 }));
     expect(inPool(view, 'web')).toHaveLength(1);
     expect(new Set(view.machines.map(({ state, engine }) => `${state} ${engine}`))).toEqual(new Set(['unknown null']));
   });
 
-  it('without an agent has as many machines as declared again after somebody set the size of a group', async () => {
+  it('without an agent returns to the declared size after a group is resized manually', async () => {
     await settle(subject, ref());
     const AutoScalingGroupName = (await groups()).web?.AutoScalingGroupName;
     await aws.autoscaling.send(new SetDesiredCapacityCommand({ AutoScalingGroupName, DesiredCapacity: 5 }));
@@ -110,7 +110,7 @@ describe('a cluster with a template of its own', () => {
     expect(inPool(await settle(subject, ref()), 'web')).toHaveLength(2);
   });
 
-  it('with an agent grows smaller machine by machine; only then its parameter says so', async () => {
+  it('with an agent scales down one machine at a time, and only then updates its parameter', async () => {
     await settle(subject, ref({ web: 4 }));
     await reporting();
     const smaller = ref({ web: 3, parameters: { QueueSeconds: 60 } });
@@ -126,7 +126,7 @@ describe('a cluster with a template of its own', () => {
     expect((await groups()).web?.DesiredCapacity).toBe(3);
   });
 
-  it('has one more for a while, which no change of the stack takes away', async () => {
+  it('keeps a surge machine through stack updates', async () => {
     await settle(subject, ref());
     await reporting();
     const wish = { pool: 'managers', count: 4, machines: [] };
@@ -136,7 +136,7 @@ describe('a cluster with a template of its own', () => {
     expect((await stack())?.parameters).toMatchObject({ ManagerSize: '3', QueueSeconds: '30' });
   });
 
-  it('holds a change of what its machines are made from, and lets it go when it is taken back', async () => {
+  it('holds a change to its launch settings, and clears the hold when the change is reverted', async () => {
     await settle(subject, ref());
     const other = ref({ parameters: { InstanceType: 't2.large' } });
     expect(await subject.infrastructure.ensure(other, { forwardTo: [] }, signal)).toEqual({ ok: true });
@@ -154,7 +154,7 @@ describe('a cluster with a template of its own', () => {
     expect([taken.state, taken.held]).toEqual(['ready', undefined]);
   });
 
-  it('has such a change made once it is confirmed, and with it no other', async () => {
+  it('applies such a change once it is confirmed, and no other change with it', async () => {
     await settle(subject, ref());
     const ask = async (parameters: Wish['parameters'], confirmed: readonly string[] = []) => {
       const at = ref({ parameters: parameters ?? {} });
@@ -185,7 +185,7 @@ describe('a cluster with a template of its own', () => {
     ]);
   });
 
-  it('gets another template when its file is another, and keeps the parameters that both have', async () => {
+  it('updates the template when its file changes, and keeps the parameters that both versions have', async () => {
     await settle(subject, ref({ parameters: { QueueSeconds: 45 } }));
     const { Secret: _, ...Parameters } = JSON.parse(dockerTemplate()).Parameters;
     const next = JSON.parse(dockerTemplate());
@@ -197,7 +197,7 @@ describe('a cluster with a template of its own', () => {
     expect((await stack())?.parameters).toMatchObject({ QueueSeconds: '45', Delay: '7', ClusterSize: '2' });
   });
 
-  it('that is long is put into the bucket and fetched from there, each template once', async () => {
+  it('uploads a large template to the bucket once, and CloudFormation fetches it from there', async () => {
     vi.stubEnv('AWS_ENDPOINT_URL_S3', aws.url);
     vi.stubEnv('AWS_REGION', 'us-east-1');
     const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
@@ -228,13 +228,13 @@ describe('a cluster with a template of its own', () => {
     vi.unstubAllEnvs();
   });
 
-  it('never compares what CloudFormation hides', async () => {
+  it('never compares parameters that CloudFormation hides', async () => {
     await settle(subject, ref({ parameters: { Secret: 'one' } }));
     expect((await stack())?.parameters.Secret).toBe('****');
     expect((await see(subject, ref({ parameters: { Secret: 'two' } }))).shared.state).toBe('ready');
   });
 
-  it('says what is wrong with its template, and makes nothing of it', async () => {
+  it('reports errors in its template, and creates nothing', async () => {
     for (const [file, why] of [
       ['None.tmpl', 'None.tmpl: there is no such file in '],
       ['../Docker.tmpl', 'it is outside of '],
@@ -248,7 +248,7 @@ describe('a cluster with a template of its own', () => {
     expect(await stack()).toBeUndefined();
   });
 
-  it('does not take over a stack that is made from skep’s own templates, nor the other way round', async () => {
+  it('does not take over a stack created from the shipped templates, or vice versa', async () => {
     await settle(subject, ref());
     const shipped = refOf(cluster);
     const seen = await see(providerOn(aws), shipped);
@@ -261,7 +261,7 @@ describe('a cluster with a template of its own', () => {
     expect(await subject.infrastructure.ensure(ref(), { forwardTo: [] }, signal)).toMatchObject({ ok: false });
   });
 
-  it('is deleted though its template wants a machine at least', async () => {
+  it('is deleted although its template requires at least one machine', async () => {
     const least = JSON.parse(dockerTemplate());
     least.Resources.NodeAsg.Properties.MinSize = '1';
     writeFileSync(join(specs, 'Least.tmpl'), JSON.stringify(least));
@@ -275,7 +275,7 @@ describe('a cluster with a template of its own', () => {
     expect(await stack()).toBeUndefined();
   });
 
-  it('is deleted whole', async () => {
+  it('is deleted completely', async () => {
     await settle(subject, ref());
     expect(await subject.infrastructure.destroy(ref(), signal)).toEqual({ ok: true });
     expect(await stack()).toBeUndefined();

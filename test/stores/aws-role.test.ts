@@ -51,7 +51,7 @@ afterAll(async () => {
 const names = async (client: CloudFormationClient) =>
   ((await client.send(new DescribeStacksCommand({}))).Stacks ?? []).map(({ StackName }) => StackName).sort();
 
-it('a cluster whose document names a role is made and deleted in the account of that role, and nothing of it elsewhere', async () => {
+it("a cluster whose spec names a role is created and deleted only in that role's account", async () => {
   const cluster = 'far' as ClusterName;
   const at = refOf(cluster, { aws: { roleArn } });
   const see = async () => {

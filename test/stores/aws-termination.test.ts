@@ -57,8 +57,8 @@ const says = (swarm: 'active' | 'inactive', { look = 1_000, leaving = null }: Pa
   return writeReport(subject.table, cluster, { arn, now: 0 }, report, signal);
 };
 
-describe('an instance that AWS takes away', () => {
-  it('is seen until its agent lets it go, and is never terminated a second time', async () => {
+describe('an instance that AWS terminates', () => {
+  it('is listed until its agent completes the hook, and is never terminated a second time', async () => {
     await says('active');
     await terminateByHand();
     expect(await seen()).toMatchObject({ state: 'running', leaving: { cause: 'terminating', at: null } });
@@ -70,7 +70,7 @@ describe('an instance that AWS takes away', () => {
     expect(await inGroup()).toEqual({ desired: 2, state: 'Terminating:Wait' });
   });
 
-  it('is let go by the controller where its agent left too many looks unanswered', async () => {
+  it('is released by the controller if its agent missed too many polls', async () => {
     const look = await readAgentPoll(subject.table, cluster, signal);
     if (!look.ok || !look.value) throw new Error('nobody has looked');
     await says('active', { look: look.value.look });
@@ -84,20 +84,20 @@ describe('an instance that AWS takes away', () => {
     expect(await seen()).toBeUndefined();
   });
 
-  it('says so before its group knows: a spot interruption', async () => {
+  it('reports a spot interruption before its group knows of it', async () => {
     const leaving = { cause: 'spot', at: 1_800_000_000_000 } as const;
     await says('active', { leaving });
     expect((await seen())?.leaving).toEqual(leaving);
   });
 
-  it('is called unhealthy by its group, which replaces none by itself', async () => {
+  it('is marked unhealthy by its group, which does not replace it', async () => {
     expect((await seen())?.unhealthy).toBeUndefined();
     await aws.autoscaling.send(new SetInstanceHealthCommand({ InstanceId: id, HealthStatus: 'Unhealthy' }));
     expect((await seen())?.unhealthy).toBe(true);
     expect(await inGroup()).toEqual({ desired: 2, state: 'InService' });
   });
 
-  it('stays in its group when somebody ended it in EC2, unhealthy; none comes in its place by itself', async () => {
+  it('stays in its group as unhealthy after a manual termination in EC2, and the group does not replace it', async () => {
     await aws.ec2({ Action: 'TerminateInstances', 'InstanceId.1': id });
     expect((await seen())?.unhealthy).toBe(true);
     expect((await see(subject, ref())).machines).toHaveLength(2);

@@ -20,7 +20,7 @@ const { signal } = new AbortController();
 const role = { name: 'node', accessKeyId: 'ASIAEXAMPLE', secretAccessKey: 'wJalrXUtnFEMI/K7MDENG' };
 
 /** What of the boot script says how it failed, taken from the template. */
-describe('a failed boot', () => {
+describe('a boot failure', () => {
   let metadata: InstanceMetadata;
   let directory = '';
 
@@ -44,8 +44,8 @@ describe('a failed boot', () => {
     await removeFolder(directory);
   });
 
-  describe.each(STORES)('told to %s', (store) => {
-    it('is read as its step and the last forty lines, each cut', async () => {
+  describe.each(STORES)('reported to %s', (store) => {
+    it('is read as its step and the last 40 lines, each truncated', async () => {
       const table = await makeTable(store);
       const lines = Array.from({ length: 60 }, (_, i) => `line ${i} ${'x'.repeat(300)}`);
       await report(table.name, inject('endpoints')[store], `${lines.join('\n')}\n`);
@@ -79,7 +79,7 @@ describe('a failed boot', () => {
     return seen;
   }
 
-  it('is signed as AWS wants it, as another program of AWS reckons it', async () => {
+  it("is sent with the same AWS signature that AWS's own signer computes", async () => {
     const { headers, body } = await sent('said\n');
     const python = (await run(fileURLToPath(new URL('../env/stand-ins', import.meta.url)), ['moto'])).stdout.trim();
     const { stdout } = await run(python, ['-c', RECKON, JSON.stringify({ headers, body, role })]);
@@ -101,13 +101,13 @@ describe('a failed boot', () => {
     ['-----BEGIN PRIVATE KEY-----\nplanted\n-----END PRIVATE KEY-----\nafter', '***\nafter'],
     ['-----BEGIN PRIVATE KEY-----\nplanted', '***'],
     ['curl: (22) The requested URL returned error: 404', 'curl: (22) The requested URL returned error: 404'],
-  ])('says nothing that looks like a secret: %s', async (line, rest) => {
+  ])('redacts anything that looks like a secret: %s', async (line, rest) => {
     const { body } = await sent(`${line}\n`);
     expect(JSON.parse(JSON.parse(body).Item.body.S).lines.join('\n')).toBe(rest);
     expect(body.toLowerCase()).not.toContain('planted');
   });
 
-  it('is told to people by its step and what was said last', () => {
+  it('is displayed as its step and its last output', () => {
     const failure = { machine: 'i-0abc' as MachineId, step: 'agent', lines: ['one', 'two ', ' '] };
     expect(describeBootFailure(failure)).toBe('its boot failed at "agent": two');
     expect(describeBootFailure({ ...failure, lines: [] })).toBe('its boot failed at "agent": it said nothing');

@@ -12,7 +12,7 @@ const run = promisify(execFile);
 const SHIPPED = ['account', 'base', 'pool', 'base-2', 'pool-2'];
 
 // All at once: a start of cfn-lint takes more than a template.
-it('cfn-lint finds nothing in the shipped templates, nor in that of a balancer with no port, one of each kind and fifty', async () => {
+it('cfn-lint passes the shipped templates, and load balancer templates with no ports, one of each kind, and 50', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'skep-balancer-'));
   try {
     const certificate = 'arn:aws:acm:us-east-1:123456789012:certificate/0a1b';

@@ -54,7 +54,7 @@ beforeAll(async () => {
   for (const store of STORES) await ask(store, { action: 'CreateTable', input: TABLE });
 });
 
-it('skep’s own tables answer what DynamoDB Local answers', async () => {
+it('the local DynamoDB emulation responds to random requests as DynamoDB Local does', async () => {
   let carriedOut = 0;
   await fc.assert(
     fc.asyncProperty(tableRequest, async (request) => {
@@ -70,7 +70,7 @@ it('skep’s own tables answer what DynamoDB Local answers', async () => {
 });
 
 /** What is drawn seldom or never. */
-it('skep’s own tables agree with DynamoDB Local on edges', async () => {
+it('the local DynamoDB emulation agrees with DynamoDB Local on edge cases', async () => {
   const { TableName } = TABLE;
   const key = (n: number) => ({ k: { S: 'edge' }, n: { N: `${n}` } });
   const put = (n: number, a: object, more = {}) => ({

@@ -28,7 +28,7 @@ describe.each(STORES)('a table on %s', (store) => {
     );
   };
 
-  it('takes a write for taken whose answer was lost', async () => {
+  it('recognizes a successful write whose response was lost', async () => {
     const table = made.open(losing(1));
     expect(await table.write(key('lost'), row({ n: 1 }), { orAbsent: true }, signal)).toEqual({ taken: true });
     const again = made.open(losing(2));
@@ -37,14 +37,14 @@ describe.each(STORES)('a table on %s', (store) => {
     expect(await removing.remove(key('lost'), { is: { n: 2 } }, signal)).toEqual({ taken: true });
   });
 
-  it('does not take another write for its own', async () => {
+  it('does not mistake another write for its own', async () => {
     await made.table.write(key('other'), row({ n: 1 }), null, signal);
     const written = await made.open(losing(1)).write(key('other'), row({ n: 1 }), { orAbsent: true }, signal);
     expect(written).toMatchObject({ taken: false, stored: { columns: { n: 1 } } });
     expect(await made.table.remove(key('other'), { is: { n: 7 } }, signal)).toMatchObject({ taken: false });
   });
 
-  it('asks again for the keys that were left out, and says when that does not end', async () => {
+  it('retries unprocessed keys, and reports an error if they never complete', async () => {
     for (const sk of ['a', 'b', 'c']) await made.table.write(key(sk), row({ sk_: sk }), null, signal);
     const leavingOut = (times: number) => (client: DynamoDBClient) => {
       let left = times;

@@ -47,7 +47,7 @@ const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.201.0.0/16'], sub
 
 class Killed extends Error {}
 
-describe.each(STORES_OF_LIVES)(`twenty agents and two controllers that name different founders, on %s`, (store) => {
+describe.each(STORES_OF_LIVES)('20 agents and two controllers that appoint different founders, on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);
@@ -55,7 +55,7 @@ describe.each(STORES_OF_LIVES)(`twenty agents and two controllers that name diff
   afterAll(() => made.close());
 
   it.each(Array.from({ length: ROUNDS }, (_, round) => [round, PLACES[round % PLACES.length] ?? '']))(
-    'round %i: one swarm, with agents that die at %s',
+    'round %i: create one swarm, with agents that crash at %s',
     async (round, place) => {
       // Every other time the machine goes with its agent, as long as it had not published. The places are odd in number, so that
       // each has the other case on the other store, and in the next seven rounds.

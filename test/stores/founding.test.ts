@@ -6,7 +6,7 @@ import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aFounding } from '../providers/aws/items.ts';
 import { makeTable, STORES, type TestTable } from './tables.ts';
 
-describe.each(STORES)('founding on %s', (store) => {
+describe.each(STORES)('swarm initialization on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);
@@ -21,7 +21,7 @@ describe.each(STORES)('founding on %s', (store) => {
   };
   const stored = async (name: ClusterName) => must(await readFounding(made.table, name, signal)) as Founding;
 
-  it('lets one swarm be published, whoever of twenty was appointed and whatever each believes', async () => {
+  it('publishes only one swarm, whichever of 20 agents is appointed and whatever each believes', async () => {
     for (let round = 0; round < 20; round++) {
       const name = cluster(`race-${round}`);
       const other = made.open();
@@ -48,7 +48,7 @@ describe.each(STORES)('founding on %s', (store) => {
     }
   });
 
-  it('takes no publication by one who was replaced, and none of an older term', async () => {
+  it('rejects a publication from a replaced founder, or from an older term', async () => {
     const name = cluster('replaced');
     must(await appointFounder(made.table, name, anAppointment('a', 4), null, signal));
     const first = await stored(name);
@@ -59,7 +59,7 @@ describe.each(STORES)('founding on %s', (store) => {
     expect(await stored(name)).toMatchObject({ nonce: 'b', swarm: swarmOf(2) });
   });
 
-  it('founds a second swarm only over the very one that a person gave up', async () => {
+  it('initializes a second swarm only in place of the one that an operator abandoned', async () => {
     const name = cluster('lost');
     must(await appointFounder(made.table, name, anAppointment('a', 4), null, signal));
     must(await publish(made.table, name, await stored(name), swarmOf(1), signal));
@@ -69,7 +69,7 @@ describe.each(STORES)('founding on %s', (store) => {
     expect(await stored(name)).toMatchObject({ nonce: 'b', swarm: null });
   });
 
-  it('keeps how to join each swarm apart, and renews it only over what was seen', async () => {
+  it('stores join information per swarm, and renews it only at the observed version', async () => {
     const name = cluster('join');
     const first = { addresses: ['10.0.0.1:2377'], workerToken: 'one' };
     must(await writeJoinInfo(made.table, name, swarmOf(1), null, first, signal));

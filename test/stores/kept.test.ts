@@ -19,7 +19,7 @@ const NOW = 1_700_000_000_000;
 const DEMO = 'demo' as ClusterName;
 const silent: EventSink = { emit: () => {} };
 
-describe.each(STORES)('what a controller keeps on %s', (store) => {
+describe.each(STORES)('controller state on %s', (store) => {
   let made: TestTable;
   let root: string;
   let files: TableFiles;
@@ -39,7 +39,7 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
       createSharedStatuses(join(root, host), { ...files, ...over }, clock, silent);
     const textOn = (host: string, name: string) => readFile(join(root, host, name), 'utf8').catch(() => null);
 
-    it('come to a host that follows, and go from it', async () => {
+    it('are synced to a standby host, including deletions', async () => {
       const [leader, follower] = [on('a'), on('b')];
       await leader.prepare(1);
       await leader.write(DEMO, aStatus('demo'));
@@ -58,14 +58,14 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
       expect((await readdir(join(root, 'b'))).filter((name) => name.endsWith('.json'))).toEqual(['demo.json']);
     });
 
-    it('are brought up to date before a host begins to lead', async () => {
+    it('are brought up to date before a host becomes the leader', async () => {
       await on('a').write(DEMO, aStatus('demo'));
       const next = on('b');
       await next.prepare(2);
       expect(await next.list(({ metadata }) => metadata.name)).toEqual(['demo']);
     });
 
-    it('of the first host go into a table that has none', async () => {
+    it('of the first host are uploaded to an empty table', async () => {
       const before = on('a', { write: async () => {} });
       await before.write(DEMO, aStatus('demo'));
       expect(await files.all('status')).toEqual(new Map());
@@ -73,14 +73,14 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
       expect([...(await files.all('status')).keys()]).toEqual(['demo.json']);
     });
 
-    it('are written again when the table had not taken them', async () => {
+    it('are written again if the table did not accept them', async () => {
       const fails = async () => Promise.reject(new Error('no table'));
       await expect(on('a', { write: fails }).write(DEMO, aStatus('demo'))).rejects.toThrow('no table');
       expect(await on('a').write(DEMO, aStatus('demo'))).toBe(true);
       expect(await files.read('status', 'demo.json')).toBe(await textOn('a', 'demo.json'));
     });
 
-    it('of a later term are not written over, nor removed, by what an earlier one sends late', async () => {
+    it('of a later term are not overwritten or removed by late writes from an earlier term', async () => {
       const [earlier, later] = [on('a'), on('b')];
       await earlier.prepare(1);
       await earlier.write('quiet' as ClusterName, aStatus('quiet'));
@@ -96,7 +96,7 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
       expect(await earlier.write(DEMO, aStatus('demo'))).toBe(true);
     });
 
-    it('stay as they are when the table does not answer', async () => {
+    it('are unchanged while the table is unreachable', async () => {
       await on('a').write(DEMO, aStatus('demo'));
       const said: string[] = [];
       const cutOff = createSharedStatuses(
@@ -111,7 +111,7 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
     });
   });
 
-  it('intents: left, listed in order, removed; what cannot be read goes aside', async () => {
+  it('intents are queued, listed in order and removed, and unreadable ones are set aside', async () => {
     const disk = createTableDisk(files);
     const inbox = createInbox('/', silent, disk);
     const intent = (id: string, at: number): Intent => ({
@@ -134,7 +134,7 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
     expect(await createInbox('/', silent, createTableDisk(createTableFiles(made.table, 'other'))).list()).toEqual([]);
   });
 
-  it('history: the latest, oldest first, by cluster and level, of this owner alone', async () => {
+  it("history returns this owner's latest events, oldest first, filtered by cluster and level", async () => {
     const event = (at: number, cluster: string | null, level: string) => ({
       at,
       cluster,

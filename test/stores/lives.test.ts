@@ -16,7 +16,7 @@ const MINUTE = 60_000;
 const DEMO = 'demo' as ClusterName;
 
 /** Whole lives of a cluster whose nodes nobody reaches but through the table: up to 1,500 requests, most of them one after the other. */
-describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s', (store) => {
+describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);
@@ -25,7 +25,7 @@ describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s'
 
   const founding = async () => must(await readFounding(made.table, DEMO, signal));
 
-  it('that lost all its managers is begun anew once a person said so, and by nobody else', async () => {
+  it('is reinitialized after losing all its managers only when an operator requests it', async () => {
     const { keeper, stop } = createTableLife(made.table);
     try {
       keeper.declare({ managers: 3, workers: { web: 2 } });
@@ -54,7 +54,7 @@ describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s'
     }
   });
 
-  it('whose founder goes with its machine right after it published is founded anew, nobody asked', async () => {
+  it("is reinitialized automatically if its founder's machine is lost right after publishing", async () => {
     const own = await makeTable(store);
     const gone: string[] = [];
     const table: Table = {
@@ -83,7 +83,7 @@ describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s'
     }
   });
 
-  it('is deleted, and nothing of it is left in the table, however often the controller dies on the way; then made again', async () => {
+  it('is deleted from the table completely despite controller crashes, and can be created again', async () => {
     const own = await makeTable(store);
     let deaths = 0;
     let isDying = false;
@@ -130,7 +130,7 @@ describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s'
     }
   });
 
-  it('is not cleared by an earlier controller once it was made anew', async () => {
+  it('is not cleared by an earlier controller once it was recreated', async () => {
     const again = 'again' as ClusterName;
     must(await appointFounder(made.table, again, { ...aFounding, term: 5 }, null, signal));
     const options = { table: made.table, arnOf: (_: string, machine: MachineId) => `arn/${machine}` };

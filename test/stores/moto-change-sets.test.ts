@@ -21,7 +21,7 @@ const describeSet = ({ cloudformation }: World, which: Which) =>
   cloudformation.send(new DescribeChangeSetCommand(which));
 const execute = ({ cloudformation }: World, which: Which) => cloudformation.send(new ExecuteChangeSetCommand(which));
 
-describe('a patch of moto: change sets', () => {
+describe('moto patches: change sets', () => {
   const replaced = [
     ['Launch', 'Modify', 'False', ['LaunchTemplateData']],
     ['Vpc', 'Modify', 'True', ['CidrBlock']],

@@ -31,7 +31,7 @@ const stateIn = async ({ ec2 }: World, id: string) => {
 
 const patch = onBoth();
 
-describe('a patch of moto: what a group launches', () => {
+describe('moto patches: group launches', () => {
   patch('launched_version', { patched: '2', moto: '1' }, async (world) => {
     const LaunchTemplateName = await world.launchTemplate('t3.small', 't3.large');
     const group = await world.group({ LaunchTemplate: { LaunchTemplateName, Version: '2' }, DesiredCapacity: 1 });
@@ -63,7 +63,7 @@ describe('a patch of moto: what a group launches', () => {
   });
 });
 
-describe('a patch of moto: how instances go', () => {
+describe('moto patches: instance termination', () => {
   patch('terminating_hook_holds', { patched: ['Terminating:Wait'], moto: [] }, async (world) => {
     const group = await world.group({ DesiredCapacity: 1, NewInstancesProtectedFromScaleIn: true }, 300);
     await terminate(world, await idOf(world, group));
@@ -148,7 +148,7 @@ describe('a patch of moto: how instances go', () => {
   });
 });
 
-describe('a patch of moto: groups in stacks', () => {
+describe('moto patches: groups in stacks', () => {
   const launch = { LaunchTemplateData: { ImageId: IMAGE, InstanceType: 't3.small' } };
   const Launch = { Type: 'AWS::EC2::LaunchTemplate', Properties: launch };
   const version = { 'Fn::GetAtt': ['Launch', 'LatestVersionNumber'] };

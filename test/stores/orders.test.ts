@@ -35,7 +35,7 @@ describe.each(STORES)('orders on %s', (store) => {
     return { cluster, order: await stored(cluster) };
   }
 
-  it('are claimed by exactly one of twenty agents, and answered by that one alone', async () => {
+  it('are claimed by exactly one of 20 agents, and answered only by that agent', async () => {
     for (let round = 0; round < 20; round++) {
       const { cluster, order: open } = await placed(`claim-${round}`);
       const other = made.open();
@@ -52,7 +52,7 @@ describe.each(STORES)('orders on %s', (store) => {
     }
   });
 
-  it('are one at a time, and follow only what was seen', async () => {
+  it('are placed one at a time, and replace only the observed order', async () => {
     const { cluster, order: open } = await placed('one');
     expect(kindOf(await placeOrder(made.table, cluster, null, order('o2'), signal))).toBe('conflict');
     await expect(async () => placeOrder(made.table, cluster, open, order('o2'), signal)).rejects.toThrow('o1 is open');
@@ -65,7 +65,7 @@ describe.each(STORES)('orders on %s', (store) => {
     expect(await stored(cluster)).toMatchObject({ id: 'o2', term: 5, state: 'open', claim: null, answer: null });
   });
 
-  it('that were given up are not begun, and not answered late', async () => {
+  it('are neither started nor answered once they are abandoned', async () => {
     const open = await placed('given-up');
     expect(kindOf(await abandonOrder(made.table, open.cluster, open.order, 3, signal))).toBe('conflict');
     must(await abandonOrder(made.table, open.cluster, open.order, 5, signal));
@@ -81,7 +81,7 @@ describe.each(STORES)('orders on %s', (store) => {
     expect(kindOf(await completeOrder(made.table, taken.cluster, claimed, done, signal))).toBe('conflict');
   });
 
-  it('are refused from an older term; so are looks and requests to a node', async () => {
+  it('are rejected from an older term, as are polls and node requests', async () => {
     const cluster = 'terms' as ClusterName;
     expect(must(await startAgentPoll(made.table, cluster, 4, signal))).toEqual({ look: 1, term: 4 });
     expect(kindOf(await startAgentPoll(made.table, cluster, 3, signal))).toBe('conflict');

@@ -25,7 +25,7 @@ describe.each(STORES)('reports on %s', (store) => {
   const arn = (i: number) => `arn:aws:ec2:eu-west-3:123456789012:instance/i-${i}`;
   const at = (i: number) => ({ arn: arn(i), now: NOW });
 
-  it('of a hundred and twenty nodes are read in their order, two requests for all', async () => {
+  it('of 120 nodes are read in order, with two requests', async () => {
     const cluster = 'many' as ClusterName;
     for (const i of [0, 99, 119]) must(await writeReport(made.table, cluster, at(i), aReport, signal));
     const arns = Array.from({ length: 120 }, (_, i) => arn(i));
@@ -34,7 +34,7 @@ describe.each(STORES)('reports on %s', (store) => {
     expect(reports[99]).toEqual(aReport);
   });
 
-  it('answer the newest look that was seen, never an older one', async () => {
+  it('respond to the latest poll that was seen, never to an older one', async () => {
     const cluster = 'looks' as ClusterName;
     must(await writeReport(made.table, cluster, at(1), aReport, signal));
     expect(kindOf(await writeReport(made.table, cluster, at(1), { ...aReport, look: 16 }, signal))).toBe('conflict');
@@ -43,7 +43,7 @@ describe.each(STORES)('reports on %s', (store) => {
     expect(row?.columns.expires).toBe((NOW + 7 * DAY) / 1_000);
   });
 
-  it('ring', async () => {
+  it('can wake the controller', async () => {
     const cluster = 'wakeup' as ClusterName;
     for (const text of ['one', 'two']) must(await wakeController(made.table, cluster, text, signal));
     expect(must(await readSwarmInbox(made.table, cluster, signal)).wakeup).toEqual({ ring: 'two' });
@@ -68,7 +68,7 @@ describe.each(STORES)('reports on %s', (store) => {
     const headOf = async (cluster: ClusterName) => must(await readHead(made.table, cluster, signal)) as ViewHead;
     const partsOf = async (cluster: ClusterName) => made.table.list(`view/${cluster}`, 'part/', signal);
 
-    it('come back whole, small or larger than an item may be, and leave no part of the last one', async () => {
+    it('are read back complete, even if they exceed the item size limit, and leave no stale parts', async () => {
       const cluster = 'view' as ClusterName;
       const large = aView(15_000);
       must(await writeView(made.table, cluster, null, by(1), ok(large), signal));
@@ -79,7 +79,7 @@ describe.each(STORES)('reports on %s', (store) => {
       expect(await partsOf(cluster)).toHaveLength(1);
     });
 
-    it('that are as they were write their head only, until the parts are a day old', async () => {
+    it('rewrite only their head if they are unchanged, until the parts are a day old', async () => {
       const cluster = 'same' as ClusterName;
       must(await writeView(made.table, cluster, null, by(1), ok(aView(1)), signal));
       const first = await headOf(cluster);
@@ -94,7 +94,7 @@ describe.each(STORES)('reports on %s', (store) => {
       expect(must(await readView(made.table, cluster, await headOf(cluster), signal))).toEqual(aView(1));
     });
 
-    it('of two managers at once: one is taken, whole, and the other leaves nothing behind', async () => {
+    it('from two concurrent managers result in one complete view and no leftovers', async () => {
       const cluster = 'two' as ClusterName;
       must(await writeView(made.table, cluster, null, by(1), ok(aView(1)), signal));
       const seen = await headOf(cluster);
@@ -110,7 +110,7 @@ describe.each(STORES)('reports on %s', (store) => {
       expect(kindOf(await readView(made.table, cluster, seen, signal))).toBe('conflict');
     });
 
-    it('are not hidden by a manager that sees nothing at the same look, only at a later one', async () => {
+    it('are overwritten by a manager without a view only at a later poll, not at the same one', async () => {
       const cluster = 'cut-off' as ClusterName;
       const nothing = fail({ kind: 'no-leader' as const, detail: 'no leader' });
       must(await writeView(made.table, cluster, null, by(4), ok(aView(1)), signal));

@@ -48,7 +48,7 @@ const types = [
   (JSON.parse(aBalancer(['80/tcp'])) as { Resources: Readonly<Record<string, { Type: string }>> }).Resources,
 ].flatMap((resources) => Object.values(resources).map(({ Type }) => Type));
 
-describe('the role that CloudFormation makes stacks with', () => {
+describe('the CloudFormation stack role', () => {
   const needed = new Set<string>();
 
   // It is fetched once, with moto: 60 s.
@@ -60,13 +60,13 @@ describe('the role that CloudFormation makes stacks with', () => {
     for (const { list: _, ...verbs } of all) for (const each of Object.values(verbs).flat()) needed.add(each);
   });
 
-  it('may do all that the registry wants for the shipped templates, but for what they do not set', () => {
+  it('has every permission that the registry requires for the shipped templates, except for unused properties', () => {
     expect(needed.size).toBeGreaterThan(100);
     const missing = [...needed].filter((action) => !allowed.some((pattern) => pattern.test(action)));
     expect(missing.filter((action) => !Object.values(UNSET).some((pattern) => pattern.test(action)))).toEqual([]);
   });
 
-  it('is not excused from what nothing wants', () => {
+  it('has no exemption for a permission that nothing requires', () => {
     const excused = (pattern: RegExp) => [...needed].some((action) => pattern.test(action));
     expect(Object.entries(UNSET).filter(([, pattern]) => !excused(pattern))).toEqual([]);
   });

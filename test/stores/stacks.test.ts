@@ -150,7 +150,7 @@ async function occupy(VpcId: string, CidrBlock: string): Promise<string> {
 }
 
 describe('a stack', () => {
-  it('is made with its parameters and tags, and tells what came of it', async () => {
+  it('is created with its parameters and tags, and reports the result', async () => {
     const stack = await make(1);
     expect(stack).toMatchObject({
       name,
@@ -163,7 +163,7 @@ describe('a stack', () => {
     expect(differencesFrom(stack, desired(1))).toEqual([]);
   });
 
-  it('is left as it is when nothing differs, by both ways in which that is said', async () => {
+  it('is left unchanged if nothing differs, in both ways that CloudFormation reports this', async () => {
     const stack = await make(1);
     expect(await change(1)).toEqual({ ok: true });
     expect((await there())?.status).toBe('CREATE_COMPLETE');
@@ -173,7 +173,7 @@ describe('a stack', () => {
     expect(await changeStack(desired(1), stack, { ...options, client: refusing }, signal)).toEqual({ ok: true });
   });
 
-  it('is changed in what differs alone, by its own template', async () => {
+  it('is updated only where it differs, with its existing template', async () => {
     const made = await make(1);
     expect(differencesFrom(made, desired(2))).toEqual([`${name}: parameter Seconds is 1, declared 2`]);
     // A later skep has another template and knows another parameter.
@@ -185,7 +185,7 @@ describe('a stack', () => {
     expect(differencesFrom(changed as Stack, desired(2, later))).toEqual([]);
   });
 
-  it('is changed in its tags', async () => {
+  it('has its tags updated', async () => {
     const made = await make(1);
     const tags = { 'skep:cluster': 't', env: 'prod' };
     expect(differencesFrom(made, desired(1, { tags }))).toEqual([`${name}: tag env is missing`]);
@@ -193,7 +193,7 @@ describe('a stack', () => {
     expect((await settled())?.tags).toEqual(tags);
   });
 
-  it('is gone on with where an earlier try of the same change ended', async () => {
+  it('resumes an earlier attempt at the same update', async () => {
     const [one, two] = await Promise.all([change(1), change(1)]);
     expect([one, two].filter(({ ok }) => ok).length).toBeGreaterThan(0);
     expect((await settled())?.status).toBe('CREATE_COMPLETE');
@@ -209,14 +209,14 @@ describe('a stack', () => {
     expect((await settled())?.parameters.Seconds).toBe('2');
   });
 
-  it('takes nothing else while CloudFormation works on it', async () => {
+  it('accepts no other change while an operation is in progress', async () => {
     expect(await change(3)).toEqual({ ok: true });
     const busy = (await there()) as Stack;
     expect([busy.status, actionForStatus(busy.status)]).toEqual(['CREATE_IN_PROGRESS', 'wait']);
     await settled();
   });
 
-  it('that could not be made says what failed first, is removed, and its name is free again', async () => {
+  it('that failed to create reports the first failure and is deleted, which frees its name', async () => {
     expect(await change(3)).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['ROLLBACK_COMPLETE', 'recreate']);
@@ -228,7 +228,7 @@ describe('a stack', () => {
     expect((await make(1)).status).toBe('CREATE_COMPLETE');
   });
 
-  it('that could not be made stays to be looked at where that is wanted, and goes when it was', async () => {
+  it('that failed to create is kept for debugging if requested, and deleted afterwards', async () => {
     expect(await change(3, { keepsFailure: true })).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
     expect([failed.status, actionForStatus(failed.status, true)]).toEqual(['CREATE_FAILED', 'person']);
@@ -240,7 +240,7 @@ describe('a stack', () => {
     expect((await make(1)).status).toBe('CREATE_COMPLETE');
   });
 
-  it('that could not be changed stays to be looked at where that is wanted, until it is rolled back', async () => {
+  it('that failed to update is kept for debugging if requested, until it is rolled back', async () => {
     const made = await make(1);
     expect(await change(3, { keepsFailure: true })).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
@@ -257,7 +257,7 @@ describe('a stack', () => {
     expect((await settled())?.status).toBe('UPDATE_COMPLETE');
   });
 
-  it('that could not be changed is as it was, says what failed first, and may be changed otherwise', async () => {
+  it('that failed to update is rolled back, reports the first failure, and accepts a different update', async () => {
     const made = await make(1);
     expect(await change(3)).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
@@ -272,7 +272,7 @@ describe('a stack', () => {
     expect(await lastFailure(client, failed.id, signal)).toBeNull();
   });
 
-  it('whose change could not be taken back is left to a person, and goes on when they had it continued', async () => {
+  it('whose rollback failed waits for an operator, and resumes once the rollback is continued', async () => {
     const made = await make(1);
     expect(await change(4)).toEqual({ ok: true });
     // The table is changed by then. What somebody makes of it cannot be changed back.
@@ -291,7 +291,7 @@ describe('a stack', () => {
     expect((await settled())?.status).toBe('UPDATE_COMPLETE');
   });
 
-  it('that could neither be made nor taken back is removed, and made again', async () => {
+  it('whose creation and rollback both failed is deleted and recreated', async () => {
     expect(await change(4)).toEqual({ ok: true });
     const SubnetId = await occupy(await lateVpc(), '10.1.0.0/24');
     const failed = (await settled()) as Stack;
@@ -302,14 +302,14 @@ describe('a stack', () => {
     expect((await make(1)).status).toBe('CREATE_COMPLETE');
   });
 
-  it('is refused what its template does not take, and nothing is left of it', async () => {
+  it('is rejected for parameters that its template does not accept, and leaves nothing behind', async () => {
     await make(1);
     expect(await change(7)).toMatchObject({ ok: false, problem: { kind: 'refused' } });
     expect(await changeSets()).toEqual([]);
     expect((await there())?.status).toBe('CREATE_COMPLETE');
   });
 
-  it('that is protected goes only when skep takes the protection off', async () => {
+  it('with termination protection is deleted only after skep disables the protection', async () => {
     const made = await make(1);
     expect(await protectStack(client, made, true, signal)).toEqual({ ok: true });
     const held = (await there()) as Stack;
@@ -320,7 +320,7 @@ describe('a stack', () => {
     expect(await settled()).toBeNull();
   });
 
-  it('that could not be deleted is left to a person, who can have it deleted again', async () => {
+  it('that failed to delete waits for an operator, who can retry the deletion', async () => {
     const made = await make(1);
     const SubnetId = await occupy(made.outputs.Vpc ?? '', '10.0.0.0/24');
     expect(SubnetId).not.toBe('');
@@ -334,7 +334,7 @@ describe('a stack', () => {
     expect(await ec2({ Action: 'DeleteSubnet', SubnetId })).toContain('true');
   });
 
-  it('that was only planned by somebody is made', async () => {
+  it('that has only a change set is created', async () => {
     const ChangeSetName = 'somebodys';
     const Parameters = [{ ParameterKey: 'Seconds', ParameterValue: '2' }];
     const planned = { StackName: name, ChangeSetName, ChangeSetType: 'CREATE', TemplateBody: TEMPLATE } as const;
@@ -345,7 +345,7 @@ describe('a stack', () => {
   });
 });
 
-describe('a change that would replace something', () => {
+describe('a change that would replace a resource', () => {
   /** Another name of the queue. */
   const renamed = () => desired(1, { parameters: { Seconds: '1', Grace: 'no' } });
   const stackNow = async () => (await there()) as Stack;
@@ -360,7 +360,7 @@ describe('a change that would replace something', () => {
     return findHeld(client, differing, signal);
   };
 
-  it('waits for a word about itself, whoever asks again', async () => {
+  it('waits for confirmation of exactly that change, however often it is requested', async () => {
     const made = await make(1);
     for (let pass = 0; pass < 2; pass++)
       expect(await changeStack(renamed(), await stackNow(), options, signal)).toEqual({ ok: true, value: 'held' });
@@ -381,7 +381,7 @@ describe('a change that would replace something', () => {
     expect(changed?.outputs.Queue).not.toBe(made.outputs.Queue);
   });
 
-  it('is asked about anew when the stack was changed in between, and after it was taken back', async () => {
+  it('needs a new confirmation if the stack changed meanwhile, or after a rollback', async () => {
     await make(1);
     await changeStack(renamed(), await stackNow(), options, signal);
     const confirmed = [(await heldFor(renamed()))?.digest ?? ''];
@@ -410,7 +410,7 @@ describe('a change that would replace something', () => {
   });
 });
 
-it('all stacks are listed, over as many pages as there are', async () => {
+it('all stacks are listed, across all pages', async () => {
   const many = Array.from({ length: 120 }, (_, i) => `page-${i}`);
   const TemplateBody = 'Resources: {Queue: {Type: "AWS::SQS::Queue", Properties: {}}}';
   for (const StackName of many) await client.send(new CreateStackCommand({ StackName, TemplateBody }));

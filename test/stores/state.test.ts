@@ -107,7 +107,7 @@ describe.each(STORES_OF_LIVES)('state in a table on %s', (store) => {
       return file?.status.phase === phase ? file : null;
     });
 
-  it('lets each host tell the whole picture, take intents, and go on where the other died', async () => {
+  it('lets each host report the full status, accept intents, and take over when the other dies', async () => {
     const first = controller('a');
     await inPhase('a', 'Ready');
     const second = controller('b');
@@ -147,7 +147,7 @@ describe.each(STORES_OF_LIVES)('state in a table on %s', (store) => {
     expect(await names('c')).toEqual(['_controller.json', '_source.json', 'index.json', 'sim.json']);
   });
 
-  it('wants to be told whose clusters these are', async () => {
+  it('requires an explicit owner', async () => {
     const one = skep('a', ['run', '--once'], { SKEP_OWNER: '' });
     expect(await one.ended).toBe(2);
     expect(one.said()).toContain('--owner');

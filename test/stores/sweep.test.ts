@@ -13,7 +13,7 @@ import { makeTable, STORES, type TestTable } from './tables.ts';
 /** Keys that a request of DynamoDB may ask for (Amazon DynamoDB API reference). */
 const MOST = 100;
 
-describe.each(STORES)('a sweep over clusters that are as they were, on %s', (store) => {
+describe.each(STORES)('a sweep over unchanged clusters, on %s', (store) => {
   let made: TestTable;
   const names = Array.from({ length: 250 }, (_, i) => `c${i}` as ClusterName);
   beforeAll(async () => {
@@ -61,13 +61,13 @@ describe.each(STORES)('a sweep over clusters that are as they were, on %s', (sto
     return requests;
   }
 
-  it.each([1, 99, 100, 101, 250])('of %i reads one item of each, a hundred in a request', async (clusters) => {
+  it.each([1, 99, 100, 101, 250])('reads one item for each of %i clusters, 100 per request', async (clusters) => {
     const requests = await asked(clusters);
     expect(requests).toHaveLength(Math.ceil(clusters / MOST));
     expect(requests.reduce((sum, keys) => sum + keys, 0)).toBe(clusters);
   });
 
-  it('asks more only for what DynamoDB left out', async () => {
+  it('makes further requests only for unprocessed keys', async () => {
     expect(await asked(150, 7)).toEqual([100, 7, 50]);
   });
 });

@@ -12,14 +12,14 @@ import { makeTable, STORES, type TestTable } from './tables.ts';
 const SECRET = 'SWMTKN-1-planted';
 
 /** Whoever searches the table for a token must find one wherever it could stand. */
-describe.each(STORES)('the texts of a table on %s', (store) => {
+describe.each(STORES)('the text dump of a table on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);
   });
   afterAll(() => made.close());
 
-  it('tell what stands in every item, also where it is compressed', async () => {
+  it('includes the content of every item, even if it is compressed', async () => {
     const cluster = 'one' as ClusterName;
     const by = { look: 1, through: 'i-1' as MachineId, ring: null, parts: 'p1', now: Date.now() };
     must(await writeView(made.table, cluster, null, by, ok(aSwarm({ id: SECRET as never })), signal));

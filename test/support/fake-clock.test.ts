@@ -7,7 +7,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { createFakeClock } from './fake-clock.ts';
 
 describe('the fake clock', () => {
-  it('wakes sleepers in order of their time, then of their coming, each at its time', async () => {
+  it('wakes sleepers at their due time, in order of time and then of arrival', async () => {
     const clock = createFakeClock(0);
     const woke: [string, number][] = [];
     const sleep = async (name: string, ms: number) => {
@@ -25,7 +25,7 @@ describe('the fake clock', () => {
     await all;
   });
 
-  it('lets one that was woken sleep again within the same step', async () => {
+  it('lets a woken sleeper sleep again within the same step', async () => {
     const clock = createFakeClock(0);
     let ticks = 0;
     const stop = new AbortController();
@@ -42,7 +42,7 @@ describe('the fake clock', () => {
     expect(clock.sleepers()).toBe(0);
   });
 
-  it('waits for file requests before it moves on', async () => {
+  it('waits for file system requests before it advances', async () => {
     const clock = createFakeClock(0);
     const dir = await mkdtemp(join(tmpdir(), 'skep-clock-'));
     let at: number | null = null;
@@ -58,7 +58,7 @@ describe('the fake clock', () => {
     await rm(dir, { recursive: true });
   });
 
-  it('goes until something is so, and says when it never will be', async () => {
+  it('advances until a condition is true, and reports when it never will be', async () => {
     const clock = createFakeClock(0);
     let done = false;
     const work = clock.sleep(50).then(() => {
@@ -77,7 +77,7 @@ describe('the fake clock', () => {
   });
 });
 
-it('the fake clock waits for the output of a program, which may come after its end', async () => {
+it('the fake clock waits for the output of a process, which may arrive after its exit', async () => {
   const closed = vi.fn();
   // What it leaves behind holds the pipe open, so that it closes after the end, as it may on a busy machine.
   const child = spawn('sh', ['-c', 'sleep 1 &'], { stdio: ['ignore', 'pipe', 'ignore'] }).on('close', closed);

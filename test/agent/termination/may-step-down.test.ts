@@ -12,31 +12,31 @@ const cut: Partial<Member> = { manager: { leader: false, reachability: 'unreacha
 const seen = (members: readonly Member[], over: Partial<SwarmView> = {}) => aSwarm({ members, ...over });
 const demoteMe = { verb: 'demote', node: ME, version: 10 };
 
-describe('a manager that is going to be taken away', () => {
+describe('a manager that is about to be terminated', () => {
   it.each([
     ['4 of 4, 3 declared', 4, 3],
     ['2 of 2, 1 declared', 2, 1],
     ['6 of 6, 5 declared', 6, 5],
     ['5 of 5, 3 declared', 5, 3],
-  ])('leaves raft: %s', (_, count, declared) => {
+  ])('leaves Raft: %s', (_, count, declared) => {
     expect(mayStepDown(seen(managers(count)), ME, undefined, declared)).toEqual(demoteMe);
   });
 
   it.each([
-    ['as many as declared', seen(managers(3)), 3],
-    ['fewer than declared', seen(managers(4)), 5],
-    ['the only one', seen(managers(1)), 1],
-    ['another one is unreachable', seen(managers(4, cut)), 3],
-    ['nobody knows how many are declared', seen(managers(4)), null],
-    ['another one is on its way out', seen([...managers(4), aMember('n9', { ...asManager(), role: 'worker' })]), 3],
-    ['one is being promoted', seen([...managers(4), aMember('n9', { role: 'manager' })]), 3],
-    ['a root rotation is going on', seen(managers(4), { rootRotationInProgress: true }), 3],
+    ['exactly the declared number of managers', seen(managers(3)), 3],
+    ['fewer managers than declared', seen(managers(4)), 5],
+    ['it is the only manager', seen(managers(1)), 1],
+    ['another manager is unreachable', seen(managers(4, cut)), 3],
+    ['the declared count is unknown', seen(managers(4)), null],
+    ['another manager is leaving', seen([...managers(4), aMember('n9', { ...asManager(), role: 'worker' })]), 3],
+    ['a node is being promoted', seen([...managers(4), aMember('n9', { role: 'manager' })]), 3],
+    ['a root CA rotation is in progress', seen(managers(4), { rootRotationInProgress: true }), 3],
     ['the leader has just changed', seen([...managers(4), aMember('n9', { state: 'unknown' })]), 3],
-    ['it is no manager', seen([aMember('n1'), ...managers(5).slice(1)]), 3],
-    ['it is out already', seen([aMember('n1', { ...asManager(), role: 'worker' }), ...managers(5).slice(1)]), 3],
-    ['it is in no list', seen(managers(5).slice(1)), 3],
+    ['it is not a manager', seen([aMember('n1'), ...managers(5).slice(1)]), 3],
+    ['it has already left Raft', seen([aMember('n1', { ...asManager(), role: 'worker' }), ...managers(5).slice(1)]), 3],
+    ['it is not in the node list', seen(managers(5).slice(1)), 3],
     [
-      'a person keeps it',
+      'an operator holds it',
       seen([aMember('n1', { ...asManager(), labels: { 'skep.hold': 'mine' } }), ...managers(4).slice(1)]),
       3,
     ],
@@ -44,7 +44,7 @@ describe('a manager that is going to be taken away', () => {
     expect(mayStepDown(view, ME, undefined, declared)).toBeNull();
   });
 
-  it('stays while raft has a member that is in no list', () => {
+  it('stays while Raft has a member that the node list lacks', () => {
     const peers = managers(4).map(({ id }) => id);
     expect(mayStepDown(seen(managers(4)), ME, peers, 3)).toEqual(demoteMe);
     expect(mayStepDown(seen(managers(4)), ME, [...peers, 'ghost' as NodeId], 3)).toBeNull();

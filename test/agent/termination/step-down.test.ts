@@ -60,8 +60,8 @@ const other = {
 
 const TIMES = { pollMs: 1, lookMs: 1_000, beginMs: 10_000, doMs: 10_000 };
 
-describe('its demotion', () => {
-  it('is ordered by itself, once, under the term of the last look', async () => {
+describe('the demotion of a terminating manager', () => {
+  it('is ordered once by the manager itself, with the term of the last poll', async () => {
     const { ask, order } = await aTable(3);
     expect(await ask(four)).toEqual(ok(true));
     expect(await order()).toMatchObject({
@@ -74,13 +74,13 @@ describe('its demotion', () => {
     expect(await ask(four)).toEqual(ok(false));
   });
 
-  it('is not ordered where the controller has not said how many are declared', async () => {
+  it('is not ordered if the controller has not published the declared manager count', async () => {
     const { ask, order } = await aTable();
     expect(await ask(four)).toEqual(ok(false));
     expect(await order()).toBeNull();
   });
 
-  it('is ordered by what the controller declares with each of its looks', async () => {
+  it('is ordered based on the count that the controller publishes with each poll', async () => {
     const { table, ask, order } = await aTable();
     const looks = createAgentPoller({
       table,
@@ -96,13 +96,13 @@ describe('its demotion', () => {
     expect((await order())?.term).toBe(8);
   });
 
-  it('is not ordered in the name of a swarm that does not count', async () => {
+  it('is not ordered for a swarm other than the published one', async () => {
     const { ask, order } = await aTable(3);
     expect(await ask(async () => ok({ ...managed, id: 'swarm2' as SwarmId }))).toEqual(ok(false));
     expect(await order()).toBeNull();
   });
 
-  it('waits for the order before it: open, claimed, or given up when nobody knows what came of it', async () => {
+  it('waits while the previous order is open, claimed, or abandoned with an unknown outcome', async () => {
     const { table, ask, order } = await aTable(3);
     await placeOrder(table, ONE, null, other, signal);
     expect(await ask(four)).toEqual(ok(false));
@@ -117,7 +117,7 @@ describe('its demotion', () => {
     expect((await order())?.id).toBe('o1');
   });
 
-  it('follows one that is done, or was given up before anybody began', async () => {
+  it('follows an order that is done, or was abandoned before it started', async () => {
     for (const isClaimed of [true, false]) {
       const { table, ask, order } = await aTable(3);
       await placeOrder(table, ONE, null, other, signal);
@@ -135,7 +135,7 @@ describe('its demotion', () => {
     }
   });
 
-  it('gives way to an order that was placed while it looked', async () => {
+  it('yields to an order that was placed concurrently', async () => {
     const { table, ask, order } = await aTable(3);
     const late = async () => {
       await placeOrder(table, ONE, null, other, signal);
@@ -145,7 +145,7 @@ describe('its demotion', () => {
     expect((await order())?.id).toBe('o1');
   });
 
-  it('is not ordered blindly', async () => {
+  it('is not ordered without a view of the swarm', async () => {
     const { table, order } = await aTable(3);
     const problem = { kind: 'no-leader', detail: 'x' } as const;
     const look = async () => fail(problem);
@@ -157,7 +157,7 @@ describe('its demotion', () => {
 });
 
 describe('the controller, after a manager has ordered its own demotion', () => {
-  it('plans again once, since it may have looked before; then it orders', async () => {
+  it('replans once, because its observation may be stale, and then places its order', async () => {
     const { table, ask, order } = await aTable(3);
     await ask(four);
     const done = async () => {

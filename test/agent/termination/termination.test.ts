@@ -27,21 +27,21 @@ const terminating = { cause: 'terminating', at: null } as const;
 describe('a termination hook', () => {
   it.each([
     ['a member', engine, 'heartbeat'],
-    ['a member whose certificate ran out', { ...engine, swarm: 'error' } as const, 'heartbeat'],
-    ['one that is joining', { ...engine, swarm: 'pending' } as const, 'heartbeat'],
-    ['one that is locked', { ...engine, swarm: 'locked' } as const, 'heartbeat'],
-    ['nobody knows, its engine does not answer', null, 'heartbeat'],
-    ['one that has left, or never joined', left, 'complete'],
-  ])('of %s', (_, view, duty) => {
+    ['a member whose certificate expired', { ...engine, swarm: 'error' } as const, 'heartbeat'],
+    ['joining', { ...engine, swarm: 'pending' } as const, 'heartbeat'],
+    ['locked', { ...engine, swarm: 'locked' } as const, 'heartbeat'],
+    ['unreachable', null, 'heartbeat'],
+    ['not in a swarm', left, 'complete'],
+  ])('gets the right action for the engine state: %s', (_, view, duty) => {
     expect(hookActionFor(terminating, view)).toBe(duty);
   });
 
-  it('is nobody’s business before the group terminates the instance', () => {
+  it('is ignored until the group terminates the instance', () => {
     for (const notice of [null, { cause: 'spot', at: 1 }, { cause: 'rebalance', at: 1 }] as const)
       expect(hookActionFor(notice, left)).toBeNull();
   });
 
-  it('says that the node goes, other than a recommendation', () => {
+  it('marks the node as leaving, unlike a recommendation', () => {
     expect([null, { cause: 'rebalance', at: 1 } as const].map(isTerminating)).toEqual([false, false]);
     expect([terminating, { cause: 'spot', at: 1 } as const].map(isTerminating)).toEqual([true, true]);
   });
@@ -123,7 +123,7 @@ const steps = async (count: number): Promise<void> => {
 };
 
 describe('termination', () => {
-  it('is seen within 5 s, said once, and the hook is kept until the node has left its swarm', async () => {
+  it('is detected within 5 s and logged once, and the hook is extended until the node has left its swarm', async () => {
     await running(hook(), async (leaving) => {
       await steps(2);
       expect([leaving(), calls, events]).toEqual([null, [], []]);
@@ -138,7 +138,7 @@ describe('termination', () => {
     });
   });
 
-  it('looks for its group until it is told, and says once that there is none', async () => {
+  it('retries finding its group, and logs once that there is none', async () => {
     tagged = 12;
     service.announced.target = 'Terminated';
     await running(hook(), async () => {
@@ -151,7 +151,7 @@ describe('termination', () => {
     });
   });
 
-  it('asks again after 15 s when the hook could not be told, and says so once', async () => {
+  it('retries a failed hook call after 15 s, and logs the failure once', async () => {
     answer = fail({ kind: 'refused', field: null, detail: 'no such action' });
     service.announced.target = 'Terminated';
     await running(hook(), async () => {
@@ -167,7 +167,7 @@ describe('termination', () => {
     });
   });
 
-  it('stands when the metadata cannot be read any more, and when the engine is silent', async () => {
+  it('stays in effect if the metadata becomes unreadable or the engine is unreachable', async () => {
     service.announced.target = 'Terminated';
     await running(hook(), async (leaving) => {
       now = fail({ kind: 'unreachable', what: 'the engine', detail: 'x' });
@@ -179,7 +179,7 @@ describe('termination', () => {
     });
   });
 
-  it('of a spot instance is said with its time; only a manager looks whether it may leave raft', async () => {
+  it('of a spot instance is reported with its time, and only a manager checks whether it may leave Raft', async () => {
     service.announced.spot = { action: 'terminate', time: '2026-11-20T08:22:00Z' };
     await running(null, async (leaving) => {
       await steps(1);

@@ -14,7 +14,7 @@ const gather = (text: string, files: Readonly<Record<string, string>>, given: Re
   );
 
 describe('nested templates', () => {
-  it('are found in folders, by the longest end of their URL that is there', async () => {
+  it('are found in directories, by the longest matching suffix of their URL', async () => {
     const urls = [
       './infra/vpc.yaml',
       `!Sub "https://\${Bucket}.s3.amazonaws.com/v1/services/a/service.yaml"`,
@@ -34,7 +34,7 @@ describe('nested templates', () => {
     expect(nestedIn({ TemplateURL: 'other.yaml' }, nested)).toBeNull();
   });
 
-  it('are found where only the bucket or the folder depends on parameters and conditions, in all branches', async () => {
+  it('are found in all branches if only the bucket or directory depends on parameters and conditions', async () => {
     const bucket = `{S3Bucket: !If [IsOurs, !Sub "\${Name}-\${AWS::Region}", !Ref Name]}`;
     const urls = [
       `!Sub ["https://\${S3Bucket}.s3.amazonaws.com/\${Prefix}templates/bastion.yaml", ${bucket}]`,
@@ -51,7 +51,7 @@ describe('nested templates', () => {
     expect(Object.keys(nested)).toEqual(Object.keys(files));
   });
 
-  it('are found one folder higher, where several templates share them', async () => {
+  it('are found in the parent directory, where several templates share them', async () => {
     const shared = 'submodules/vpc/templates/vpc.yaml';
     const files = { 'inner.yaml': of(`https://b.s3.amazonaws.com/${shared}`), [`../${shared}`]: LEAF };
     const { nested } = await gather(of('inner.yaml', shared), files);
@@ -61,13 +61,13 @@ describe('nested templates', () => {
     expect(Object.keys((await gather(of('a.yaml'), endless)).nested)).toEqual(['a.yaml']);
   });
 
-  it('are found beside the template that names them, and beside the outermost', async () => {
+  it('are found next to the template that references them, and next to the root template', async () => {
     const files = { 'infra/all.yaml': of('net.yaml', 'common.yaml'), 'infra/net.yaml': LEAF, 'common.yaml': LEAF };
     const { nested } = await gather(of('infra/all.yaml'), files);
     expect(Object.keys(nested['infra/all.yaml']?.nested ?? {})).toEqual(['net.yaml', 'common.yaml']);
   });
 
-  it('do not contain themselves, also where they lie in a folder', async () => {
+  it('do not include themselves, even from a subdirectory', async () => {
     const { nested } = await gather(of('infra/all.yaml'), { 'infra/all.yaml': of('all.yaml', './all.yaml') });
     expect(nested).toEqual({ 'infra/all.yaml': { text: expect.any(String), nested: {} } });
   });

@@ -6,7 +6,7 @@ const context = { stack: 'shop', stackId: 'arn:shop', region: 'eu-west-1', accou
 const judge = (text: string, isChecked = true, parameters = {}) =>
   resolveTemplate(text, { parameters: new Map(Object.entries(parameters)), exports: new Map(), context, isChecked });
 
-describe('a template that is handed in', () => {
+describe('a submitted template', () => {
   const WRONG = `
 Parameters: {Size: {Type: Strng, Default: a}, Zones: {Type: "List<AWS::EC2::AvailabilityZone::Name>", Default: "a,b"}}
 Resources:
@@ -29,7 +29,7 @@ Resources:
       LaunchTemplate: [!Ref Launch]
   Rule: {Type: AWS::EC2::SecurityGroupIngress}`;
 
-  it('is refused for user data that is no Base64, and where nothing stands after a key', () => {
+  it('is rejected for user data that is not Base64, and for a key without a value', () => {
     const launch = (userData: string) => `Resources:
   Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16}}
   One: {Type: AWS::EC2::Instance, Properties: {UserData: ${userData}}}
@@ -44,7 +44,7 @@ Resources:
     expect(judge(empty, false).complaints).toEqual([]);
   });
 
-  it('is refused for names, kinds and what is missing, as on AWS', () => {
+  it('is rejected for unknown properties, wrong types and missing properties, as on AWS', () => {
     expect(judge(WRONG).complaints).toEqual([
       'parameter Size has a type that CloudFormation does not know: Strng',
       'Subnet: property VpcId is missing',
@@ -64,7 +64,7 @@ Resources:
     expect(judge(`Parameters: {Key: {Type: "${type}", Default: /key}}\nResources: {}`).complaints).toEqual([]);
   });
 
-  it('is refused when it has more parts than AWS takes, and told that it is long', () => {
+  it('is rejected if it exceeds the AWS limits on entries, and gets a warning if it is large', () => {
     const topics = (count: number, more = '') =>
       `Resources:\n${Array.from({ length: count }, (_, i) => `  T${i}: {Type: AWS::SNS::Topic${more}}\n`).join('')}`;
     expect(judge(topics(500)).complaints).toEqual([]);
@@ -80,14 +80,14 @@ Resources:
     expect(judge(`Resources: {A: ${custom}, B: {Type: "Custom::Zones", Properties: {C: d}}}`).complaints).toEqual([]);
   });
 
-  it.each(readdirSync(new URL('../../../manifests/templates', import.meta.url)))('is good when it is %s', (name) => {
+  it.each(readdirSync(new URL('../../../manifests/templates', import.meta.url)))('is accepted if it is %s', (name) => {
     const text = readFileSync(new URL(`../../../manifests/templates/${name}`, import.meta.url), 'utf8');
     const { complaints, remarks } = judge(text);
     expect([complaints, remarks.filter((one) => one.startsWith('On AWS'))]).toEqual([[], []]);
   });
 });
 
-describe('an address', () => {
+describe('a private IP address', () => {
   const told = (properties: string) =>
     judge(`
 Parameters: {First: {Type: String, Default: 10.0.0.10}}
@@ -96,7 +96,7 @@ Resources:
   Subnet: {Type: AWS::EC2::Subnet, Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.0.0/24}}
   Manager: {Type: AWS::EC2::Instance, Properties: ${properties}}`).remarks.find((one) => one.startsWith('Docker'));
 
-  it('that a template gives to a machine is told, since whoever looks there finds nobody', () => {
+  it('in a template causes a warning, because Docker assigns the addresses', () => {
     const remark =
       'Docker chooses addresses, so nobody has these here: 10.0.0.10 (Manager). !GetAtt NAME.PrivateIp is right everywhere';
     expect(told('{ImageId: ami-1, SubnetId: !Ref Subnet, PrivateIpAddress: !Ref First}')).toBe(remark);
@@ -110,7 +110,7 @@ Resources:
   });
 });
 
-describe('a swarm', () => {
+describe('a swarm template', () => {
   const of = (...rules: readonly string[]) => `
 Resources:
   Open: {Type: AWS::EC2::SecurityGroup, Properties: {GroupDescription: x, SecurityGroupIngress: [${rules.join(', ')}]}}
@@ -119,7 +119,7 @@ Resources:
     Properties: {ImageId: ami-1, UserData: !Base64 "#!/bin/sh\\ndocker swarm init"}`;
   const told = (...rules: readonly string[]) => judge(of(...rules)).remarks.find((one) => one.startsWith('On AWS'));
 
-  it('is told which of its ports no security group opens', () => {
+  it('gets a warning about swarm ports that no security group opens', () => {
     expect(told('{IpProtocol: tcp, FromPort: 22, ToPort: 22, CidrIp: 0.0.0.0/0}')).toBe(
       'On AWS no swarm would form: no security group opens 2377/tcp, 7946/tcp, 7946/udp, 4789/udp between its machines',
     );
@@ -128,7 +128,7 @@ Resources:
     expect(told(most)).toContain('opens 7946/udp, 4789/udp between');
   });
 
-  it('is told nothing where all are open, or may be', () => {
+  it('gets no warning if all ports are open, or may be', () => {
     expect(told('{IpProtocol: "-1", CidrIp: 10.0.0.0/16}')).toBeUndefined();
     expect(judge(of().replace('docker swarm init', 'echo')).remarks).toHaveLength(1);
   });

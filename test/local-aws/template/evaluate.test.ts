@@ -22,7 +22,7 @@ function scopeOf(machine: ReturnValues | null, complain = (message: string): voi
 
 const sub = (text: string): string => text.replaceAll('<', `$${'{'}`).replaceAll('>', '}');
 
-describe('a function of a template', () => {
+describe('an intrinsic function', () => {
   it.each<[Json, Json | undefined]>([
     [{ Ref: 'Size' }, '3'],
     [{ Ref: 'Machine' }, 'i-1'],
@@ -47,7 +47,7 @@ describe('a function of a template', () => {
     [{ 'Fn::Length': { Ref: 'Zones' } }, '2'],
     [{ 'Fn::ToJsonString': { a: ['b'] } }, '{"a":["b"]}'],
     [{ a: { Ref: 'AWS::NoValue' }, b: [{ Ref: 'AWS::NoValue' }, 'c'] }, { b: ['c'] }],
-  ])('%j is %j', (value, expected) => {
+  ])('%j evaluates to %j', (value, expected) => {
     expect(evaluate(value, scopeOf(MACHINE))).toEqual(expected);
   });
 
@@ -71,7 +71,7 @@ describe('a function of a template', () => {
     expect(complaints).toEqual([message]);
   });
 
-  it('that waits for a resource comes to the same in two steps as in one', () => {
+  it('that depends on a resource evaluates to the same value in two steps as in one', () => {
     const { text } = fc.letrec<{ text: Json }>((tie) => ({
       text: fc.oneof(
         { maxDepth: 4 },

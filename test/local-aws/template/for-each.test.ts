@@ -3,7 +3,7 @@ import { resolveTemplate } from '../../../src/local-aws/template/resolve-templat
 
 const context = { stack: 'shop', stackId: 'arn:shop', region: 'eu-west-1', account: '123456789012' };
 
-it('Fn::ForEach writes out resources, properties and outputs, within each other, over lists and parameters', () => {
+it('Fn::ForEach expands resources, properties and outputs, including nested loops, over lists and parameters', () => {
   const text = `
 Transform: AWS::LanguageExtensions
 Parameters: {Zones: {Type: CommaDelimitedList, Default: "a, b"}}

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readJavaPattern } from '../../../src/local-aws/template/java-pattern.ts';
 
-describe('the pattern of a parameter', () => {
+describe('the AllowedPattern of a parameter', () => {
   it.each([
     ['[a-z]+', 'abc', 'ab1'],
     ['(?i)[a-z]+', 'ABC', 'AB1'],
@@ -19,7 +19,7 @@ describe('the pattern of a parameter', () => {
     if (bad !== null) expect(read?.test(bad)).toBe(false);
   });
 
-  it.each(['\\p{javaLowerCase}+', '[a-z&&[^b]]', '\\Qa.b\\E', '(unclosed'])('%s is left to Java', (pattern) => {
+  it.each(['\\p{javaLowerCase}+', '[a-z&&[^b]]', '\\Qa.b\\E', '(unclosed'])('%s is not translated', (pattern) => {
     expect(readJavaPattern(pattern)).toBeNull();
   });
 });

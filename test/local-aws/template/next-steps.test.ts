@@ -45,13 +45,13 @@ const FIRST = `
 const KEEPING = ['Retain', 'RetainExceptOnCreate', 'Snapshot'];
 
 describe('a stack', () => {
-  it('gets another resource where AWS cannot change one, and what uses it is changed before the old one goes', async () => {
+  it('replaces a resource that AWS cannot update, and updates its dependents before deleting the old one', async () => {
     const { stack } = await run(createStack(context, design(FIRST)));
     const { acts } = await run(updateStack(stack, design(FIRST.replace('ami-1', 'ami-2'))));
     expect(acts).toEqual(['create Launch', 'update Group', 'delete Launch']);
   });
 
-  it('replaces no members of a group when only the metadata of its launch template changes', async () => {
+  it('replaces no instances of a group if only the metadata of its launch template changes', async () => {
     const text = `
   Launch: {Type: AWS::EC2::LaunchTemplate, Metadata: {Note: a}, Properties: {LaunchTemplateData: {ImageId: ami-1}}}
   Group:
@@ -64,7 +64,7 @@ describe('a stack', () => {
     expect(await change('ami-1', 'ami-2')).toEqual(['update Launch', 'update Group']);
   });
 
-  it('is taken back when a change fails: what was made goes, what was changed is changed back', async () => {
+  it('rolls back a failed update by deleting new resources and reverting updated ones', async () => {
     const first = await run(createStack(context, design(FIRST)));
     const late = '\n  Late: {Type: AWS::EC2::Instance, DependsOn: [Group, Table]}';
     const second = FIRST.replace('ami-1', 'ami-2').replace('nodes}', 'nodes, BillingMode: X}') + late;
@@ -76,7 +76,7 @@ describe('a stack', () => {
     expect(made(stack)).toEqual(made(first.stack));
   });
 
-  it('that could not be made is removed, last things first, or stays to be looked at', async () => {
+  it('that failed to create is deleted in reverse order, or kept for debugging', async () => {
     const create = (stays: boolean) =>
       run(
         createStack(
@@ -95,7 +95,7 @@ describe('a stack', () => {
     expect((await run(deleteStack(stayed.stack))).stack.resources).toEqual([]);
   });
 
-  it('makes records of one name, as for two kinds of addresses', async () => {
+  it('creates DNS records that share a name, as for IPv4 and IPv6', async () => {
     const records = `
   Old: {Type: AWS::Route53::RecordSet, Properties: {Name: a.example, Type: A}}
   New: {Type: AWS::Route53::RecordSet, Properties: {Name: a.example, Type: AAAA}, DependsOn: Old}`;
@@ -103,7 +103,7 @@ describe('a stack', () => {
     expect(stack.resources.map(({ returnValues }) => returnValues.ref)).toEqual(['a.example', 'a.example']);
   });
 
-  it('does not make another resource with a name that is taken', async () => {
+  it('does not create a replacement with a name that is in use', async () => {
     const { stack } = await run(createStack(context, design(FIRST)));
     const { stack: after } = await run(updateStack(stack, design(FIRST.replace('nodes}', 'nodes, KeySchema: [k]}'))));
     expect(after.operation.trouble).toBe(
@@ -117,7 +117,7 @@ describe('a stack', () => {
     ['RetainExceptOnCreate', 'delete Table'],
     ['Snapshot', 'retain Table'],
     ['Delete', 'delete Table'],
-  ])('that could not be made, with DeletionPolicy: %s, ends with: %s', async (policy, act) => {
+  ])('that failed to create, with DeletionPolicy: %s, ends with: %s', async (policy, act) => {
     const kept = FIRST.replace('Table: {', `Table: {DeletionPolicy: ${policy}, `);
     const late = '\n  Late: {Type: AWS::EC2::Instance, DependsOn: [Group, Table]}';
     const { acts, stack } = await run(createStack(context, design(kept + late)), 'create Late');
@@ -125,7 +125,7 @@ describe('a stack', () => {
     expect(stack.resources).toEqual([]);
   });
 
-  it.each(KEEPING)('keeps what its template retains with %s, and forgets it', async (policy) => {
+  it.each(KEEPING)('retains a resource with %s, and stops tracking it', async (policy) => {
     const kept = FIRST.replace('Table: {', `Table: {DeletionPolicy: ${policy}, `);
     const { stack } = await run(createStack(context, design(kept)));
     const { acts, stack: after } = await run(deleteStack(stack));
@@ -133,7 +133,7 @@ describe('a stack', () => {
     expect(after.resources).toEqual([]);
   });
 
-  it('removes a thing whose change failed before what it may still use', async () => {
+  it('deletes a resource whose update failed before the resources that it may still use', async () => {
     const machine = (more: string) => design(`  M: {Type: AWS::EC2::Instance${more}`);
     const { stack } = await run(createStack(context, machine('}')));
     const needy = machine(

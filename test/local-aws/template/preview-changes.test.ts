@@ -37,7 +37,7 @@ async function run(stack: Stack, failing = '') {
   return { stack: after, status: stackStatus(after), statuses };
 }
 
-it('an update is foreseen as it then happens', async () => {
+it('the preview of an update matches the actual update', async () => {
   const { stack } = await run(createStack(context, design(FIRST)));
   const wanted = design(
     FIRST.replace('ami-1', 'ami-2').replace('AWS::SQS::Queue', 'AWS::SNS::Topic').replace('Queue:', 'Topic:'),
@@ -50,7 +50,7 @@ it('an update is foreseen as it then happens', async () => {
   expect(acts(design(FIRST))).toEqual([]);
 });
 
-it('what was learnt of a resource by making it still counts when the resource is changed', async () => {
+it('attributes from the creation of a resource are still known when it is updated', async () => {
   const { stack } = await run(createStack(context, design(FIRST)));
   const resized = design(FIRST.replace('ImageId: ami-1', 'ImageId: ami-1, InstanceType: t3.medium'));
   const foreseen = previewChanges(updateStack(stack, resized));
@@ -67,7 +67,7 @@ it.each([
     'AWS::CloudFormation::Stack, Properties: {TemplateURL: a.yaml, Parameters: {Size: one}}',
     'Outputs.Address',
   ],
-])('%s can be changed while another resource uses what it answered', async (_, resource, attribute) => {
+])('%s can be updated while another resource uses its attributes', async (_, resource, attribute) => {
   const text = `Resources:
   First: {Type: ${resource}}
   Second: {Type: AWS::EC2::Instance, Properties: {UserData: !GetAtt First.${attribute}}}`;
@@ -76,7 +76,7 @@ it.each([
   expect(foreseen).toMatchObject({ changes: expect.arrayContaining([expect.objectContaining({ name: 'First' })]) });
 });
 
-it('a rolling update that needs more members than its group may have is refused, as on AWS', async () => {
+it("a rolling update that needs more instances than the group's maximum is rejected, as on AWS", async () => {
   const group = (launch: string, least: number, size = '') => `Resources:
   Launch: {Type: AWS::AutoScaling::LaunchConfiguration, Properties: {ImageId: ${launch}, InstanceType: t3.small}}
   Web:
@@ -93,7 +93,7 @@ it('a rolling update that needs more members than its group may have is refused,
   expect(change(group('ami-1', 2, ', DesiredCapacity: 2'))).toMatchObject({ changes: [{ name: 'Web' }] });
 });
 
-it('what depends on what is not known yet is foreseen as far as it can be', () => {
+it('changes that depend on unknown values are previewed as far as possible', () => {
   const split = FIRST.replace('!GetAtt First.PrivateIp', '!Select [1, !Split [".", !GetAtt First.PrivateIp]]');
   expect(previewChanges(createStack(context, design(split)))).toMatchObject({
     changes: [{ name: 'First' }, { name: 'Queue' }, { name: 'Second', act: 'create' }],
@@ -103,12 +103,12 @@ it('what depends on what is not known yet is foreseen as far as it can be', () =
   expect(previewChanges(createStack(context, design(wrong)))).toBe('Second: Fn::Select: there is no entry 1');
 });
 
-it('a stack tells its outputs, with what was learnt by making it', async () => {
+it('a stack reports its outputs, including attributes from its creation', async () => {
   const { stack } = await run(createStack(context, design(FIRST)));
   expect(outputsOf(stack)).toMatchObject([{ name: 'Address', value: 'http://10.0.0.7', exported: 'shop-address' }]);
 });
 
-it('a stack is in what CloudFormation would call it', async () => {
+it('a stack has the status that CloudFormation would report', async () => {
   const created = await run(createStack(context, design(FIRST)));
   expect([...new Set(created.statuses)].slice(0, 3)).toEqual([
     'CREATE_IN_PROGRESS',

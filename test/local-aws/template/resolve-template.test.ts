@@ -9,7 +9,7 @@ const design = (text: string, parameters: Readonly<Record<string, string>> = {})
 const complaints = (text: string, parameters = {}) => design(text, parameters).complaints;
 
 describe('a template', () => {
-  it('with a misspelt update policy is taken with a remark, since its group then never replaces a member', () => {
+  it('with a misspelled update policy is accepted with a warning, because its group would never replace an instance', () => {
     const text = `
 Resources:
   Group:
@@ -24,7 +24,7 @@ Resources:
     ]);
   });
 
-  it('becomes resources in the order in which they can be made, with all worked out that needs none of them', () => {
+  it('resolves to resources in dependency order, with all independent values evaluated', () => {
     const { resolved: made } = design(
       `
 Parameters:
@@ -63,7 +63,7 @@ Outputs:
     expect(made?.outputs).toMatchObject([{ name: 'Group', value: { Ref: 'Group' }, exported: 'shop-group' }]);
   });
 
-  it('is refused with everything that is wrong in it', () => {
+  it('is rejected with all its errors', () => {
     expect(
       complaints(`
 Transform: AWS::Serverless-2016-10-31
@@ -107,20 +107,20 @@ Resources:
     expect(complaints(text).join('\n')).toContain(message);
   });
 
-  it('is not blamed for what only follows from another mistake', () => {
+  it('gets no errors that only follow from another error', () => {
     const subnet = '{VpcId: !Select [0, !Split [",", !ImportValue net]]}';
     expect(complaints(`Resources: {A: {Type: AWS::EC2::Subnet, Properties: ${subnet}}}`)).toEqual([
       'A: Fn::ImportValue: no stack exports net',
     ]);
   });
 
-  it('may be YAML within braces, as the ECS CLI writes it', () => {
+  it('may be flow-style YAML, as the ECS CLI writes it', () => {
     const text = `{"Conditions": {"Yes": {"Fn::Equals": ["a", "a"]}},
       "Resources": {"A": {"Type": "AWS::SNS::Topic", "Properties": {"Tags": ["a", "Fn::If": ["Yes", "b", "c"]]}}}}`;
     expect(design(text).resolved?.resources[0]?.properties).toEqual({ Tags: ['a', 'b'] });
   });
 
-  it('may choose with a function what is kept, where its language is extended', () => {
+  it('may use a function in its retention policy, with the language extensions', () => {
     const text = `Transform: AWS::LanguageExtensions
 Parameters: {Policy: {Type: String, Default: Retain}}
 Conditions: {Yes: !Equals [a, a]}
@@ -132,7 +132,7 @@ Resources:
     ]);
   });
 
-  it('of skep itself is one', () => {
+  it('that skep ships is valid', () => {
     const read = (name: string): string =>
       readFileSync(new URL(`../../../manifests/cloudformation/${name}.yaml`, import.meta.url), 'utf8');
     const base = {
@@ -211,7 +211,7 @@ describe('a parameter', () => {
     expect(of(parameter, value)).toEqual([expect.stringContaining(message)]);
   });
 
-  it('of the parameter store has the value that is there, also in a dynamic reference', () => {
+  it('from the parameter store resolves to the stored value, also in a dynamic reference', () => {
     const text = `
 Parameters:
   Vpc: {Type: "AWS::SSM::Parameter::Value<AWS::EC2::VPC::Id>"}
@@ -246,7 +246,7 @@ Resources:
     ]);
   });
 
-  it('that the template does not have is refused', () => {
+  it('that the template does not declare is rejected', () => {
     expect(complaints('Parameters: {P: {Type: String}}\nResources: {}', { P: 'a', Q: 'b' })).toEqual([
       'there is no parameter Q (allowed: P)',
     ]);

@@ -135,7 +135,7 @@ function createWorld(fates: readonly Fate[]) {
   };
 }
 
-it('a stack ends as it is wanted or as it was before, and leaves nothing over, whatever fails and whenever its process dies', async () => {
+it('a stack ends in the desired or the previous state without leaking resources, after any failure or crash', async () => {
   const fates = fc.array(fate, { maxLength: 30 });
   await fc.assert(
     fc.asyncProperty(design, fc.array(design, { maxLength: 3 }), fates, async (first, changes, faults) => {

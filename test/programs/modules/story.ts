@@ -13,7 +13,7 @@ const list = async (module: TofuModule) => ((await module.ask({ do: 'list' })) a
 export function tellOfHetzner(lay: () => TofuModule, joinsOther: (id: string) => void): void {
   const settings = { type: 'cx23', image: 'debian-12' };
 
-  it('hetzner lists a server by its address in the network of skep, whatever other networks it is in', async () => {
+  it("hetzner lists a server with its address in skep's network, regardless of its other networks", async () => {
     const module = lay();
     const id = await make(module, 'one', 'fsn1', settings);
     const one = { id, name: 'one', zone: 'fsn1', state: 'running', private: expect.stringMatching(/^10\.0\./) };

@@ -8,7 +8,7 @@ export function tellOfTofu(lay: (tape: string) => TofuModule): void {
   const listed = async (module: TofuModule) =>
     ((await module.ask({ do: 'list' })) as { machines: readonly { id: string; name: string }[] }).machines;
 
-  it('makes machines, lists them, and deletes the one that it is asked for', async () => {
+  it('creates and lists machines, and deletes only the requested one', async () => {
     const module = lay('life');
     expect(await listed(module)).toEqual([]);
     const { id } = (await module.ask(creation('one'))) as { id: string };
@@ -60,7 +60,7 @@ export function tellOfTofu(lay: (tape: string) => TofuModule): void {
     await module.ask(deletion('one', id));
   });
 
-  it('leaves the replacement of what machines share to a person', async () => {
+  it('leaves the replacement of shared resources to an operator', async () => {
     const module = lay('shared');
     module.edit('data "docker', 'resource "docker_volume" "shared" {\n  name = "before"\n}\n\ndata "docker');
     const { id } = (await module.ask(creation('one'))) as { id: string };
@@ -75,7 +75,7 @@ export function tellOfTofu(lay: (tape: string) => TofuModule): void {
     expect(await listed(module)).toEqual([]);
   });
 
-  it('says what is wrong with the settings of a machine', async () => {
+  it('reports invalid machine settings', async () => {
     const module = lay('settings');
     const message = expect.stringMatching(/attribute "image" is required/);
     expect(await module.ask({ ...creation('one'), settings: {} })).toEqual({ error: { kind: 'refused', message } });
@@ -84,7 +84,7 @@ export function tellOfTofu(lay: (tape: string) => TofuModule): void {
     expect(await listed(module)).toEqual([]);
   });
 
-  it('deletes no machine of another owner', async () => {
+  it("does not delete another owner's machine", async () => {
     const module = lay('owners');
     const { id } = (await module.ask(creation('one'))) as { id: string };
     const message = 'it belongs to another owner';
@@ -96,7 +96,7 @@ export function tellOfTofu(lay: (tape: string) => TofuModule): void {
 
 /** What they show on a cloud that accepts machines and then does not make them. */
 export function tellOfSoldOut(lay: (tape: string, module: string) => TofuModule): void {
-  it('says why a machine failed that was begun, makes it elsewhere, and deletes it at the second try', async () => {
+  it('reports why a creation failed, creates the machine elsewhere, and deletes it on the second attempt', async () => {
     const module = lay('sold-out', 'sold-out.tf');
     writeFileSync(join(module.folder, 'full'), 'a\n');
     const full = { error: { kind: 'full', message: expect.stringContaining('sold out in a') } };
@@ -111,7 +111,7 @@ export function tellOfSoldOut(lay: (tape: string, module: string) => TofuModule)
     expect(await module.byHand('state', 'list')).toBe('');
   });
 
-  it('makes a machine anew that an interrupted run had begun, and ends what no list ever had', async () => {
+  it('recreates a machine that an interrupted run had started, and deletes one that was never listed', async () => {
     const module = lay('begun', 'sold-out.tf');
     writeFileSync(join(module.folder, 'full'), '');
     const { id } = (await module.ask(creation('one', 'a'))) as { id: string };

@@ -19,18 +19,18 @@ function boundary(parameters?: Readonly<Record<string, string>>): ReadonlyMap<st
   return new Map(policy.Statement.map(({ Sid, ...statement }) => [Sid, statement]));
 }
 
-describe('the stack of an account', () => {
-  it('makes the table last: it stays when anything else fails, and would stop the next try', () => {
+describe('the account stack', () => {
+  it('creates the table last, because a table retained after a failure would block the next attempt', () => {
     expect(made().at(-1)?.name).toBe('Table');
   });
 
-  it('goes on with a table that an earlier one left', () => {
+  it('reuses a table that an earlier stack retained', () => {
     const names = made({ HasTable: 'true' }).map(({ name }) => name);
     expect(names).toEqual(['ControllerPolicy', 'NodeBoundary', 'StackRole']);
     expect(resolve({ HasTable: 'true' }).complaints).toEqual([]);
   });
 
-  it('lets nodes be allowed what its parameter lists, so that an update keeps it', () => {
+  it('takes the allowed node permissions from a parameter, so that an update preserves them', () => {
     const pull = 'ecr:GetAuthorizationToken,ecr:BatchGetImage';
     const [own, more] = [boundary(), boundary({ NodeActions: pull })];
     expect(own.size).toBeGreaterThan(3);
@@ -39,14 +39,14 @@ describe('the stack of an account', () => {
       expect(resolve({ NodeActions: wrong }).complaints).toEqual([expect.stringContaining('NodeActions')]);
   });
 
-  it('gives the role of stacks the policies that its parameter lists', () => {
+  it('attaches the policies that its parameter lists to the stack role', () => {
     const policies = (parameters = {}) =>
       made(parameters).find(({ name }) => name === 'StackRole')?.properties.ManagedPolicyArns;
     const ours = ['arn:aws:iam::123456789012:policy/queues', 'arn:aws:iam::aws:policy/AmazonSQSFullAccess'];
     expect([policies(), policies({ StackPolicies: ours.join(',') })]).toEqual([undefined, ours]);
   });
 
-  it('never changes what its policies say of themselves: AWS would replace them, and cannot, since they have names', () => {
+  it('never changes the descriptions of its policies, because CloudFormation cannot replace a named policy', () => {
     const said = made().flatMap(({ type, properties }) =>
       type === 'AWS::IAM::ManagedPolicy' ? [[properties.ManagedPolicyName, properties.Description]] : [],
     );
@@ -65,7 +65,7 @@ const BACK = [
   ['add-role-to-instance-profile', 'remove-role-from-instance-profile'],
 ] as const;
 
-it('its page gives a role to a host, and takes all of it back before the stack goes: AWS deletes no policy that a role has', () => {
+it('the setup guide detaches every policy that it attached before deleting the stack, because AWS cannot delete an attached policy', () => {
   const page = readFileSync(new URL('../../../docs/guides/aws.md', import.meta.url), 'utf8');
   const [before = '', after = ''] = page.split('## Remove everything');
   const commandsIn = (text: string) =>

@@ -37,7 +37,7 @@ function accounts(read: Records['read'] = async () => ok(null)) {
 }
 
 describe('a cluster on AWS', () => {
-  it('is kept as what skep runs as, or as the role that its document names', async () => {
+  it("is managed with the controller's own identity, or with the role in its spec", async () => {
     const { leave, said } = accounts();
     await leave(specOf(null));
     await leave(specOf(ROLE));
@@ -45,7 +45,7 @@ describe('a cluster on AWS', () => {
     expect(said).toEqual(['own leaves', '222222222222 null leaves', '222222222222 ours leaves']);
   });
 
-  it('is kept by the table that its document names in its account, and in skep’s own account by skep’s own alone', async () => {
+  it("uses the table that its spec names in another account, and only the controller's table in the controller's account", async () => {
     const { leave, said } = accounts();
     await leave(specOf(ROLE, null, 'clusters'));
     await leave(specOf(ROLE, null, 'skep'));
@@ -62,14 +62,14 @@ describe('a cluster on AWS', () => {
     expect(said).toHaveLength(3);
   });
 
-  it('of which only the name is known is in the account that its document named before', async () => {
+  it('uses the account from its earlier spec when only its name is known', async () => {
     const { leave, said } = accounts(async () => fail({ kind: 'unreachable', what: 'the record', detail: '' }));
     await leave(specOf(ROLE));
     await leave();
     expect(said).toEqual(['222222222222 null leaves', '222222222222 null leaves']);
   });
 
-  it('of which nothing was heard yet is in the account that its record names, and in none while that is not read', async () => {
+  it('uses the account in its record when no spec was seen, and no account until the record is read', async () => {
     const recorded = accounts(async () => ok(aRecord({ spec: specOf(ROLE) })));
     await recorded.leave();
     expect(recorded.said).toEqual(['222222222222 null leaves']);
@@ -78,7 +78,7 @@ describe('a cluster on AWS', () => {
     expect(silent.said).toEqual([]);
   });
 
-  it('is listened to also when its account is opened late, and each account is opened once', async () => {
+  it('is watched even if its account is opened late, and each account is opened once', async () => {
     const { made, leave, said } = accounts();
     made.hints(() => {}, signal);
     await leave(specOf(ROLE));

@@ -10,7 +10,7 @@ const FIELDS = {
   ClusterSize: 'spec.workers[].count',
 };
 
-it("docs/reference/aws-reference.md names the parameters of AMP's template whose fields are there", () => {
+it("docs/reference/aws-reference.md maps the parameters of AMP's template to spec fields that exist", () => {
   const page = readFileSync(new URL('../../../docs/reference/aws-reference.md', import.meta.url), 'utf8');
   const [, section = ''] = page.split("## Parameters of AMP's template");
   expect(Object.keys(FIELDS).filter((name) => !section.includes(`\`${name}\``))).toEqual([]);

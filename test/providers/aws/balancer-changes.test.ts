@@ -74,10 +74,10 @@ const CHANGE = ['CreateChangeSet', 'ExecuteChangeSet'];
 /** The same cluster, whose document no longer wants a balancer. */
 const without = { ...ref, spec: anAwsSpec({}, { workers: [{ name: 'web', count: 2 }] }) };
 
-describe('the balancer of a cluster', () => {
+describe('the load balancer of a cluster', () => {
   const { stack, desired, sweep } = withPorts(['80/tcp']);
 
-  it('is made for the first port, and left alone while it is as wanted', async () => {
+  it('is created for the first port, and left unchanged while it matches the spec', async () => {
     const none = { stacks: byName(base), groups: sweep.groups };
     expect(viewPorts(ref, none, 'me')).toEqual({ at: null, open: [], closed: [] });
     expect((await follow(none, ['80/tcp'])).asked).toEqual(CHANGE);
@@ -85,7 +85,7 @@ describe('the balancer of a cluster', () => {
     expect((await follow(sweep, ['80/tcp'])).asked).toEqual([]);
   });
 
-  it('lets groups go before their target groups do: Auto Scaling would launch nothing', async () => {
+  it('detaches Auto Scaling groups before deleting their target groups, because launches would fail otherwise', async () => {
     expect((await follow(sweep, ['81/tcp'])).asked).toEqual([
       'DetachLoadBalancerTargetGroups arn:Targets80TCP',
       ...CHANGE,
@@ -96,12 +96,12 @@ describe('the balancer of a cluster', () => {
     ]);
   });
 
-  it('keeps its address without a port, and is not made without one', async () => {
+  it('keeps its address when the last port is removed, and is not created without a port', async () => {
     expect((await follow(sweep, [])).asked).toEqual(['DetachLoadBalancerTargetGroups arn:Targets80TCP', ...CHANGE]);
     expect((await follow({ stacks: byName(base), groups: sweep.groups }, [])).asked).toEqual([]);
   });
 
-  it('leads to a pool that came later, and no longer to one that is not meant', async () => {
+  it('forwards to a pool that was added, and no longer to a deselected pool', async () => {
     const groups = byName(aGroup('web'), aGroup('managers', 'arn:Targets80TCP', 'arn:theirs'));
     const astray = { ...sweep, groups };
     expect(viewPorts(ref, astray, 'me')?.difference).toMatch(/does not forward to the declared pools/);
@@ -111,41 +111,44 @@ describe('the balancer of a cluster', () => {
     ]);
   });
 
-  it('is not touched while CloudFormation works on it', async () => {
+  it('is not modified while a CloudFormation operation is in progress', async () => {
     const busy = withPorts(['80/tcp'], { status: 'UPDATE_IN_PROGRESS' });
     expect(viewPorts(ref, busy.sweep, 'me')?.underWay).toBe('skep-one-Balancer is UPDATE_IN_PROGRESS');
     expect((await follow(busy.sweep, [])).asked).toEqual([]);
   });
 
   it.each<[string, StackStatus]>([
-    ['could not be changed', 'UPDATE_ROLLBACK_COMPLETE'],
-    ['could not be made', 'ROLLBACK_COMPLETE'],
-  ])('that %s says why, and tries another change at once but the same one later', async (_, status) => {
-    const isNew = status === 'ROLLBACK_COMPLETE';
-    const failed = { ...stack, status, ...(isNew && { outputs: {} }) };
-    const at = { ...sweep, stacks: byName(base, failed) };
-    const next = desiredBalancer(ref, at, ['443/tcp@arn:aws:acm:x'], 'me');
-    if (!next) throw new Error('no balancer');
-    const token = isNew ? changeName({ ...next, parameters: failed.parameters }, null) : changeName(next, failed);
-    const events = [
-      {
-        LogicalResourceId: 'Listener443',
-        ResourceStatus: 'CREATE_FAILED',
-        ResourceStatusReason: 'no such certificate',
-        Timestamp: new Date(createFakeClock().now()),
-        ClientRequestToken: `${token}-1`,
-      },
-      { PhysicalResourceId: failed.id, ResourceStatus: 'UPDATE_IN_PROGRESS' },
-    ];
-    const { done, asked } = await follow(at, ['443/tcp@arn:aws:acm:x'], events);
-    expect(done).toMatchObject({
-      problem: { kind: 'refused', detail: expect.stringContaining('no such certificate') },
-    });
-    expect(asked).toEqual([]);
-    expect((await follow(at, ['444/tcp'], events)).asked.at(-1)).toBe(isNew ? 'DeleteStack' : 'ExecuteChangeSet');
-  });
+    ['failed to update', 'UPDATE_ROLLBACK_COMPLETE'],
+    ['failed to create', 'ROLLBACK_COMPLETE'],
+  ])(
+    'that %s reports why, and tries a different change immediately but the same change after a delay',
+    async (_, status) => {
+      const isNew = status === 'ROLLBACK_COMPLETE';
+      const failed = { ...stack, status, ...(isNew && { outputs: {} }) };
+      const at = { ...sweep, stacks: byName(base, failed) };
+      const next = desiredBalancer(ref, at, ['443/tcp@arn:aws:acm:x'], 'me');
+      if (!next) throw new Error('no balancer');
+      const token = isNew ? changeName({ ...next, parameters: failed.parameters }, null) : changeName(next, failed);
+      const events = [
+        {
+          LogicalResourceId: 'Listener443',
+          ResourceStatus: 'CREATE_FAILED',
+          ResourceStatusReason: 'no such certificate',
+          Timestamp: new Date(createFakeClock().now()),
+          ClientRequestToken: `${token}-1`,
+        },
+        { PhysicalResourceId: failed.id, ResourceStatus: 'UPDATE_IN_PROGRESS' },
+      ];
+      const { done, asked } = await follow(at, ['443/tcp@arn:aws:acm:x'], events);
+      expect(done).toMatchObject({
+        problem: { kind: 'refused', detail: expect.stringContaining('no such certificate') },
+      });
+      expect(asked).toEqual([]);
+      expect((await follow(at, ['444/tcp'], events)).asked.at(-1)).toBe(isNew ? 'DeleteStack' : 'ExecuteChangeSet');
+    },
+  );
 
-  it('is in the subnets of the machines, or in those of its own, and reached from outside unless it is internal', () => {
+  it("uses the machines' subnets or its own, and is internet-facing unless it is internal", () => {
     const network = { vpcId: 'vpc-0a1b2c3d', subnetIds: ['subnet-0a1b2c3d'] };
     const made = (more: object) => {
       const at = { ...ref, spec: anAwsSpec({ network, balancer: { follow: true, ...more } }) };
@@ -157,7 +160,7 @@ describe('the balancer of a cluster', () => {
     expect(made(own)).toMatchObject({ Subnets: own.subnetIds, Scheme: 'internal' });
   });
 
-  it('refuses more ports than a balancer has, and a stack of others', async () => {
+  it("rejects more ports than a load balancer supports, and another owner's stack", async () => {
     const many = Array.from({ length: 51 }, (_, i) => `${8_000 + i}/tcp`);
     expect((await follow(sweep, many)).done).toMatchObject({
       problem: { detail: expect.stringMatching(/at most 50 ports, but 51/) },

@@ -23,7 +23,7 @@ async function made(cluster: ClusterName) {
   };
 }
 
-it('a balancer gets another DNS name, or zone, and stays; it waits for a person where it would be replaced', async () => {
+it('a load balancer changes its DNS name or hosted zone in place, and waits for an operator if it would be replaced', async () => {
   const subject = providerOn(aws);
   const cluster = 'one' as ClusterName;
   const withName = (name: string, zoneId = ZONE, more = {}) =>

@@ -19,15 +19,15 @@ const listeners = ({ Resources }: Template) =>
       return `${Port} ${Protocol} → ${TargetGroupArn.Ref}`;
     });
 
-describe('the template of a balancer', () => {
-  it('stays as it is for balancers that are there: a newer skep changes none', () => {
+describe('the load balancer template', () => {
+  it('is stable, so that upgrading skep changes no existing load balancer', () => {
     const hashes = [made(['80/tcp', '53/udp']), made(['80/tcp'], { dns: null })].map((one) =>
       sha256(JSON.stringify(one)),
     );
     expect(hashes.map((hash) => hash.slice(0, 16))).toEqual(['89ed5da45533cf45', '3beb52232b7f1da3']);
   });
 
-  it('has a listener for each port, one where TCP and UDP share it, and TLS where a service names a certificate', () => {
+  it('has one listener per port, shared by TCP and UDP, with TLS if a service specifies a certificate', () => {
     expect(listeners(made(['80/tcp', '53/tcp', '53/udp', '123/udp', `443/tcp@${ARN}`]))).toEqual([
       '53 TCP_UDP → Targets53TCPUDP',
       '80 TCP → Targets80TCP',
@@ -36,7 +36,7 @@ describe('the template of a balancer', () => {
     ]);
   });
 
-  it('prefers the ports of the document', () => {
+  it('gives precedence to the ports in the spec', () => {
     const own = [{ port: 443, to: 8443, certificate: ARN, proxyProtocol: true }];
     const template = made(['443/tcp', '80/tcp'], { listeners: own });
     expect(listeners(template)).toEqual(['80 TCP → Targets80TCP', '443 TLS → Targets443TCPTo8443']);
@@ -46,7 +46,7 @@ describe('the template of a balancer', () => {
     );
   });
 
-  it('gives no name twice to a target group that cannot change in place: groups are detached from the old one first', () => {
+  it('never reuses the name of a target group that must be replaced, so that groups are detached from the old one first', () => {
     const names = (ports: readonly string[], listener?: object) =>
       Object.keys(made(ports, listener ? { listeners: [listener] } : {}).Resources).filter((name) =>
         /^Targets/.test(name),
@@ -72,7 +72,7 @@ describe('the template of a balancer', () => {
     expect(Math.max(...names.map(({ length }) => length))).toBeLessThanOrEqual(32);
   });
 
-  it('fits into a request with fifty ports, each with its certificate', () => {
+  it('fits into one request with 50 ports that each have a certificate', () => {
     const ports = Array.from({ length: 50 }, (_, i) => `${20_000 + i}/tcp@${ARN}${'0'.repeat(32)}`);
     // CloudFormation's quota for a template that is sent.
     expect(Buffer.byteLength(aBalancer(ports))).toBeLessThan(51_200);

@@ -14,8 +14,8 @@ const arnOf = (_: string, machine: MachineId) => `arn:aws:ec2:eu-west-3:12345678
 const arn = arnOf(cluster, MACHINE);
 const row = encode(BOOT, { machine: MACHINE, step: 'agent', lines: ['FAILED'] }, 'boot');
 
-describe('what a machine says whose boot failed', () => {
-  it('goes with its cluster', async () => {
+describe('a boot failure report', () => {
+  it('is deleted with its cluster', async () => {
     const table = createMemoryTable();
     await writeNodeRequest(table, cluster, MACHINE, { ...aRequest, verb: 'join' }, signal);
     await table.write(bootKey(cluster, arn), row, null, signal);
@@ -24,7 +24,7 @@ describe('what a machine says whose boot failed', () => {
     expect(table.rows.size).toBe(0);
   });
 
-  it('is nothing when it cannot be read, and keeps no other from being read', async () => {
+  it('is ignored if it is unreadable, without affecting other reports', async () => {
     const table = createMemoryTable();
     await table.write(bootKey(cluster, arn), row, null, signal);
     await table.write(bootKey(cluster, 'other'), { ...row, body: '{' }, null, signal);

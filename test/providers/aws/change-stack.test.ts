@@ -64,7 +64,7 @@ const replacing = (LogicalResourceId: string, Replacement: string) => ({
   ResourceChange: { LogicalResourceId, ResourceType: 'AWS::EC2::VPC', Replacement },
 });
 
-describe('a change of a stack that CloudFormation refuses', () => {
+describe('a stack update that CloudFormation rejects', () => {
   const StatusReason = 'The following hook(s)/validation failed: [AWS::EarlyValidation::ResourceExistenceCheck]';
   const failed = { Status: 'FAILED', StatusReason, ChangeSetId: 'arn:1' };
   const taken = { LogicalResourceId: 'Logs', ResourceType: 'AWS::Logs::LogGroup' };
@@ -73,7 +73,7 @@ describe('a change of a stack that CloudFormation refuses', () => {
     problem: { kind: 'refused', field: null, detail: `the stack skep-one-Base cannot be changed: ${why}` },
   });
 
-  it('says what its events tell, read before the change set is dropped', async () => {
+  it('reports the cause from the events, which are read before the change set is deleted', async () => {
     const events = [
       {
         OperationEvents: [{ ...taken, ValidationStatusReason: 'only a warning', ValidationFailureMode: 'WARN' }],
@@ -94,21 +94,21 @@ describe('a change of a stack that CloudFormation refuses', () => {
 
   it.each<[string, () => object]>([
     [
-      'nobody may read them',
+      'access to them is denied',
       () => {
         throw Object.assign(new Error('no'), { name: 'AccessDenied' });
       },
     ],
     ['there are none', () => ({})],
-  ])('says what the change set does where %s', async (_, events) => {
+  ])('reports the status reason of the change set instead of the events if %s', async (_, events) => {
     const { result, of } = await change([failed], [], desired, events);
     expect(result).toEqual(refusal(StatusReason));
     expect(of(DeleteChangeSetCommand)).toHaveLength(1);
   });
 });
 
-describe('a change of a stack', () => {
-  it('is asked for whole, under a name that the same change always has, and begun with the term', async () => {
+describe('a stack update', () => {
+  it('is requested in full under a deterministic name, and executed with the lease term', async () => {
     const { result, of } = await change([{ Status: 'CREATE_PENDING' }, READY]);
     expect(result).toEqual({ ok: true });
     const name = changeName(desired, stack);
@@ -131,14 +131,14 @@ describe('a change of a stack', () => {
     expect(changeName({ ...desired, template: 'of a later skep' }, stack)).toBe(name);
   });
 
-  it('that is made again is begun by another token, a try of the same one by the same', async () => {
+  it('uses a new client token when it is repeated, and the same token when it is retried', async () => {
     const tokenOf = async (ChangeSetId: string) =>
       (await change([{ ...READY, ChangeSetId }])).of(ExecuteChangeSetCommand)[0]?.input.ClientRequestToken;
     const [first, tried, later] = [await tokenOf('arn:1'), await tokenOf('arn:1'), await tokenOf('arn:2')];
     expect([tried === first, later === first]).toEqual([true, false]);
   });
 
-  it('is held when it would replace something, also on a later page, and stays to be looked at', async () => {
+  it('is held if any page of the change set replaces a resource, and the change set is kept for review', async () => {
     const pages = [
       { ...READY, Changes: [replacing('Nodes', 'Conditional')], NextToken: 'more' },
       { ...READY, Changes: [replacing('Vpc', 'True')] },
@@ -150,7 +150,7 @@ describe('a change of a stack', () => {
     expect([harmless.result, harmless.of(ExecuteChangeSetCommand).length]).toEqual([{ ok: true }, 1]);
   });
 
-  it('that is confirmed as it was seen is made, and no other', async () => {
+  it('is executed only if exactly that change was confirmed', async () => {
     const seen = { ...READY, ChangeSetId: 'arn:1', Changes: [replacing('Vpc', 'True')] };
     const digest = heldChangeOf(seen as DescribeChangeSetCommandOutput, desired, stack)?.digest ?? '';
     const made = await change([seen], ['other', digest]);
@@ -164,7 +164,7 @@ describe('a change of a stack', () => {
     }
   });
 
-  it('that fails is rolled back, unless the failure is to be kept and nothing is replaced', async () => {
+  it('is rolled back on failure, unless failures are to be kept and nothing is replaced', async () => {
     const kept = { ...desired, keepsFailure: true };
     const disabled = async (seen: object, wanted: DesiredStack, confirmed: readonly string[] = []) =>
       (await change([seen], confirmed, wanted)).of(ExecuteChangeSetCommand).map((c) => c.input.DisableRollback);
@@ -177,7 +177,7 @@ describe('a change of a stack', () => {
   });
 
   it.each(['EXECUTE_COMPLETE', 'EXECUTE_FAILED', 'OBSOLETE', 'UNAVAILABLE'])(
-    'that is %s is made anew',
+    'recreates a change set that is %s',
     async (ExecutionStatus) => {
       const { result, of } = await change([{ ...READY, ExecutionStatus }]);
       expect(result).toMatchObject({ ok: false, problem: { kind: 'conflict' } });
@@ -185,18 +185,18 @@ describe('a change of a stack', () => {
     },
   );
 
-  it('that somebody executes already is left alone', async () => {
+  it('leaves a change set alone that is already being executed', async () => {
     const { result, of } = await change([{ ...READY, ExecutionStatus: 'EXECUTE_IN_PROGRESS' }]);
     expect([result, of(ExecuteChangeSetCommand)]).toEqual([{ ok: true, value: undefined }, []]);
   });
 
-  it('that is still worked out after half a minute is found by the next look', async () => {
+  it('is resumed by the next reconciliation if the change set takes more than 30 s to create', async () => {
     const { result, of } = await change([{ Status: 'CREATE_IN_PROGRESS' }]);
     expect(result.ok).toBe(true);
     expect([of(DescribeChangeSetCommand).length, of(ExecuteChangeSetCommand).length]).toEqual([60, 0]);
   });
 
-  it('that says that nothing differs is success', async () => {
+  it('succeeds if the change set contains no changes', async () => {
     const nothing =
       "The submitted information didn't contain changes. Submit different information to create a change set.";
     const { result, of } = await change([{ Status: 'FAILED', StatusReason: nothing }]);
@@ -205,19 +205,19 @@ describe('a change of a stack', () => {
   });
 });
 
-describe('the states of a stack', () => {
-  it('are all answered', () => {
+describe('actionForStatus', () => {
+  it('handles every stack status', () => {
     expect(Object.keys(STACK_ACTIONS).sort()).toEqual(Object.values(StackStatus).sort());
   });
 
-  it('have nothing taken while one of them goes on, and only then', () => {
+  it('waits only while an operation is in progress', () => {
     for (const status of Object.values(StackStatus)) {
       const goesOn = status.endsWith('_IN_PROGRESS') && status !== 'REVIEW_IN_PROGRESS';
       expect([status, actionForStatus(status) === 'wait']).toEqual([status, goesOn]);
     }
   });
 
-  it('are answered otherwise where failures are kept, one alone', () => {
+  it('treats only CREATE_FAILED differently when failed stacks are kept', () => {
     const all = Object.values(StackStatus);
     expect(all.filter((status) => actionForStatus(status, true) !== actionForStatus(status))).toEqual([
       'CREATE_FAILED',
@@ -226,7 +226,7 @@ describe('the states of a stack', () => {
     expect(stackRemediation('CREATE_FAILED', 'skep-one-Base')).toContain('delete-stack --stack-name skep-one-Base');
   });
 
-  it('that are left to a person say what to do; so is one that nobody knows', () => {
+  it('has a remediation for each status that needs an operator, and leaves an unknown status to the operator', () => {
     for (const status of Object.values(StackStatus))
       if (actionForStatus(status) === 'person')
         expect(stackRemediation(status, 'skep-one-Base')).toContain('skep-one-Base');

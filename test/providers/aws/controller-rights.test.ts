@@ -103,7 +103,7 @@ const REFUSED: readonly Request[] = [
 const ELSEWHERE = /^(table\/|termination-hook\.ts$)/;
 
 describe("the controller's policy", () => {
-  it('is asked about every command of the code', () => {
+  it('is checked against every AWS command in the code', () => {
     const folder = new URL('../../../src/providers/aws/', import.meta.url);
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
       (file) => file.endsWith('.ts') && !ELSEWHERE.test(file),
@@ -118,7 +118,7 @@ describe("the controller's policy", () => {
     expect(await isAllowed('controller', request)).toBe(true);
   });
 
-  it("allows groups of one's own template to be changed, by the names that CloudFormation gives them", async () => {
+  it('allows changing the groups of a custom template, by the names that CloudFormation generates', async () => {
     const ours = Object.values(NEEDED).filter(({ resource }) => resource === `${GROUP}/skep-one-Pool-web`);
     expect(ours).toHaveLength(8);
     for (const { action } of ours)
@@ -127,29 +127,29 @@ describe("the controller's policy", () => {
       );
   });
 
-  it('allows the stack of a balancer to be changed as the others are', async () => {
+  it('allows updating the load balancer stack like the other stacks', async () => {
     const actions = Object.values(NEEDED).filter(({ resource }) => resource === own);
     for (const { action } of actions)
       expect(await isAllowed('controller', { action, resource: `${STACK}/skep-one-Balancer/1a2b` })).toBe(true);
   });
 
-  it('allows to tag the stacks that it makes, and no others', async () => {
+  it('allows tagging only the stacks that the controller creates', async () => {
     for (const action of ['cloudformation:TagResource', 'cloudformation:UntagResource']) {
       expect(await isAllowed('controller', { action, resource: own })).toBe(true);
       expect(await isAllowed('controller', { action, resource: `${STACK}/billing/1a2b` })).toBe(false);
     }
   });
 
-  it('allows CloudFormation alone to be given the role of stacks', async () => {
+  it('allows passing the stack role only to CloudFormation', async () => {
     const request = passing('skep-stacks-eu-west-3', 'cloudformation.amazonaws.com');
     expect(await isAllowed('controller', request)).toBe(true);
   });
 
-  it('allows CloudFormation to fetch what was stored, which it does with the rights of whoever asks', async () => {
+  it("allows reading uploaded templates, which CloudFormation fetches with the caller's permissions", async () => {
     expect(await isAllowed('controller', stored('s3:GetObject'))).toBe(true);
   });
 
-  it('allows roles of its own name to be taken on, in whatever account, and no others', async () => {
+  it("allows assuming only roles with skep's name, in any account", async () => {
     const taking = (role: string): Request => ({
       action: 'sts:AssumeRole',
       resource: `arn:aws:iam::222222222222:role/${role}`,
@@ -159,21 +159,24 @@ describe("the controller's policy", () => {
       expect(await isAllowed('controller', taking(role))).toBe(false);
   });
 
-  it.each(REFUSED)('refuses $action on $resource', async (request) => {
+  it.each(REFUSED)('denies $action on $resource', async (request) => {
     expect(await isAllowed('controller', request)).toBe(false);
   });
 
   // Nodes end the hook of their own cluster's groups, below.
   const { CompleteLifecycleAction: _, ...ours } = NEEDED;
-  it.each(Object.values(ours))('is not the policy of nodes: $action', async (request) => {
+  it.each(Object.values(ours))('is not granted to nodes: $action', async (request) => {
     for (const role of ['manager', 'worker'] as const) expect(await isAllowed(role, request)).toBe(false);
   });
 
-  it.each(['manager', 'worker'] as const)("lets a %s keep the hook of its own cluster's groups alone", async (role) => {
-    for (const action of ['autoscaling:RecordLifecycleActionHeartbeat', 'autoscaling:CompleteLifecycleAction']) {
-      expect(await isAllowed(role, { action, resource: `${GROUP}/skep-one-Pool-web` })).toBe(true);
-      expect(await isAllowed(role, { action, resource: `${GROUP}/skep-one-b-Pool-web` })).toBe(false);
-      expect(await isAllowed(role, { action, resource: `${GROUP}/skep-two-Pool-web` })).toBe(false);
-    }
-  });
+  it.each(['manager', 'worker'] as const)(
+    "lets a %s extend the lifecycle hook only for its own cluster's groups",
+    async (role) => {
+      for (const action of ['autoscaling:RecordLifecycleActionHeartbeat', 'autoscaling:CompleteLifecycleAction']) {
+        expect(await isAllowed(role, { action, resource: `${GROUP}/skep-one-Pool-web` })).toBe(true);
+        expect(await isAllowed(role, { action, resource: `${GROUP}/skep-one-b-Pool-web` })).toBe(false);
+        expect(await isAllowed(role, { action, resource: `${GROUP}/skep-two-Pool-web` })).toBe(false);
+      }
+    },
+  );
 });

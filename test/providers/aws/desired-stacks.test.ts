@@ -20,7 +20,7 @@ const web = (at: ClusterRef, base: Readonly<Record<string, string>> = BASE) => d
 const decoded = (text = ''): string => Buffer.from(text, 'base64').toString();
 
 describe('the stacks of a cluster', () => {
-  it('are given every parameter that their templates have', () => {
+  it('set every parameter of their templates', () => {
     const nodeBoundary = 'arn:aws:iam::123456789012:policy/skep-nodes-eu-west-3';
     expect(
       Object.keys(desiredBase(ref({ templateVersion: 2 }), { ...OPTIONS, nodeBoundary }).parameters).sort(),
@@ -30,12 +30,12 @@ describe('the stacks of a cluster', () => {
     );
   });
 
-  it('divide their network into quarters, however large it is', () => {
+  it('divide a network of any size into quarters', () => {
     const bits = (cidr: string) => desiredBase(ref({ network: { cidr } }), OPTIONS).parameters.SubnetBits;
     expect(['10.0.0.0/16', '10.0.0.0/20', '10.0.0.0/22'].map(bits)).toEqual(['14', '10', '8']);
   });
 
-  it('let in what is declared, each way once', () => {
+  it('allow the declared ingress, without duplicate rules', () => {
     const allow = [
       { port: 443, from: ['0.0.0.0/0', '10.0.0.0/8'] },
       { port: 22, from: ['203.0.113.7/32'] },
@@ -48,14 +48,14 @@ describe('the stacks of a cluster', () => {
     expect(given).toEqual(['tcp,443,0.0.0.0/0', 'tcp,443,10.0.0.0/8', 'tcp,22,203.0.113.7/32', '', '']);
   });
 
-  it('of pools are in the zones that these name; one in which there is no network is at fault', () => {
+  it('place pools in their declared zones, and report a zone that has no subnet', () => {
     expect(web(ref())).toMatchObject({ parameters: { Subnets: BASE.Subnets }, fault: null });
     const zoned = web(ref({}, {}, ['eu-west-3c', 'eu-west-3a']));
     expect(zoned).toMatchObject({ parameters: { Subnets: 'subnet-a,subnet-c' }, fault: null });
     expect(web(ref({}, {}, ['eu-west-3a', 'eu-west-3d']))?.fault).toContain('not in eu-west-3d');
   });
 
-  it('of pools are of the image that the parameter named, and at fault where it names none', () => {
+  it('use the image from the SSM parameter for pools, and report a parameter that names no image', () => {
     const at = ref({ image: { ssm: '/aws/service/some/image' } });
     const wanted = (image: { id: string; fault: string | null }) => desiredPools(at, BASE, { ...OPTIONS, image })[1];
     expect(wanted({ id: 'ami-00000001', fault: null })).toMatchObject({
@@ -65,7 +65,7 @@ describe('the stacks of a cluster', () => {
     expect(wanted({ id: '', fault: 'there is none' })?.fault).toBe('there is none');
   });
 
-  it("have one's own groups put on machines beside skep's", () => {
+  it("attach custom security groups to machines in addition to skep's", () => {
     const network = { vpcId: 'vpc-0a1b2c3d', subnetIds: ['subnet-0a1b2c3d'], securityGroupIds: ['sg-0a1b2c3d'] };
     expect(desiredBase(ref({ network }), OPTIONS).parameters).toMatchObject({
       VpcId: 'vpc-0a1b2c3d',
@@ -74,7 +74,7 @@ describe('the stacks of a cluster', () => {
     expect(web(ref({ network }))?.parameters.SecurityGroups).toBe('sg-nodes,sg-outside,sg-0a1b2c3d');
   });
 
-  it('have containers log to CloudWatch where that is declared, whatever else daemon.json says', () => {
+  it('send container logs to CloudWatch if declared, regardless of the rest of daemon.json', () => {
     const at = ref({ enableCloudWatchLogs: true }, { 'registry-mirrors': ['https://mirror.example.com'] });
     expect(desiredBase(at, OPTIONS).parameters.EnableCloudWatchLogs).toBe('true');
     expect(JSON.parse(decoded(web(at)?.parameters.EngineConfig))).toEqual({
@@ -88,7 +88,7 @@ describe('the stacks of a cluster', () => {
     expect(web(ref())?.parameters.EngineConfig).toBe('');
   });
 
-  it("hand over one's own scripts as they are", () => {
+  it('pass user scripts through unchanged', () => {
     const before = '#!/bin/sh\necho \'ä\' "$HOME"\n';
     const parameters = web(ref({ userData: { before } }))?.parameters;
     expect([decoded(parameters?.UserDataBefore), parameters?.UserDataAfter]).toEqual([before, '']);

@@ -13,7 +13,7 @@ const words = (args: readonly string[]) =>
   args.filter((arg) => /^(ubuntu$|IdentityFile|HostName|ProxyCommand)/.test(arg));
 
 describe('ssh', () => {
-  it('goes to the private address, known by its instance, and forwards nothing', () => {
+  it('connects to the private address, identifies the host by its instance ID, and forwards nothing', () => {
     const args = argsFor({});
     expect(words(args)).toEqual([]);
     expect(args.slice(-3, -1)).toEqual(['--', '172.20.0.5']);
@@ -27,7 +27,7 @@ describe('ssh', () => {
       expect(args).toContain(option);
   });
 
-  it('is given what the document says; a proxy command gets the instance as the host', () => {
+  it('uses the settings in the spec, and passes the instance ID to a proxy command as the host', () => {
     const proxyCommand = 'aws ssm start-session --target %h --parameters portNumber=%p';
     expect(words(argsFor({ user: 'ubuntu', identityFile: '~/.ssh/ops', proxyCommand }))).toEqual([
       'IdentityFile="~/.ssh/ops"',
@@ -40,19 +40,19 @@ describe('ssh', () => {
   });
 
   it.each([{ user: '-oProxyCommand=x' }, { user: 'a b' }, { proxyCommand: 'a\nb' }, { identityFile: '' }])(
-    'is given nothing that is no user, file or command: %j',
+    'rejects an invalid user, file or command: %j',
     (ssh) => {
       expect(() => argsFor(ssh)).toThrow();
     },
   );
 });
 
-describe('the managers to come to', () => {
+describe('the managers to connect to', () => {
   const manager = (hostname: string, address: string | null, isLeader = false) =>
     aMember(hostname, { hostname, address, ...asManager(isLeader) });
   const silent = { ...manager('i-0000000000000000d', '10.0.0.4'), ...asManager() };
 
-  it('are those that answer, the leader first', () => {
+  it('are the reachable ones, with the leader first', () => {
     const members = [
       manager('i-0000000000000000a', '10.0.0.1'),
       manager('i-0000000000000000b', '10.0.0.2', true),
@@ -67,7 +67,7 @@ describe('the managers to come to', () => {
     ['somebody', '10.0.0.1'],
     ['i-0000000000000000a', '-oProxyCommand=x'],
     ['i-0000000000000000a', null],
-  ])('are none that call themselves %s at %s', (name, address) => {
+  ])('exclude a manager that reports the name %s and the address %s', (name, address) => {
     expect(managersIn([manager(name, address, true)])).toEqual([]);
   });
 });

@@ -9,14 +9,14 @@ const { signal } = new AbortController();
 const cluster = 'one' as ClusterName;
 const take = (table: Table, key: string) => getOrCreateDigestKey(table, cluster, { key, term: 2 }, signal);
 
-describe('the key of the digests of a cluster', () => {
-  it('is made once', async () => {
+describe('the digest key of a cluster', () => {
+  it('is created once', async () => {
     const table = createMemoryTable();
     expect(await take(table, 'first')).toEqual({ ok: true, value: 'first' });
     expect(await take(table, 'second')).toEqual({ ok: true, value: 'first' });
   });
 
-  it('is the one that was first, of two that are made at the same time', async () => {
+  it('is the first one written when two are created concurrently', async () => {
     const table = createMemoryTable();
     let reads = 0;
     const late: Table = { ...table, read: async (keys, stop) => (reads++ === 0 ? [null] : table.read(keys, stop)) };
@@ -24,7 +24,7 @@ describe('the key of the digests of a cluster', () => {
     expect(await take(late, 'second')).toEqual({ ok: true, value: 'first' });
   });
 
-  it('goes with the cluster, and not by the hand of an earlier term', async () => {
+  it('is deleted with the cluster, but not by a controller with an older term', async () => {
     const table = createMemoryTable();
     await take(table, 'first');
     const options = { table, arnOf: () => '' };

@@ -48,7 +48,7 @@ const data = Resources.LaunchTemplate?.Properties.LaunchTemplateData as { readon
 /** What machines of such a pool boot by. */
 const boot = Object(data.UserData)['Fn::Base64']['Fn::Sub'] as string;
 
-describe('a pool that the first release made', () => {
+describe('a pool created by the first release', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-early-'));
   afterAll(() => removeFolder(folder));
 
@@ -67,20 +67,20 @@ describe('a pool that the first release made', () => {
   }
   const SETTING = '[Service]\nEnvironment=GRPC_ENFORCE_ALPN_ENABLED=false\n';
 
-  it('starts Docker without what lets it join older managers, and runs a script of the user before', () => {
+  it('starts Docker without the setting for joining older managers, and runs a user script first', () => {
     expect(boot).not.toContain('ALPN');
     const order = ['own before', 'apt-get -q -y install', 'systemctl restart docker'].map((each) => boot.indexOf(each));
     expect(order).toEqual([...order].sort((a, b) => a - b));
     expect(order).not.toContain(-1);
   });
 
-  it('is given that with the next machines, whatever replaces them', () => {
+  it('gets the setting with the next replacement of its machines, whatever causes it', () => {
     for (const aws of [NEWER, { keyName: 'other' }, { agent: { source: 'https://a.b/c', sha256: '1'.repeat(64) } }])
       for (const script of runFirst(aws))
         expect(bootWith(script)).toMatchObject({ status: 0, said: 'systemctl daemon-reload\non\n', setting: SETTING });
   });
 
-  it("goes on with the user's own script, which is in its file as it was written", () => {
+  it("still runs the user's script, which is written to its file unchanged", () => {
     const own = '#!/usr/bin/env python3\nimport sys\n"""\nexec x\n"""\nprint(sys.argv, "ä")';
     const [script = ''] = runFirst({ userData: { before: own } });
     const booted = bootWith(script);
@@ -91,12 +91,12 @@ describe('a pool that the first release made', () => {
     expect(bootWith(failing)).toMatchObject({ status: 7, said: 'systemctl daemon-reload\n' });
   });
 
-  it('is left as it is while its machines are, also when something else of it changes', () => {
+  it('is left unchanged until its machines are replaced, even if other settings change', () => {
     expect(pools({}).map(({ differences }) => differences)).toEqual([[], []]);
     expect(runFirst({ tags: { team: 'a' } })).toEqual(['', '']);
   });
 
-  it('is at rest again once it was changed, and keeps the setting', () => {
+  it('converges after the change, and keeps the setting', () => {
     const made = changedTo(NEWER);
     expect(pools(NEWER, made).map(({ differences }) => differences)).toEqual([[], []]);
     const own = { ...NEWER, userData: { before: '#!/bin/sh\ntrue\n' } };
@@ -104,12 +104,12 @@ describe('a pool that the first release made', () => {
     expect(runFirst({}, made)).toEqual(runFirst(NEWER));
   });
 
-  it('has it by a script that never changes: another one would be another launch template of machines at rest', () => {
+  it('gets the setting from a fixed script, because a different script would change the launch template', () => {
     const scripts = [runFirst(NEWER)[0], runFirst({ userData: { before: '#!/bin/sh\n' } })[0]];
     expect(scripts.map((script = '') => sha256(script).slice(0, 16))).toEqual(['745fb422fe9f0532', 'aa73352be1aa45bd']);
   });
 
-  it('goes without it where user data has no room left', () => {
+  it('omits the setting if it does not fit into the user data', () => {
     const script = `#!/bin/sh\n${'#'.repeat(2_038)}`;
     const agent = { source: `https://a.b/${'x'.repeat(2_000)}`, sha256: '0'.repeat(64) };
     const of = (length: number) => {
@@ -125,7 +125,7 @@ describe('a pool that the first release made', () => {
     expect(Buffer.byteLength(filled)).toBeLessThan(16_384); // EC2's
   });
 
-  it("of today's template needs none of this", () => {
+  it('needs no workaround if it uses the current template', () => {
     const [base, ...others] = MADE;
     if (!base) throw new Error('no base');
     const today = [{ ...base, parameters: { ...base.parameters, SubnetBits: '14' } }, ...others];

@@ -15,24 +15,24 @@ const fixture = (name: string): string => new URL(`fixtures/${name}.json`, impor
 describe.each(KINDS)('$name', ({ name, value, encode, decode }) => {
   const row = encode('0.4');
 
-  it('comes back as it was', () => {
+  it('survives a round trip', () => {
     expect(decode(row)).toEqual({ ok: true, value });
   });
 
-  it('is written as its fixture says, and a fixture reads as ever', () => {
+  it('is encoded as in its fixture, and the fixture still decodes', () => {
     if (process.env.UPDATE === '1') writeFileSync(fixture(name), `${JSON.stringify(row, null, 2)}\n`);
     const kept = JSON.parse(readFileSync(fixture(name), 'utf8')) as Row;
     expect(row).toEqual(kept);
     expect(decode(kept)).toEqual({ ok: true, value });
   });
 
-  it('reads what the next release added to it, at any depth, without it', () => {
+  it('ignores fields that a later release adds, at any depth', () => {
     const newer = JSON.stringify(grown(JSON.parse(row.body as string)));
     expect(newer).toContain('added');
     expect(decode({ columns: { ...row.columns, added: 1, writer: '0.5' }, body: newer })).toEqual({ ok: true, value });
   });
 
-  it('is unreadable in another format, and never none', () => {
+  it('is reported as unreadable, not as missing, in another format', () => {
     const other = decode({ ...row, columns: { ...row.columns, format: 2, writer: '0.6' } });
     expect(other).toMatchObject({ ok: false, problem: { kind: 'unreadable', detail: expect.stringContaining('0.6') } });
     for (const body of ['', 'null', '{}', '{"ring":7}', row.body.slice(0, -1), new Uint8Array([1, 2])]) {
@@ -42,7 +42,7 @@ describe.each(KINDS)('$name', ({ name, value, encode, decode }) => {
 });
 
 describe('verbs', () => {
-  it('are refused when they are not known, in words that name them', () => {
+  it('are rejected by name if they are unknown', () => {
     expect(parseSwarmOperation({ verb: 'repaint', node: 'n1' })).toMatchObject({
       ok: false,
       problem: { kind: 'refused', detail: expect.stringContaining('"repaint"') },
@@ -54,12 +54,12 @@ describe('verbs', () => {
     expect(parseSwarmOperation(7)).toMatchObject({ ok: false, problem: { kind: 'refused' } });
   });
 
-  it('read as they were written, without what the next release added', () => {
+  it('survive a round trip, ignoring fields that a later release adds', () => {
     expect(parseSwarmOperation({ ...(anOrder.act as object), added: 1 })).toEqual({ ok: true, value: anOrder.act });
     expect(REQUEST_VERBS).toContain(aRequest.verb);
   });
 
-  it('keep a problem that only a newer agent names: then nobody knows', () => {
+  it('treat an unknown problem kind from a newer agent as an unknown outcome', () => {
     const [order] = KINDS.filter(({ name }) => name === 'order');
     const row = order?.encode('0.5') as Row;
     const body = (row.body as string).replace('"problem":null', '"problem":{"kind":"melted","what":"it"}');

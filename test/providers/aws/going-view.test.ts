@@ -29,19 +29,19 @@ const stuckIn = async (status: StackStatus, ...events: readonly Partial<StackEve
 describe('a stack of a cluster that is being deleted', () => {
   const why = `${NAME} could not be deleted: Vpc (AWS::EC2::VPC): it has dependencies`;
 
-  it('that could not be deleted says what failed first, and how it can be left behind', async () => {
+  it('reports the first failure of its deletion, and how to leave the stack behind', async () => {
     const release = expect.stringContaining(`delete-stack --stack-name ${NAME} --retain-resources Vpc`);
     expect(await stuckIn('DELETE_FAILED', ...FAILED)).toEqual({ why, release });
   });
 
-  it('goes on saying it while that is tried again, until something fails anew', async () => {
+  it('keeps reporting that failure during a retry, until a new one occurs', async () => {
     const again = [...FAILED, ofStack('DELETE_IN_PROGRESS')];
     expect(await stuckIn('DELETE_IN_PROGRESS', ...again)).toMatchObject({ why });
     const other = await stuckIn('DELETE_IN_PROGRESS', ...again, ofVpc('DELETE_FAILED', 'not allowed'));
     expect(other?.why).toContain('not allowed');
   });
 
-  it('says nothing of what failed before its deletion', async () => {
+  it('does not report failures from before the deletion', async () => {
     expect(await stuckIn('UPDATE_ROLLBACK_FAILED', ...BROKEN)).toBeUndefined();
     expect(await stuckIn('DELETE_IN_PROGRESS', ...BROKEN, ofStack('DELETE_IN_PROGRESS'))).toBeUndefined();
   });

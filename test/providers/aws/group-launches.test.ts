@@ -35,7 +35,7 @@ function scaling(group: AutoScalingGroup | object, Activities: readonly Activity
   return { client, asked, groupOf };
 }
 
-describe('why machines do not come', () => {
+describe('the reported launch failure', () => {
   const at = (minute: number, StatusCode: string, more: object = {}): Activity =>
     ({
       Description: 'Launching a new EC2 instance',
@@ -48,13 +48,17 @@ describe('why machines do not come', () => {
 
   it.each<[string, readonly Activity[], string | null]>([
     ['a launch that EC2 refused', [at(9, 'Failed')], 'Failed at 9'],
-    ['one that EC2 took, whose instance did not come up', [at(9, 'Cancelled')], 'Cancelled at 9'],
-    ['the one before, while the next is under way', [at(9, 'InProgress'), at(5, 'Failed')], 'Failed at 5'],
-    ['one behind terminations', [at(9, 'Successful', terminated), at(5, 'Failed')], 'Failed at 5'],
-    ['one of several, others of which came up', [at(9, 'Successful'), at(9, 'Failed')], 'Failed at 9'],
-    ['nothing, after a launch that came up later', [at(9, 'Successful'), at(5, 'Failed')], null],
-    ['nothing, when only a termination was cancelled', [at(9, 'Cancelled', terminated)], null],
-    ['nothing, while the first is under way', [at(9, 'InProgress')], null],
+    ['an accepted launch whose instance did not start', [at(9, 'Cancelled')], 'Cancelled at 9'],
+    [
+      'the previous failure while the next launch is in progress',
+      [at(9, 'InProgress'), at(5, 'Failed')],
+      'Failed at 5',
+    ],
+    ['a failure that precedes terminations', [at(9, 'Successful', terminated), at(5, 'Failed')], 'Failed at 5'],
+    ['a failure among successful launches', [at(9, 'Successful'), at(9, 'Failed')], 'Failed at 9'],
+    ['absent after a later successful launch', [at(9, 'Successful'), at(5, 'Failed')], null],
+    ['absent if only a termination was canceled', [at(9, 'Cancelled', terminated)], null],
+    ['absent while the first launch is in progress', [at(9, 'InProgress')], null],
   ])('is %s', async (_, activities, why) => {
     const { client, groupOf } = scaling({}, activities);
     const problem = { kind: 'no-capacity', what: `${NAME}: ${why}` };
@@ -64,7 +68,7 @@ describe('why machines do not come', () => {
   });
 });
 
-describe('launches that are suspended', () => {
+describe('suspended launches', () => {
   const suspended = (SuspensionReason?: string) => ({
     SuspendedProcesses: [...OURS, { ProcessName: 'Launch', ...(SuspensionReason && { SuspensionReason }) }],
   });
@@ -76,7 +80,7 @@ describe('launches that are suspended', () => {
     return viewStacks([plan], { client, now: 0, images: {}, refusals: new Map() }, signal);
   };
 
-  it('by Auto Scaling itself, after a day of failures, are resumed once machines are asked for', async () => {
+  it('are resumed when machines are requested, if Auto Scaling suspended them after a day of failures', async () => {
     const { client, asked, groupOf } = scaling(suspended('Administratively suspended'));
     const group = await groupOf();
     // Nothing else of the cluster waits for it.
@@ -86,7 +90,7 @@ describe('launches that are suspended', () => {
   });
 
   it.each(['User suspended at 2026-11-20T08:22:00Z', undefined])(
-    'by a person stay so, and are said: %s',
+    'stay suspended and are reported, if an operator suspended them: %s',
     async (why) => {
       const { client, asked, groupOf } = scaling(suspended(why));
       const group = await groupOf();
@@ -105,7 +109,7 @@ describe('launches that are suspended', () => {
     },
   );
 
-  it('by a person are nobody’s business while no machine is awaited', async () => {
+  it('are not reported while no machine is pending, if an operator suspended them', async () => {
     const { groupOf } = scaling({ ...suspended(), DesiredCapacity: 0 });
     expect((await view(await groupOf())).stuck).toBeUndefined();
   });

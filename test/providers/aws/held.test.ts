@@ -34,8 +34,8 @@ const target = (
   ChangeSource: ChangeSource = 'ParameterReference',
 ) => ({ Target: { Attribute: 'Properties' as const, Name, RequiresRecreation }, ChangeSource });
 
-describe('what a change takes away', () => {
-  it('says which resource, for which property, and what is lost', () => {
+describe('the loss that a change causes', () => {
+  it('names the resource, the property and what is lost', () => {
     const Details = [target('CidrBlock', 'Always'), target('EnableDnsSupport', 'Never'), target('CidrBlock', 'Always')];
     expect(destructiveEffectsOf(set(change('AWS::EC2::VPC', { Details })), wish)).toEqual([
       'replace It (AWS::EC2::VPC), due to a change in CidrBlock: this loses the machines in it',
@@ -48,18 +48,18 @@ describe('what a change takes away', () => {
     ['AWS::SQS::Queue', 'the messages in it'],
     ['AWS::ElasticLoadBalancing::LoadBalancer', 'its address'],
     ['Custom::Something', 'its contents'],
-  ])('of %s is %s', (type, lost) => {
+  ])('for %s is %s', (type, lost) => {
     expect(destructiveEffectsOf(set(change(type)), wish)).toEqual([`replace It (${type}): this loses ${lost}`]);
   });
 
-  it('is nothing where the template keeps the old one', () => {
+  it('is nothing if the template retains the old resource', () => {
     const PolicyAction: PolicyAction = 'ReplaceAndRetain';
     expect(destructiveEffectsOf(set(change('AWS::SQS::Queue', { PolicyAction })), wish)).toEqual([
       'replace It (AWS::SQS::Queue): this loses nothing (the old resource is retained but no longer used)',
     ]);
   });
 
-  it('is nothing where a resource changes in place, comes, or may have to be replaced for what it refers to', () => {
+  it('is nothing if a resource is updated in place, added, or conditionally replaced because of a reference', () => {
     const changes = [
       change('AWS::EC2::VPC', { Replacement: 'False' }),
       change('AWS::EC2::VPC', { Replacement: 'Conditional' }),
@@ -69,7 +69,7 @@ describe('what a change takes away', () => {
     expect(heldChangeOf(set(...changes), wish, stack)).toBeNull();
   });
 
-  it('with a template of somebody’s is also what may be replaced for a property that changes itself', () => {
+  it('includes a conditional replacement due to a direct property change, in a custom template', () => {
     const maybe = (...Details: ReturnType<typeof target>[]) =>
       set(change('AWS::RDS::DBInstance', { Replacement: 'Conditional', Details }));
     const direct = [target('Engine', 'Conditionally'), target('Port', 'Always', 'DirectModification')];
@@ -91,7 +91,7 @@ describe('what a change takes away', () => {
     ]);
   });
 
-  it('with a template of somebody’s is also what is left out of it and holds something; skep’s own stands as it is', () => {
+  it('includes stateful resources that are removed from a custom template, but not from a shipped template', () => {
     const gone = change('AWS::EFS::FileSystem', { Action: 'Remove', Replacement: undefined });
     const role = change('AWS::IAM::Role', { Action: 'Remove', Replacement: undefined });
     expect(destructiveEffectsOf(set(gone, role), own)).toEqual([
@@ -105,14 +105,14 @@ describe('the digest of a change', () => {
   const [one, two] = [change('AWS::EC2::VPC'), change('AWS::SQS::Queue', { LogicalResourceId: 'Queue' })];
   const digest = (from: DescribeChangeSetCommandOutput) => heldChangeOf(from, wish, stack)?.digest;
 
-  it('is the same in whatever order it is told', () => {
+  it('does not depend on the order of the changes', () => {
     const Details = [target('A', 'Always'), target('B', 'Never')];
     const told = { ...one, Details, Scope: ['Properties', 'Tags'] } satisfies ResourceChange;
     const again = { ...one, Details: [...Details].reverse(), Scope: ['Tags', 'Properties'] } satisfies ResourceChange;
     expect(digest(set(told, two))).toBe(digest(set(two, again)));
   });
 
-  it('is another for another change set, and for another content', () => {
+  it('differs for another change set, and for different content', () => {
     const digests = [
       set(one),
       { ...set(one), ChangeSetId: 'arn:2' },
@@ -124,7 +124,7 @@ describe('the digest of a change', () => {
   });
 });
 
-describe('a held change that waits', () => {
+describe('a pending held change', () => {
   const find = (described: object | Error, over: Partial<Parameters<typeof findHeld>[1]> = {}) => {
     const send = async () => {
       if (described instanceof Error) throw described;
@@ -137,11 +137,11 @@ describe('a held change that waits', () => {
   };
   const vpc = set(change('AWS::EC2::VPC'));
 
-  it('is found where CloudFormation keeps it, and says what it would put right', async () => {
+  it('is read from CloudFormation, and reports the drift that it would correct', async () => {
     expect(await find(vpc)).toMatchObject({ differences: ['skep-one-Base: parameter A is 1, declared 2'] });
   });
 
-  it('is none before it is worked out, once it runs or failed, and when there is none', async () => {
+  it('is absent while the change set is being created, is executing, has failed or does not exist', async () => {
     const gone = Object.assign(new Error('x'), { name: 'ChangeSetNotFoundException' });
     for (const other of [
       gone,
@@ -153,7 +153,7 @@ describe('a held change that waits', () => {
     await expect(find(Object.assign(new Error('Rate exceeded'), { name: 'Throttling' }))).rejects.toThrow('Rate');
   });
 
-  it('is not asked for where nothing differs, and while CloudFormation works on the stack', async () => {
+  it('is not queried if nothing differs, or while a CloudFormation operation is in progress', async () => {
     const never = new Error('asked');
     expect(await find(never, { changes: [] })).toBeNull();
     expect(await find(never, { answer: 'wait' })).toBeNull();

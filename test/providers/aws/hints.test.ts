@@ -11,7 +11,7 @@ import { MACHINE } from './items.ts';
 
 const [ONE, TWO] = ['one' as ClusterName, 'two' as ClusterName];
 
-it('hints at what is new in a view and at the bell, not at an answer to a look, and goes on after trouble', async () => {
+it('hints are emitted for a changed view and for a wakeup, not for a poll response, and continue after an error', async () => {
   const clock = createFakeClock();
   const table = createMemoryTable();
   const hints: string[] = [];

@@ -22,17 +22,17 @@ async function asked(image: object, told: Result<string, Problem>, images: Reado
 }
 
 describe('the image of a cluster', () => {
-  it('is the one of its document, and nobody is asked', async () => {
+  it('is taken from the spec without a lookup', async () => {
     const { answer, names } = await asked({ id: 'ami-00000001' }, GONE);
     expect([answer, names]).toEqual([ok({ id: 'ami-00000001', fault: null, now: {} }), []]);
   });
 
-  it('is what its parameter names when nothing is recorded yet', async () => {
+  it('is taken from the SSM parameter if none is recorded yet', async () => {
     const { answer } = await asked({ ssm: SSM }, ok('ami-00000001'));
     expect(answer).toEqual(ok({ id: 'ami-00000001', fault: null, now: { [SSM]: 'ami-00000001' } }));
   });
 
-  it('stays the recorded one when the parameter names another, cannot be asked, or is gone', async () => {
+  it('stays the recorded one if the parameter changes, is unreachable or is deleted', async () => {
     const recorded = { [SSM]: 'ami-00000001' };
     const { answer } = await asked({ ssm: SSM }, ok('ami-00000002'), recorded);
     expect(answer).toEqual(ok({ id: 'ami-00000001', fault: null, now: { [SSM]: 'ami-00000002' } }));
@@ -42,7 +42,7 @@ describe('the image of a cluster', () => {
       );
   });
 
-  it('that nobody knows yet is waited for while nobody answers, and held when there is none', async () => {
+  it('is waited for while the first lookup is unreachable, and held if the parameter does not exist', async () => {
     expect((await asked({ ssm: SSM }, AWAY)).answer).toEqual(AWAY);
     const { answer } = await asked({ ssm: SSM }, GONE);
     expect(answer).toEqual(ok({ id: '', fault: 'spec.aws.image.ssm: it is not there', now: {} }));

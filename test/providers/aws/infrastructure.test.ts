@@ -35,8 +35,8 @@ function poolOf(owner: string, status: StackStatus = 'CREATE_COMPLETE') {
 
 it.each([
   ['of another owner', 'you', 'CREATE_COMPLETE'],
-  ['that never came to be, and is deleted', 'me', 'CREATE_FAILED'],
-] as const)('no machine is asked for in a stack %s', async (_, owner, status) => {
+  ['that failed to create and will be deleted', 'me', 'CREATE_FAILED'],
+] as const)('no machine is requested in a stack %s', async (_, owner, status) => {
   const { infrastructure, ref, asked } = poolOf(owner, status);
   expect(await infrastructure.resize(ref, { pool: 'web', count: 3, machines: [] }, signal)).toMatchObject({
     ok: false,
@@ -46,7 +46,7 @@ it.each([
   expect(asked).toEqual([]);
 });
 
-it('the last machine of a cluster that goes is terminated, though somebody gave its group a least size', async () => {
+it('the last machine of a deleted cluster is terminated, even if its group was given a minimum size', async () => {
   const { infrastructure, ref, asked } = poolOf('me');
   expect(await infrastructure.removeMachine({ ...ref, isGoing: true }, MACHINE, signal)).toEqual({ ok: true });
   expect(asked).toEqual([

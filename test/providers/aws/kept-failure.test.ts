@@ -70,8 +70,8 @@ async function pool(onStackFailure: string, status: StackStatus) {
   return { view, plan, mended, asked };
 }
 
-describe('a stack that could not be made', () => {
-  it('stays as it is where that is declared, and says what failed and how it goes on', async () => {
+describe('a stack that failed to create', () => {
+  it('is kept if the spec says so, and reports the failure and the remediation', async () => {
     const { view, plan, mended, asked } = await pool('Keep', 'CREATE_FAILED');
     expect(view).toMatchObject({
       state: 'partial',
@@ -85,20 +85,20 @@ describe('a stack that could not be made', () => {
     expect([plan.groups, mended, asked]).toEqual([[], { ok: true }, []]);
   });
 
-  it('is deleted where it is not', async () => {
+  it('is deleted otherwise', async () => {
     const { view, mended, asked } = await pool('Rollback', 'CREATE_FAILED');
     expect([view.stuck, mended.ok]).toEqual([undefined, true]);
     expect(asked.some((command) => command instanceof DeleteStackCommand)).toBe(true);
   });
 
-  it('and was rolled back all the same is made again', async () => {
+  it('is recreated if it was rolled back anyway', async () => {
     const { asked } = await pool('Keep', 'ROLLBACK_COMPLETE');
     expect(asked.some((command) => command instanceof DeleteStackCommand)).toBe(true);
   });
 });
 
-describe('a stack that could not be changed', () => {
-  it('says what failed first and how it goes on; its pool has machines made all the same', async () => {
+describe('a stack that failed to update', () => {
+  it('reports the first failure and the remediation, and its pool can still grow', async () => {
     const { view, mended, asked } = await pool('Keep', 'UPDATE_FAILED');
     expect(view).toMatchObject({
       state: 'partial',
@@ -112,7 +112,7 @@ describe('a stack that could not be changed', () => {
   });
 });
 
-it('a stack of a template of one’s own that could not be made is told of alike', async () => {
+it("a custom template's stack that failed to create is reported in the same way", async () => {
   const desired = { name: 'skep-one-Base', template: '{}', parameters: {}, tags: {}, own: { url: null, stored: null } };
   const ref = { cluster: 'one' as ClusterName, spec: anAwsSpec(), path: 'one.yaml' };
   const there = { stack: asMade(desired, 'CREATE_FAILED'), groups: [] };

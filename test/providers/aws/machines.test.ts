@@ -16,34 +16,34 @@ function heard(isFresh: boolean, told: Partial<typeof TOLD> = {}) {
   return { engine, leaving };
 }
 
-describe('what a machine was made of', () => {
+describe('the hash of a machine', () => {
   const made = (version: string, hash?: string) => {
     const report = { ...aReport, ...(hash && { hash }) };
     return viewMachine({ ...instance, version }, stack, { report, isFresh: false }, TOLD).hash;
   };
 
-  it('is what its pool is made of, where its launch template has the newest version', () => {
+  it("is the pool's hash if the machine has the latest launch template version", () => {
     expect(made('1', 'v1:two')).toBe('v1:one');
   });
 
-  it('is what its agent says, where that version is another: it may be made of the same', () => {
+  it('is the one that its agent reports for another version, which may be equivalent', () => {
     expect(made('0', 'v1:one')).toBe('v1:one');
     expect(made('0', 'v1:two')).toBe('v1:two');
   });
 
-  it('is something else where nobody says', () => {
+  it("differs from the pool's hash if no agent reports it", () => {
     expect(made('0')).toBe('v1:lt-0');
   });
 });
 
-describe('what an agent said', () => {
+describe("an agent's report", () => {
   const { engine, leaving } = aReport;
 
-  it('counts when it answered this very look', () => {
+  it('is used if it responds to the current poll', () => {
     expect(heard(true)).toEqual({ engine, leaving });
   });
 
-  it('counts for nothing that is decided when it did not: neither its engine nor that it is leaving', () => {
+  it('is not used for decisions if it is stale, neither its engine state nor its termination notice', () => {
     expect(heard(false)).toEqual({ engine: null, leaving: null });
     expect(heard(false, { isTerminating: true })).toEqual({
       engine: null,
@@ -51,21 +51,21 @@ describe('what an agent said', () => {
     });
   });
 
-  it('is shown all the same when nothing is decided by it', () => {
+  it('is still displayed if no decision depends on it', () => {
     expect(heard(false, { isRead: true })).toEqual({ engine, leaving });
   });
 });
 
-describe('what is on its disk', () => {
+describe('the local data of a machine', () => {
   const things = [{ kind: 'volume', name: 'pg' }] as const;
   const seen = (report: typeof aReport | null) =>
     viewMachine(instance, stack, report && { report, isFresh: false }, TOLD);
 
-  it('is what its agent said last, however long ago', () => {
+  it("is taken from the agent's last report, however old", () => {
     expect(seen({ ...aReport, things }).things).toEqual(things);
   });
 
-  it('is unknown where no agent ever reported, and not told by one of an earlier release', () => {
+  it('is unknown if no agent ever reported, and omitted by an agent of an earlier release', () => {
     const { things: _, ...older } = aReport;
     expect(seen(null).things).toBeNull();
     expect('things' in seen(older)).toBe(false);

@@ -12,21 +12,21 @@ const patches = [
 ];
 const names = patches.map(([, name]) => name);
 
-describe('the patches of moto', () => {
-  it('are all found, each once', () => {
+describe('the moto patches', () => {
+  it('are each found exactly once', () => {
     expect(names).toHaveLength(textOf('test/env/moto_skep.py').match(/^@patch\(/gm)?.length ?? 0);
     expect(new Set(names).size).toBe(names.length);
   });
 
   it.each(patches.map(([, name, text]) => [name, text]))(
-    '%s says what moto does without it, and cites AWS',
+    "%s describes moto's behavior without it, and cites the AWS documentation",
     (_, text) => {
       expect(text).toMatch(/^ {4}moto: \S/m);
       expect(text).toMatch(SOURCE);
     },
   );
 
-  it('have each a test of its name', () => {
+  it('each have a test with the same name', () => {
     const files = readdirSync(join(ROOT, 'test/stores')).filter((name) => /^moto-.*\.test\.ts$/.test(name));
     const tested = files.flatMap((file) =>
       [...textOf(`test/stores/${file}`).matchAll(/\bpatch\(\s*'(\w+)'/g)].map((found) => found[1]),
@@ -34,7 +34,7 @@ describe('the patches of moto', () => {
     expect(tested.sort()).toEqual([...names].sort());
   });
 
-  it('have each a row among what no test shows of AWS, with the same source', () => {
+  it('each have a row with the same source in the list of untested AWS behavior', () => {
     const [, section = ''] = textOf('test/env/aws-untested.md').split('## What moto is made to do');
     const rows = [
       ...(section.split('\n## ')[0]?.matchAll(/^\| `(\w+)` \| .*\(\[source\]\(([^)]+)\)\) \| \S.* \|$/gm) ?? []),

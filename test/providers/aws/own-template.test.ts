@@ -48,7 +48,7 @@ describe('a cluster whose machines have no agent', () => {
   const machines = ['a', 'b', 'c'].map(silent);
   const none = requireAgentReport({ observe: async () => ok(null) } as unknown as Swarm);
 
-  it('has a swarm of which nobody knows, never none', async () => {
+  it('reports its swarm as unknown, never as absent', async () => {
     expect(await none.observe({ cluster, spec }, machines, signal)).toMatchObject({
       ok: false,
       problem: { kind: 'unreachable' },
@@ -58,7 +58,7 @@ describe('a cluster whose machines have no agent', () => {
     expect(await none.observe({ cluster }, machines, signal)).toEqual(ok(null));
   });
 
-  it('is held with SwarmUnreachable, and nothing is begun, taken away or put in its place, however long it lasts', () => {
+  it('is held with SwarmUnreachable indefinitely, and nothing is created, removed or replaced', () => {
     const record = aRecord({
       spec,
       specHash: desired.specHash,
@@ -77,18 +77,21 @@ describe('a cluster whose machines have no agent', () => {
   });
 });
 
-describe('a change of a stack of somebody’s template', () => {
+describe("an update of a custom template's stack", () => {
   const change = (ResourceType: string, Action: string, Scope?: readonly string[]) =>
     ({ LogicalResourceId: 'It', ResourceType, Action, ...(Scope && { Scope }) }) as ResourceChange;
 
-  it.each(['AWS::AutoScaling::LaunchConfiguration', 'AWS::EC2::LaunchTemplate'])('touches %s', (type) => {
-    expect(isLaunchChange(change(type, 'Modify', ['Properties', 'Tags']))).toBe(true);
-    expect(isLaunchChange(change(type, 'Remove'))).toBe(true);
-    const others = [change(type, 'Add'), change(type, 'Modify', ['Tags']), change('AWS::SQS::Queue', 'Modify')];
-    expect(others.filter(isLaunchChange)).toEqual([]);
-  });
+  it.each(['AWS::AutoScaling::LaunchConfiguration', 'AWS::EC2::LaunchTemplate'])(
+    'counts as a launch change if it affects %s',
+    (type) => {
+      expect(isLaunchChange(change(type, 'Modify', ['Properties', 'Tags']))).toBe(true);
+      expect(isLaunchChange(change(type, 'Remove'))).toBe(true);
+      const others = [change(type, 'Add'), change(type, 'Modify', ['Tags']), change('AWS::SQS::Queue', 'Modify')];
+      expect(others.filter(isLaunchChange)).toEqual([]);
+    },
+  );
 
-  it('that is long is put under a name of its content, where CloudFormation is told to fetch it', () => {
+  it('uploads a large template under a content-based name, and passes its URL to CloudFormation', () => {
     const specs = mkdtempSync(join(tmpdir(), 'skep-specs-'));
     const text = dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(8_846)}`);
     mkdirSync(join(specs, 'sites', 'lyon'), { recursive: true });
@@ -118,7 +121,7 @@ describe('a change of a stack of somebody’s template', () => {
     rmSync(specs, { recursive: true });
   });
 
-  it('is fetched by CloudFormation where it is named by a URL, and sends what the new one takes', async () => {
+  it("lets CloudFormation fetch a template that is given by URL, and sends the new template's parameters", async () => {
     const desired = desiredCustomStack({ cluster, spec, path }, new Map(), said, { owner: 'me', specs: '/' });
     expect(desired).toMatchObject({
       fault: null,

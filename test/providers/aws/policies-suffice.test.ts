@@ -44,8 +44,8 @@ interface Input {
   readonly ExpressionAttributeValues?: Readonly<Record<string, { readonly S: string }>>;
 }
 
-describe.each(ROLES)('what a %s does by itself', (role) => {
-  it('is allowed, and uses all that is allowed', async () => {
+describe.each(ROLES)('the policy of a %s', (role) => {
+  it('allows everything that the agent does, and nothing more', async () => {
     const { table, tries } = recorded();
     await DUTIES[role](table);
     const refused: string[] = [];

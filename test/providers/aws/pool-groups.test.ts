@@ -26,18 +26,18 @@ async function mended(group: PoolGroup, hasAgent: boolean): Promise<readonly unk
   return asked;
 }
 
-describe('a group of somebody’s template whose size was changed behind our back', () => {
-  it.each([5, 1])('is made as large as declared again where no machine has an agent: from %i', async (desired) => {
+describe("a custom template's group that was resized outside skep", () => {
+  it.each([5, 1])('is reset to the declared size if no machine has an agent: from %i', async (desired) => {
     expect(differences(web(desired), false)).toEqual([`edge-NodeAsg: DesiredCapacity is ${desired}, declared 2`]);
     expect(await mended(web(desired), false)).toEqual([{ AutoScalingGroupName: 'edge-NodeAsg', DesiredCapacity: 2 }]);
   });
 
-  it('stays where agents drain what is too many, or one more is wanted for a while', async () => {
+  it('keeps its size if agents drain the excess, or during a surge', async () => {
     expect(differences(web(3), true)).toEqual([]);
     expect(await mended(web(3), true)).toEqual([]);
   });
 
-  it('has launches resumed that Auto Scaling gave up, though nobody asks for machines without an agent', async () => {
+  it('has launches resumed that Auto Scaling suspended, although no machines are requested without an agent', async () => {
     const { group, ...pool } = web(2);
     const halted = { ...pool, group: { ...group, givenUp: ['Launch'] } };
     expect(differences(halted, false)).toEqual(['edge-NodeAsg: Auto Scaling has suspended Launch']);
@@ -47,7 +47,7 @@ describe('a group of somebody’s template whose size was changed behind our bac
     expect(differences(halted, true)).toEqual([]);
   });
 
-  it('is no difference while CloudFormation changes it, nor when it is as declared', () => {
+  it('is not drift during a CloudFormation update, or if it has the declared size', () => {
     expect([differences(web(5), false, false), differences(web(2), false)]).toEqual([[], []]);
   });
 });

@@ -40,8 +40,8 @@ async function preview(answers: readonly object[]) {
 }
 const kinds = (sent: readonly object[]) => [...new Set(sent.map((command) => command.constructor.name))];
 
-describe('what CloudFormation would change', () => {
-  it('is asked by a change set of its own name, which is deleted and never executed', async () => {
+describe('the preview of a stack update', () => {
+  it('uses a change set with its own name, which is deleted and never executed', async () => {
     const ready = { Status: 'CREATE_COMPLETE', Changes: [change('Nodes', 'False'), change('Vpc', 'True')] };
     const { said, sent } = await preview([{ Status: 'CREATE_IN_PROGRESS' }, ready]);
     expect(said).toEqual({
@@ -63,13 +63,13 @@ describe('what CloudFormation would change', () => {
   it.each([
     ["The submitted information didn't contain changes.", []],
     ['a parameter is wrong', ['skep-one-Base: a parameter is wrong']],
-  ])('is deleted too when it failed: %s', async (StatusReason, value) => {
+  ])('deletes the change set if it failed: %s', async (StatusReason, value) => {
     const { said, sent } = await preview([{ Status: 'FAILED', StatusReason }]);
     expect(said).toEqual({ ok: true, value });
     expect(kinds(sent).at(-1)).toBe('DeleteChangeSetCommand');
   });
 
-  it('is deleted too when it is not worked out in time', async () => {
+  it('deletes the change set if its creation times out', async () => {
     const { said, sent } = await preview([{ Status: 'CREATE_IN_PROGRESS' }]);
     expect(said).toMatchObject({ ok: true, value: [expect.stringContaining('within 30 s')] });
     expect(kinds(sent).at(-1)).toBe('DeleteChangeSetCommand');

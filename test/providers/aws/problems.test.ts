@@ -5,7 +5,7 @@ import { callAws, toProblem } from '../../../src/providers/aws/problems.ts';
 const $metadata = {};
 const named = (name: string) => Object.assign(new Error('as AWS says'), { name });
 
-describe('errors of AWS', () => {
+describe('AWS error handling', () => {
   it.each([
     [new ConditionalCheckFailedException({ message: 'no', $metadata }), 'conflict'],
     [new ThrottlingException({ message: 'slow', $metadata }), 'throttled'],
@@ -35,17 +35,17 @@ describe('errors of AWS', () => {
     expect(toProblem(error, 'the item').kind).toBe(kind);
   });
 
-  it('does not take a fault of this program for an answer', () => {
+  it('does not treat a programming error as an AWS response', () => {
     expect(() => toProblem(new TypeError('x is not a function'), 'the item')).toThrow('not a function');
     expect(() => toProblem('thrown text', 'the item')).toThrow();
   });
 
-  it('says in one line what AWS said', () => {
+  it('reports the AWS message on one line', () => {
     const problem = toProblem(Object.assign(new Error(`two\nlines ${'x'.repeat(999)}`), { name: 'Odd' }), 'the item');
     expect(problem).toMatchObject({ detail: expect.stringMatching(/^Odd: two lines x{200,300}$/) });
   });
 
-  it('rejects when the signal is aborted, whatever the SDK made of it', async () => {
+  it('rejects when the signal is aborted, whichever error the SDK throws', async () => {
     const stop = new AbortController();
     const answered = callAws('the item', stop.signal, async () => {
       stop.abort(new Error('shutdown'));

@@ -44,16 +44,16 @@ async function asked(
 const TERMINATE = 'TerminateInstanceInAutoScalingGroupCommand';
 
 describe('an instance that is removed', () => {
-  it('leaves its swarm first, when it answers', async () => {
+  it('leaves its swarm first if it is reachable', async () => {
     expect(await asked('there', { isBehind: false, isSilent: false })).toEqual(['leave', TERMINATE]);
     expect(await asked('there', { isBehind: false, isSilent: false, swarm: 'inactive' })).toEqual([TERMINATE]);
   });
 
-  it('is not waited for when it left the last look unanswered', async () => {
+  it('is not waited for if it missed the last poll', async () => {
     expect(await asked('there', { isBehind: true, isSilent: false })).toEqual([TERMINATE]);
   });
 
-  it('is let go of where its agent is silent, and asked to leave where it is not; never terminated twice', async () => {
+  it('is released if its agent is unreachable, asked to leave otherwise, and never terminated twice', async () => {
     expect(await asked('held', { isBehind: true, isSilent: true })).toEqual(['CompleteLifecycleActionCommand']);
     expect(await asked('held', { isBehind: false, isSilent: false })).toEqual(['leave']);
     expect(await asked('held', { isBehind: true, isSilent: false })).toEqual([]);

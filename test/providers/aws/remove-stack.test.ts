@@ -26,13 +26,13 @@ function cloud() {
   return { client: { send } as unknown as CloudFormationClient, sent };
 }
 
-it('a stack is deleted by its ARN, without a token: one that it has seen would be refused', async () => {
+it('a stack is deleted by its ARN without a client token, because a reused token would be rejected', async () => {
   const { client, sent } = cloud();
   expect(await removeStack(client, aStack('skep-one-Base', 'DELETE_FAILED', 'me'), signal)).toEqual({ ok: true });
   expect(sent).toEqual([['DeleteStackCommand', { StackName: 'arn:skep-one-Base' }]]);
 });
 
-describe('stacks of which only a plan was made', () => {
+describe('stacks that have only a change set', () => {
   const stacks = [
     aStack('skep-one-Base', 'REVIEW_IN_PROGRESS'),
     aStack('skep-one-Pool-web', 'REVIEW_IN_PROGRESS'),
@@ -41,9 +41,9 @@ describe('stacks of which only a plan was made', () => {
   ];
 
   it.each([
-    ["skep's own template", {}],
-    ['a template of somebody’s', { template: { url: 'https://example.com/t', pools: {} } }],
-  ])('go with their cluster, and it is not gone before: %s', async (_, aws) => {
+    ['the shipped template', {}],
+    ['a custom template', { template: { url: 'https://example.com/t', pools: {} } }],
+  ])('are deleted before their cluster counts as deleted: %s', async (_, aws) => {
     const { client, sent } = cloud();
     const options = {
       ...{ owner: 'me', table: 'skep', specs: '/', cloudformation: client, autoscaling: {} as AutoScalingClient },

@@ -10,7 +10,7 @@ import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from '
 import { createDynamoDb } from '../../../src/providers/aws/dynamodb.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
-describe('a client of the AWS SDK', () => {
+describe('an AWS SDK client', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-'));
   const [key, cert] = [join(folder, 'key'), join(folder, 'cert')];
   beforeAll(() => {
@@ -52,11 +52,11 @@ describe('a client of the AWS SDK', () => {
     return led.map((at) => at.replace(`:${port}`, ''));
   }
 
-  it('goes by the proxy of the environment, on one connection, and trusts what the system trusts', async () => {
+  it("uses the proxy from the environment, one connection, and the system's CA certificates", async () => {
     expect(await tablesAt('table.invalid')).toEqual(['table.invalid']);
   });
 
-  it('needs no proxy on its own host', async () => {
+  it('bypasses the proxy for localhost', async () => {
     expect(await tablesAt('127.0.0.1')).toEqual([]);
   });
 });

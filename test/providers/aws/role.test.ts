@@ -56,8 +56,8 @@ async function look(role: Role | null, times = 1) {
   }
 }
 
-describe('a role of a cluster', () => {
-  it('is taken on once, with what it asks for, and signs what is asked of its account', async () => {
+describe('the IAM role of a cluster', () => {
+  it('is assumed once with its options, and signs the requests to its account', async () => {
     expect((await look({ arn: ROLE, externalId: 'ours-7' }, 3)).ok).toBe(true);
     expect(signedBy).toEqual(['TAKEN1', 'TAKEN1', 'TAKEN1']);
     expect(asked.map((each) => [each.get('RoleArn'), each.get('ExternalId'), each.get('RoleSessionName')])).toEqual([
@@ -65,19 +65,19 @@ describe('a role of a cluster', () => {
     ]);
   });
 
-  it('says nothing where it asks for nothing', async () => {
+  it('omits options that are not set', async () => {
     await look({ arn: ROLE, externalId: null });
     expect(asked[0]?.has('ExternalId')).toBe(false);
   });
 
-  it('is taken on again when its credentials are about to end', async () => {
+  it('is assumed again when its credentials are about to expire', async () => {
     validMs = 1_000;
     await look({ arn: ROLE, externalId: null }, 2);
     expect(signedBy.at(-1)).not.toBe('TAKEN1');
     expect(asked.length).toBeGreaterThan(1);
   });
 
-  it('that is not given is refused, and nothing is asked with other credentials', async () => {
+  it('fails if it cannot be assumed, without falling back to other credentials', async () => {
     isDenied = true;
     const looked = await look({ arn: ROLE, externalId: null });
     expect(looked).toMatchObject({
@@ -87,7 +87,7 @@ describe('a role of a cluster', () => {
     expect(signedBy).toEqual([]);
   });
 
-  it('is none for a cluster without one', async () => {
+  it('is absent if the spec names none', async () => {
     await look(null);
     expect([signedBy, asked]).toEqual([['OWN'], []]);
   });

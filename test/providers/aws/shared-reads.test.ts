@@ -22,7 +22,7 @@ function made(fault?: Error) {
   return { clock, asked, shared: withBatchedReads({ read } as unknown as Table, clock) };
 }
 
-it('what many ask for at one moment is one request, each item once; everybody gets what they asked for', async () => {
+it('concurrent reads are batched into one request without duplicates, and each caller gets its own items', async () => {
   const { clock, asked, shared } = made();
   const reads = [['a', 'b'], ['none', 'a'], [], ['c']].map((pks) => shared.read(pks.map(key), signal));
   await clock.step(10);
@@ -33,7 +33,7 @@ it('what many ask for at one moment is one request, each item once; everybody ge
   expect(asked).toEqual([['a', 'b', 'none', 'c'], ['a']]);
 });
 
-it('what fails fails for all of them, and the next is asked for anew', async () => {
+it('a failed batch fails all its reads, and the next read sends a new request', async () => {
   const { clock, asked, shared } = made(new Error('Throttling'));
   for (let time = 0; time < 2; time++) {
     const reads = Promise.allSettled([shared.read([key('a')], signal), shared.read([key('b')], signal)]);
@@ -43,7 +43,7 @@ it('what fails fails for all of them, and the next is asked for anew', async () 
   expect(asked).toHaveLength(2);
 });
 
-it('whoever stops waiting stops alone', async () => {
+it('aborting one read does not affect the others', async () => {
   const { clock, shared } = made();
   const stop = new AbortController();
   const [mine, theirs] = [shared.read([key('a')], stop.signal), shared.read([key('b')], signal)];
@@ -54,14 +54,14 @@ it('whoever stops waiting stops alone', async () => {
   await expect(shared.read([key('a')], stop.signal)).rejects.toThrow('shutdown');
 });
 
-it('nobody waits for ever when it is closed', async () => {
+it('closing the reader settles all pending reads', async () => {
   const { shared } = made();
   const read = shared.read([key('a')], signal);
   shared.close();
   await expect(read).rejects.toThrow('closed');
 });
 
-it('IAM lets the controller ask for all of that in one request', async () => {
+it('the IAM policy allows the controller to read all items in one batch', async () => {
   const partitions = [`node/one/${ME}`, 'ask/one', 'view/two', 'founding/two', 'order/three'];
   expect(await allows('controller', { verb: 'BatchGetItem', partitions })).toBe(true);
 });

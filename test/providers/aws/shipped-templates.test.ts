@@ -27,16 +27,13 @@ const MADE_OF: Readonly<Record<TemplateVersion, object>> = {
   },
 };
 
-describe('the templates that skep ships', () => {
-  it.each(versions)(
-    'of version %i are those that stacks were made from: another template is another version',
-    (version) => {
-      const [base, pool] = [builtInTemplate(version, 'base'), builtInTemplate(version, 'pool')];
-      expect({ base: sha256(base), pool: sha256(pool) }).toEqual(MADE_OF[version]);
-    },
-  );
+describe('the shipped templates', () => {
+  it.each(versions)('of version %i are unchanged, because a changed template needs a new version', (version) => {
+    const [base, pool] = [builtInTemplate(version, 'base'), builtInTemplate(version, 'pool')];
+    expect({ base: sha256(base), pool: sha256(pool) }).toEqual(MADE_OF[version]);
+  });
 
-  it('are of the version that a document names, and of none that there is not', () => {
+  it('are selected by the version in the spec, which must exist', () => {
     for (const templateVersion of versions) {
       const ref = { cluster: 'one' as ClusterName, spec: anAwsSpec({ templateVersion }), path: 'one.yaml' };
       const options = { owner: 'me', table: 'skep', image: { id: 'ami-0123456789abcdef0', fault: null } };

@@ -6,9 +6,9 @@ const BOUNDARY = 'arn:aws:iam::123456789012:policy/skep-nodes-eu-west-3';
 const may = (action: string, resource: string, context: Request['context'] = {}): Promise<boolean> =>
   isAllowed('stacks', { action, resource, context: { 'aws:RequestedRegion': 'eu-west-3', ...context } });
 
-describe('the role by which CloudFormation makes stacks', () => {
+describe('the CloudFormation stack role', () => {
   it.each(['iam:CreateRole', 'iam:PutRolePolicy', 'iam:AttachRolePolicy', 'iam:PutRolePermissionsBoundary'])(
-    'gives rights to roles of nodes alone, and to none without their boundary: %s',
+    'grants permissions only to node roles that have the permissions boundary: %s',
     async (action) => {
       const within = { 'iam:PermissionsBoundary': BOUNDARY };
       expect(await may(action, `${ROLE}/skep/one`, within)).toBe(true);
@@ -19,7 +19,7 @@ describe('the role by which CloudFormation makes stacks', () => {
     },
   );
 
-  it('takes no boundary off, and changes none', async () => {
+  it('cannot remove or change a permissions boundary', async () => {
     const within = { 'iam:PermissionsBoundary': BOUNDARY };
     expect(await may('iam:DeleteRolePermissionsBoundary', `${ROLE}/skep/one`, within)).toBe(false);
     for (const action of ['iam:CreatePolicyVersion', 'iam:DeletePolicy'])
@@ -33,25 +33,22 @@ describe('the role by which CloudFormation makes stacks', () => {
     ['ec2:DeleteRoute', 'route-table/rtb-0a1b2c3d'],
     ['ec2:AuthorizeSecurityGroupIngress', 'security-group/sg-0a1b2c3d'],
     ['ec2:DeleteSecurityGroup', 'security-group/sg-0a1b2c3d'],
-  ])(
-    'changes and takes away what is of a cluster, tagged or not yet, and nothing of others: %s',
-    async (action, id) => {
-      const resource = `arn:aws:ec2:eu-west-3:123456789012:${id}`;
-      const tagged = (tags: Readonly<Record<string, string>>) =>
-        may(
-          action,
-          resource,
-          Object.fromEntries(Object.entries(tags).map(([key, value]) => [`aws:ResourceTag/${key}`, value])),
-        );
-      const stack = 'aws:cloudformation:stack-name';
-      for (const tags of [{ 'skep:cluster': 'one', Name: 'ours' }, {}, { [stack]: 'skep-one-Base', Name: 'skep one' }])
-        expect(await tagged(tags)).toBe(true);
-      for (const tags of [{ Name: 'billing' }, { [stack]: 'billing' }]) expect(await tagged(tags)).toBe(false);
-    },
-  );
+  ])('can modify and delete only cluster resources, including those not yet tagged: %s', async (action, id) => {
+    const resource = `arn:aws:ec2:eu-west-3:123456789012:${id}`;
+    const tagged = (tags: Readonly<Record<string, string>>) =>
+      may(
+        action,
+        resource,
+        Object.fromEntries(Object.entries(tags).map(([key, value]) => [`aws:ResourceTag/${key}`, value])),
+      );
+    const stack = 'aws:cloudformation:stack-name';
+    for (const tags of [{ 'skep:cluster': 'one', Name: 'ours' }, {}, { [stack]: 'skep-one-Base', Name: 'skep one' }])
+      expect(await tagged(tags)).toBe(true);
+    for (const tags of [{ Name: 'billing' }, { [stack]: 'billing' }]) expect(await tagged(tags)).toBe(false);
+  });
 
   it.each(['ModifyListener', 'ModifyListenerAttributes', 'DeleteListener'])(
-    'changes and deletes listeners of balancers of clusters, where CloudFormation gives them no tags too: %s',
+    'can modify and delete the listeners of cluster load balancers, even if they are untagged: %s',
     async (verb) => {
       const listener = (balancer: string) =>
         may(
@@ -68,13 +65,13 @@ describe('the role by which CloudFormation makes stacks', () => {
     ['elasticloadbalancing', 'AWSServiceRoleForElasticLoadBalancing', true],
     ['spot', 'AWSServiceRoleForEC2Spot', true],
     ['config', 'AWSServiceRoleForConfig', false],
-  ])('makes the role of a service that clusters use first in an account: %s', async (service, role, isAllowed) => {
+  ])('can create the service-linked role that clusters need in a new account: %s', async (service, role, isAllowed) => {
     const name = `${service}.amazonaws.com`;
     const resource = `${ROLE}/aws-service-role/${name}/${role}`;
     expect(await may('iam:CreateServiceLinkedRole', resource, { 'iam:AWSServiceName': name })).toBe(isAllowed);
   });
 
-  it('gives instances their role in China too, where EC2 has another name', async () => {
+  it('can pass the node role to instances in China, where EC2 has a different service principal', async () => {
     const passing = (service: string) => may('iam:PassRole', `${ROLE}/skep/one`, { 'iam:PassedToService': service });
     expect(
       await Promise.all(['ec2.amazonaws.com', 'ec2.amazonaws.com.cn', 'lambda.amazonaws.com'].map(passing)),

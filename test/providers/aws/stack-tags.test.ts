@@ -16,7 +16,7 @@ const NONE = { values: {}, digests: {}, tags: {}, isUnread: false, wrong: [] };
 const SAID = { env: 'prod', 'cost-centre': '42', 'skep:owner': 'me', 'skep:cluster': 'one' };
 
 describe('the tags of a stack', () => {
-  it('are what the document says, and on each of them whose it is', () => {
+  it('include the tags in the spec and the ownership tags', () => {
     const at = ref({ 'cost-centre': '42' });
     expect(desiredBase(at, OPTIONS).tags).toEqual(SAID);
     expect(desiredPools(at, {}, OPTIONS).map(({ tags }) => tags)).toEqual([SAID]);
@@ -29,7 +29,7 @@ describe('the tags of a stack', () => {
     expect(own.tags).toEqual({ ...SAID, 'skep:template': expect.any(String) });
   });
 
-  it('are another stack when they change, and no other machine', () => {
+  it('update the stack when they change, without replacing machines', () => {
     const [before, after] = [ref({ 'cost-centre': '42' }), ref({ 'cost-centre': '43', team: 'mail' })];
     const { name, parameters, tags } = desiredBase(before, OPTIONS);
     const stack = { name, parameters, tags: { ...tags, 'aws:x': 'y' } } as unknown as Stack;
@@ -43,7 +43,7 @@ describe('the tags of a stack', () => {
     expect(hashes[0]).toEqual(hashes[1]);
   });
 
-  it('are whose they are, whatever a document is made to say', () => {
+  it('include ownership tags that a spec cannot override', () => {
     const { spec, ...at } = ref({});
     const forged = { 'cost-centre': '42', 'skep:owner': 'x', 'skep:cluster': 'y' };
     const aws = spec.spec.aws && { ...spec.spec.aws, tags: forged };

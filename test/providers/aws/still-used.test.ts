@@ -45,15 +45,15 @@ function differences(
 
 const TAKEN = [`${BASE}: parameter EnableCloudWatchLogs is true, declared false`];
 
-describe('what the base stack gave its machines', () => {
-  it('stays while one of them is there, or may be, and on its way out too', () => {
+describe('a base stack resource that machines use', () => {
+  it('is retained while such a machine exists, may exist or is terminating', () => {
     expect(differences({ instances: ['without', 'with'] })).toEqual([]);
     expect(differences({ instances: ['without', 'unknown'] })).toEqual([]);
     expect(differences({ instances: ['without'], terminating: ['with'] })).toEqual([]);
     expect(differences({ instances: ['with'] }, false)).toEqual([]);
   });
 
-  it('goes with the last of them, and where there was none', () => {
+  it('is removed with the last such machine, or if there was none', () => {
     expect(differences({ instances: ['without', 'without'] })).toEqual(TAKEN);
     expect(differences({})).toEqual(TAKEN);
   });

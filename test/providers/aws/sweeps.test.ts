@@ -31,7 +31,7 @@ function subject(pools: number) {
 }
 
 describe('a sweep', () => {
-  it('of 400 stacks makes a call for each page and for each hundred groups, whoever asks', async () => {
+  it('of 400 stacks makes one call per page and per 100 groups, for any number of callers', async () => {
     const { calls, sweeps } = subject(398);
     const looks = await Promise.all(Array.from({ length: 200 }, () => sweeps.look(signal)));
     expect(looks.every(({ ok }) => ok)).toBe(true);
@@ -40,7 +40,7 @@ describe('a sweep', () => {
     expect(first?.ok && [first.value.stacks.size, first.value.groups.size]).toEqual([400, 398]);
   });
 
-  it('is shared by those that ask before it begins, and by nobody that asks later; two are 2 s apart', async () => {
+  it('is shared only by callers that arrive before it starts, and starts 2 s after the previous one', async () => {
     const { clock, calls, sweeps } = subject(2);
     const first = await sweeps.look(signal);
     const [second, third] = [sweeps.look(signal), sweeps.look(signal)];

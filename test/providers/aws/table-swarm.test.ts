@@ -31,7 +31,7 @@ const NODE = { id: 'n-1' as NodeId, version: 12 };
 const { beginMs, doMs, lookMs } = TABLE_SWARM_TIMES;
 
 /** What the port does when agents do not answer, or other controllers were there. */
-describe('the swarm in a table', () => {
+describe('the table-backed swarm provider', () => {
   let clock: FakeClock;
   let table: ReturnType<typeof createMemoryTable>;
   let stop: boolean;
@@ -72,7 +72,7 @@ describe('the swarm in a table', () => {
     );
 
   describe('orders', () => {
-    it('that nobody takes are given up, and never begun', async () => {
+    it('are abandoned and never started if no agent claims them', async () => {
       const began = clock.monotonic();
       expect(kindOf(await open().swarm.promote(ref(4), ONE, NODE, signal))).toBe('unreachable');
       expect(clock.monotonic() - began).toBeGreaterThanOrEqual(beginMs + doMs);
@@ -81,7 +81,7 @@ describe('the swarm in a table', () => {
       expect(kindOf(await claimOrder(table, CLUSTER, left, 'late', signal))).toBe('conflict');
     });
 
-    it('of an earlier controller are waited for, and then all is planned anew', async () => {
+    it('of an earlier controller are awaited, and then force a new plan', async () => {
       const act = { verb: 'remove', node: NODE.id, force: false } as const;
       must(await placeOrder(table, CLUSTER, null, { id: 'old', term: 3, act, limitMs: beginMs }, signal));
       must(await claimOrder(table, CLUSTER, await order(), 'agent', signal));
@@ -94,7 +94,7 @@ describe('the swarm in a table', () => {
       expect(await order()).toMatchObject({ id: 'old', state: 'done' });
     });
 
-    it('stand in line within one controller, and are refused to an older one', async () => {
+    it('are queued within one controller, and rejected from an older term', async () => {
       const { swarm } = open();
       const agent = (async () => {
         for (let done = 0; done < 3; ) {
@@ -115,8 +115,8 @@ describe('the swarm in a table', () => {
     });
   });
 
-  describe('founding', () => {
-    it('leaves an appointment alone that stands, and renews one of an older term', async () => {
+  describe('swarm initialization', () => {
+    it('keeps a valid founder appointment, and renews one from an older term', async () => {
       const { swarm } = open();
       expect(kindOf(await swarm.init(ref(4), ONE, OPTIONS, signal))).toBe('unreachable');
       const first = await founding();
@@ -129,7 +129,7 @@ describe('the swarm in a table', () => {
       expect(kindOf(await swarm.init(ref(4), TWO, OPTIONS, signal))).toBe('conflict');
     });
 
-    it('names no second founder once a swarm was published, whoever is left of it', async () => {
+    it('appoints no second founder once a swarm was published, whichever members remain', async () => {
       const { swarm } = open();
       await swarm.init(ref(4), ONE, OPTIONS, signal);
       must(await publish(table, CLUSTER, await founding(), 's-1' as SwarmId, signal));
@@ -137,7 +137,7 @@ describe('the swarm in a table', () => {
       expect(await founding()).toMatchObject({ founder: ONE, swarm: 's-1' });
     });
 
-    it('names another in place of a swarm that was given up, or of one whose founder is gone, and of no other', async () => {
+    it('appoints a new founder only if the swarm was abandoned or its founder no longer exists', async () => {
       const { swarm } = open();
       await swarm.init(ref(4), ONE, OPTIONS, signal);
       must(await publish(table, CLUSTER, await founding(), 's-1' as SwarmId, signal));
@@ -152,7 +152,7 @@ describe('the swarm in a table', () => {
       expect(await founding()).toMatchObject({ founder: TWO, swarm: null });
     });
 
-    it('says why the founder could not', async () => {
+    it('reports why the founder failed', async () => {
       const { swarm } = open();
       const asked = swarm.init(ref(4), ONE, OPTIONS, signal);
       await clock.sleep(1_000);
@@ -162,10 +162,10 @@ describe('the swarm in a table', () => {
     });
   });
 
-  describe('looks', () => {
+  describe('polls', () => {
     const machine = aMachine(ONE, { engine: aReport.engine });
 
-    it('wait for every machine that ever reported, and tell what is fresh', async () => {
+    it('wait for every machine that ever reported, and mark which reports are fresh', async () => {
       await report(ONE, 0);
       await report(TWO, 0);
       const began = clock.monotonic();
@@ -178,7 +178,7 @@ describe('the swarm in a table', () => {
       expect(seen.map((each) => each?.isFresh ?? null)).toEqual([true, false, null]);
     });
 
-    it('wait less for a node that was silent three times, which is no fresher for that, and again when it is back', async () => {
+    it('wait less for a node that missed three polls, without treating it as fresh, until it returns', async () => {
       const { looks } = open();
       let isBack = false;
       await report(ONE, 0);
@@ -208,14 +208,14 @@ describe('the swarm in a table', () => {
       expect((await look()).tookMs).toBeGreaterThanOrEqual(lookMs);
     });
 
-    it('are not begun without a term, and then nothing is fresh', async () => {
+    it('are not started without a lease term, so no report is fresh', async () => {
       await report(ONE, 7);
       const seen = must(await open().looks.reports(ref(), [ONE], signal));
       expect(seen).toMatchObject([{ isFresh: false }]);
       expect(must(await readAgentPoll(table, CLUSTER, signal))).toBeNull();
     });
 
-    it('are answered by a view that was made after them, never by an older one', async () => {
+    it('accept only a view that was written after they started', async () => {
       const { swarm } = open();
       const by = { look: 0, through: ONE, ring: null, parts: 'p0', now: clock.now() };
       must(await writeView(table, CLUSTER, null, by, ok(aSwarm()), signal));
@@ -230,18 +230,18 @@ describe('the swarm in a table', () => {
       expect(must(await asked)).toMatchObject({ version: 99 });
     });
 
-    it('are not begun where there is no machine: a cluster that was cleared stays so', async () => {
+    it('are not started without machines, so that a deleted cluster leaves no items', async () => {
       expect(must(await open().looks.reports(ref(4), [], signal))).toEqual([]);
       expect(must(await readAgentPoll(table, CLUSTER, signal))).toBeNull();
     });
 
-    it('of an older term fail', async () => {
+    it('fail with an older term', async () => {
       must(await startAgentPoll(table, CLUSTER, 5, signal));
       expect(kindOf(await open().swarm.observe(ref(4), [machine], signal))).toBe('conflict');
     });
   });
 
-  it('says of a node that does not answer that nobody knows what came of it', async () => {
+  it('reports an unknown outcome when a node does not respond', async () => {
     expect(kindOf(await open().swarm.leave(ref(4), ONE, signal))).toBe('unreachable');
     expect(must(await readNodeInbox(table, CLUSTER, ONE, signal)).request).toMatchObject({ verb: 'leave', term: 4 });
   });

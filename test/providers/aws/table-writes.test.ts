@@ -14,7 +14,7 @@ function kindOf(item: string, isRemoved: boolean, condition: Condition | null): 
   return `${kind} ${isRemoved ? 'removed' : 'written'}: ${describeCondition(condition)}`;
 }
 
-it('the page of the items knows every way in which controller and agents change the table while they keep a cluster', async () => {
+it('the table documentation lists every write that the controller and the agents make', async () => {
   const table = createMemoryTable();
   const done = new Set<string>();
   const { keeper, stop } = createTableLife({

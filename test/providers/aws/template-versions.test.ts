@@ -19,7 +19,7 @@ async function versionOf(StackName: string): Promise<number | undefined> {
   return ([1, 2] as const).find((version) => builtInTemplate(version, part) === TemplateBody);
 }
 
-it('a cluster that is there stays as it is when its document names the newest templates, and later pools are of these', async () => {
+it('an existing cluster is unchanged when its spec selects the latest templates, and new pools use them', async () => {
   const subject = providerOn(aws);
   const ref = (wish: Wish) => refOf('one' as ClusterName, wish);
   await settle(subject, ref({ web: null }));
@@ -31,7 +31,7 @@ it('a cluster that is there stays as it is when its document names the newest te
   expect(shared.stuck?.why).toContain('no nodePolicies');
 });
 
-it('a new cluster of the newest templates gives its nodes further policies, and takes them back', async () => {
+it('a new cluster with the latest templates attaches and detaches additional node policies', async () => {
   const subject = providerOn(aws);
   const ref = (nodePolicies: readonly string[]) =>
     refOf('two' as ClusterName, { web: 1, aws: { templateVersion: 2, nodePolicies } });

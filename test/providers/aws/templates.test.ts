@@ -18,7 +18,7 @@ const withType = (type: string) =>
 const data = pool.Resources.LaunchTemplate?.Properties.LaunchTemplateData as Readonly<Record<string, unknown>>;
 
 describe('the shipped templates', () => {
-  it.each(NAMES)('%s fits into a request, in full', (name) => {
+  it.each(NAMES)('%s fits into one request', (name) => {
     // Amazon's limit of TemplateBody; larger ones need a bucket.
     expect(Buffer.byteLength(templateText(name))).toBeLessThan(51_200);
   });
@@ -33,12 +33,15 @@ describe('the shipped templates', () => {
     expect(text).not.toContain('"Export"');
   });
 
-  it.each(NAMES)('%s takes plain values: others CloudFormation looks up with rights that nobody may have', (name) => {
-    const types = Object.values(readTemplate(name).Parameters).map(({ Type }) => Type);
-    expect(types.filter((type) => type !== 'String' && type !== 'Number')).toEqual([]);
-  });
+  it.each(NAMES)(
+    '%s takes only plain parameter types, because CloudFormation needs extra permissions to look up the others',
+    (name) => {
+      const types = Object.values(readTemplate(name).Parameters).map(({ Type }) => Type);
+      expect(types.filter((type) => type !== 'String' && type !== 'Number')).toEqual([]);
+    },
+  );
 
-  it('carry the policies as they are judged', () => {
+  it('contain the policies that the policy tests evaluate', () => {
     expect(account.Resources.ControllerPolicy?.Properties.PolicyDocument).toEqual(policy('controller'));
     for (const role of ['manager', 'worker']) {
       const name = role === 'manager' ? 'ManagerRole' : 'WorkerRole';
@@ -67,7 +70,7 @@ describe('the shipped templates', () => {
     });
   });
 
-  it('hold an instance that is to be terminated, as long as its agent says', () => {
+  it('delay the termination of an instance until its agent completes the hook', () => {
     expect(withType('AWS::AutoScaling::LifecycleHook').map(({ Properties }) => Properties)).toMatchObject([
       {
         LifecycleHookName: 'skep-terminate',
@@ -78,7 +81,7 @@ describe('the shipped templates', () => {
     ]);
   });
 
-  it('say of each rule that lets something in, or out, what it is for', () => {
+  it('describe every ingress and egress rule', () => {
     const listed = withType('AWS::EC2::SecurityGroup').flatMap(({ Properties }) => [
       ...((Properties.SecurityGroupIngress ?? []) as readonly unknown[]),
       ...((Properties.SecurityGroupEgress ?? []) as readonly unknown[]),
@@ -89,7 +92,7 @@ describe('the shipped templates', () => {
     expect(inner.filter((rule) => !(rule as { Description?: string }).Description)).toEqual([]);
   });
 
-  it('keep containers away from the credentials of their node, disks encrypted, tags readable to the node', () => {
+  it('hide node credentials from containers, encrypt disks, and expose tags to the node', () => {
     expect(data.MetadataOptions).toEqual({
       HttpEndpoint: 'enabled',
       HttpTokens: 'required',
@@ -99,7 +102,7 @@ describe('the shipped templates', () => {
     expect(data.BlockDeviceMappings).toMatchObject([{ Ebs: { Encrypted: true, DeleteOnTermination: true } }]);
   });
 
-  it('make a machine of nothing that its hash does not cover or that can change without it', () => {
+  it('define a machine only by values that its hash covers', () => {
     const refs = [...JSON.stringify(data).matchAll(/"Ref":"(\w+)"|\$\{(\w+)\}/g)].map((m) => m[1] ?? m[2] ?? '');
     const covered = [
       ...['ImageId', 'RootDevice', 'InstanceType', 'DiskSize', 'DiskType', 'Spot', 'KeyName', 'EngineConfig'],
@@ -110,7 +113,7 @@ describe('the shipped templates', () => {
     expect([...new Set([...refs, ...conditions])].sort()).toEqual([...covered, ...fixed].sort());
   });
 
-  it("let into the swarm's ports its own nodes alone, and from outside what the parameters list", () => {
+  it('open the swarm ports only to cluster nodes, and allow only the external ingress that the parameters list', () => {
     const rules = withType('AWS::EC2::SecurityGroupIngress').map(({ Properties }) => Properties);
     expect(rules).toHaveLength(5);
     for (const rule of rules) expect(rule.SourceSecurityGroupId).toEqual({ 'Fn::GetAtt': ['Nodes', 'GroupId'] });
@@ -130,14 +133,14 @@ describe('the shipped templates', () => {
       expect(base.Conditions?.[`HasAllow${i}`]).toEqual({ 'Fn::Not': [{ 'Fn::Equals': [{ Ref: `Allow${i}` }, ''] }] });
   });
 
-  it('let CloudFormation take on the role of stacks, whether it names the account or not', () => {
+  it('let CloudFormation assume the stack role, with or without a source account', () => {
     const Condition = { StringEqualsIfExists: { 'aws:SourceAccount': { Ref: 'AWS::AccountId' } } };
     expect(account.Resources.StackRole?.Properties.AssumeRolePolicyDocument).toMatchObject({
       Statement: [{ Principal: { Service: 'cloudformation.amazonaws.com' }, Condition }],
     });
   });
 
-  it('give nodes a role that EC2 takes on, by its name in China too, within their boundary', () => {
+  it('give nodes a role with a permissions boundary that EC2 can assume, also in China', () => {
     const roles = withType('AWS::IAM::Role').filter(({ Properties }) => Properties.Path === '/skep/');
     expect(roles).toHaveLength(2);
     const Service = { 'Fn::If': ['IsChina', 'ec2.amazonaws.com.cn', 'ec2.amazonaws.com'] };
@@ -148,7 +151,7 @@ describe('the shipped templates', () => {
       });
   });
 
-  it('keep the table when its stack goes', () => {
+  it('retain the table when its stack is deleted', () => {
     const [table] = withType('AWS::DynamoDB::Table');
     expect(table).toMatchObject({ DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' });
     expect(table?.Properties).toMatchObject({
@@ -162,7 +165,7 @@ describe('the shipped templates', () => {
 
   const script = (data.UserData as { 'Fn::Base64': { 'Fn::Sub': string } })['Fn::Base64']['Fn::Sub'];
 
-  it('boot by a script that a shell can read, and that user data has room for with the longest parameters', () => {
+  it('have a valid boot script that fits into the user data with the longest parameters', () => {
     expect(script).toMatch(/^#!\/bin\/sh\n/);
     execFileSync('sh', ['-n'], { input: script.replaceAll(/\$\{(\w+)\}/g, 'x') });
     const longest: Readonly<Record<string, number>> = {
@@ -180,7 +183,7 @@ describe('the shipped templates', () => {
     ['/dev/xvda', '/dev/xvda1', 0],
     ['/dev/xvda', '', 0],
     ['/dev/xvda', '/dev/sda1', 1],
-  ])('end the boot where the disk is not the one that is mapped: %s, EC2 says %j', (mapped, said, code) => {
+  ])('abort the boot if the root device is not the mapped one: %s, EC2 reports %j', (mapped, said, code) => {
     const step = /^step=disk\n.*?^esac\n/ms.exec(script)?.[0] ?? '';
     const input = `set -eu\ntoken= metadata=\ncurl() { echo '${said}'; }\n${step.replaceAll(`\${RootDevice}`, mapped)}`;
     const { status, stdout } = spawnSync('sh', { input, encoding: 'utf8' });
@@ -190,7 +193,7 @@ describe('the shipped templates', () => {
     ]);
   });
 
-  it('let an engine from 28 on join managers with an older one, from its first start on', () => {
+  it('let Docker 28 and later join older managers from the first start', () => {
     const order = [
       "printf '[Service]\\nEnvironment=GRPC_ENFORCE_ALPN_ENABLED=false\\n' >/etc/systemd/system/docker.service.d/skep.conf",
       'systemctl daemon-reload',
@@ -200,7 +203,7 @@ describe('the shipped templates', () => {
     expect(script).toContain(order.join('\n'));
   });
 
-  it('install the engine also where something else is at work with apt, and give up after some minutes', () => {
+  it('install the engine while another process holds the apt lock, and time out after a few minutes', () => {
     const apt = /^ *apt\(\) .*$/m.exec(script)?.[0]?.replace('apt-get', 'get') ?? '';
     const install = (busy: number) => {
       const stub = `get() { [ $((tries+=1)) -gt ${busy} ]; }\nsleep() { slept=$((slept+$1)); }`;
@@ -216,7 +219,7 @@ describe('the shipped templates', () => {
     expect(script.match(/apt-get/g)).toHaveLength(1);
   });
 
-  it("run the user's own scripts around what they do themselves, and stop where one fails: then the machine never joins", () => {
+  it('run user scripts before and after their own steps, and abort without joining if one fails', () => {
     const own = /^own\(\) \{\n.*?^\}\n/ms.exec(script)?.[0] ?? '';
     const folder = mkdtempSync(join(tmpdir(), 'skep-own-'));
     const run = (text: string) => {

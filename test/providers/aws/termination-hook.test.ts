@@ -28,7 +28,7 @@ afterEach(async () => {
 const which = { AutoScalingGroupName: 'one-default', LifecycleHookName: 'drain', InstanceId: 'i-1' };
 
 describe('the termination hook', () => {
-  it('is kept and ended for this instance, found by its id alone', async () => {
+  it('is extended and completed for this instance, which is found by its ID alone', async () => {
     expect(await hook.heartbeat(signal)).toEqual(ok(undefined));
     expect(await hook.complete(signal)).toEqual(ok(undefined));
     expect(scaling.asked).toEqual([
@@ -37,13 +37,13 @@ describe('the termination hook', () => {
     ]);
   });
 
-  it('is refused where nothing is held', async () => {
+  it('is rejected if no lifecycle action is pending', async () => {
     scaling.answers.push(NOT_HELD);
     expect(await hook.heartbeat(signal)).toMatchObject({ problem: { kind: 'refused' } });
     expect(scaling.asked).toHaveLength(1);
   });
 
-  it('is asked again by the SDK when Auto Scaling has trouble of its own', async () => {
+  it('is retried by the SDK after an internal Auto Scaling error', async () => {
     scaling.answers.push({ status: 503, body: '' });
     expect(await hook.complete(signal)).toEqual(ok(undefined));
     expect(scaling.asked).toHaveLength(2);

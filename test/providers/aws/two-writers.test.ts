@@ -7,7 +7,7 @@ const ROOM = 'src/providers/aws';
 /** Looks, and the table's own requests, which table-items.md lists. */
 const OTHERS = /^(Describe|Get|BatchGet|Query)|^(Put|Delete)Item$/;
 
-it('the page of what cannot be compared names each request that changes something on AWS, with the files that make it', () => {
+it('the list of unfenced writes names each mutating AWS request and the files that send it', () => {
   const made = new Map<string, string[]>();
   for (const name of readdirSync(new URL(ROOM, root), { recursive: true, encoding: 'utf8' }).sort()) {
     if (!name.endsWith('.ts')) continue;

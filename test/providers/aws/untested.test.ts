@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 const page = readFileSync(new URL('../../env/aws-untested.md', import.meta.url), 'utf8');
 const SOURCE = /\(\[source\]\(https:\/\/docs\.(aws\.amazon|docker)\.com\/[^)]+\)\)$/;
 
-it('what no test shows of stacks and groups has its source, and a command that checks it', () => {
+it('each untested behavior of stacks and groups has a source and a command that verifies it', () => {
   const [, section = ''] = page.split('\n## Stacks and groups\n');
   const [table = ''] = section.split('\n## ');
   const rows = [...table.matchAll(/^\| (.+) \| (.+) \|$/gm)].slice(1);

@@ -26,7 +26,7 @@ function judge(cloud: object, about: Partial<About> = {}) {
   );
 }
 
-it('a document that asks for what there is, is told its price', () => {
+it('the catalog check reports the price of a valid spec', () => {
   expect(judge({})).toEqual([
     'zones | ok | machines communicate over a private network',
     'price | ok | 36.50 to 51.10 EUR a month',
@@ -43,7 +43,7 @@ it.each<[string, object, string]>([
   ['a size', { machine: { type: 'smal' } }, 'sizes | trouble | there is no size smal | did you mean small?'],
   ['no size', { machine: {} }, 'sizes | trouble | spec.cloud.machine.type is missing | choose from small, large'],
   [
-    'a size in the zone where machines go that have none',
+    'a size in the default zone',
     { zones: [], machine: { type: 'large', image: 4711 } },
     'sizes | trouble | large is not available in b | available in a',
   ],
@@ -58,15 +58,15 @@ it.each<[string, object, string]>([
     'sizes | warning | large is not available in b | new machines are created in a',
   ],
   [
-    'a size of several',
+    'one size of a list',
     { machine: { type: ['small', 'smal'], image: 'debian-13' } },
     'sizes | trouble | there is no size smal | did you mean small?',
   ],
-])('a document hears of %s that the cloud does not have', (_, cloud, finding) => {
+])('the catalog check reports what the cloud does not offer: %s', (_, cloud, finding) => {
   expect(judge(cloud)).toContain(finding);
 });
 
-it('of several sizes one is enough in each zone, if it is not sold out', () => {
+it('the catalog check accepts a list of sizes if one is available in each zone', () => {
   const cloud = { machine: { type: ['large', 'small'], image: 'debian-13' } };
   expect(judge(cloud)).toEqual([expect.stringContaining('zones | ok'), expect.stringContaining('price | ok')]);
   const soldOut = ABOUT.sizes.map((size) => ({ ...size, available: size.zone === 'a' && size.name === 'large' }));
@@ -75,7 +75,7 @@ it('of several sizes one is enough in each zone, if it is not sold out', () => {
   );
 });
 
-it('what a cloud does not tell is not judged', () => {
+it('the catalog check skips data that the cloud does not provide', () => {
   expect(judge({ zones: ['x'] }, { sizes: [], zones: null, networks: null, images: null })).toEqual([]);
   expect(judge({}, { sizes: [aSize('small', null, null)], networks: null })).toEqual([]);
   expect(judge({ zones: ['a', 'c'], publicSwarm: true }, { sizes: [] })).toEqual([]);

@@ -31,8 +31,8 @@ function aCloud(answer: (settings: Settings) => ProgramAnswer) {
   return { clock, asked, cloud };
 }
 
-describe('the list of a cloud', () => {
-  it('serves all clusters of an account, whatever their machines are made from', async () => {
+describe('the machine list of a cloud', () => {
+  it('is shared by all clusters of an account, regardless of their machine settings', async () => {
     const { clock, asked, cloud } = aCloud(() => listOf('1', '2'));
     const types = Array.from({ length: 12 }, (_, i) => blockOf(`type${i}`));
     const lookAll = () => Promise.all(types.map((block) => cloud.list(block, signal)));
@@ -45,7 +45,7 @@ describe('the list of a cloud', () => {
     expect(asked.length).toBeLessThanOrEqual(12 + 12);
   });
 
-  it('serves only those whose settings lead to the same account', async () => {
+  it('is shared only by clusters whose settings select the same account', async () => {
     const { clock, cloud } = aCloud(({ type }) => listOf(`${type}`));
     for (let i = 0; i < 3; i += 1) {
       for (const type of ['a', 'b'])
@@ -54,7 +54,7 @@ describe('the list of a cloud', () => {
     }
   });
 
-  it('serves all steps of one pass, and is another than the one by which they were planned', async () => {
+  it('is shared by all steps of one reconciliation, and is newer than the list used for planning', async () => {
     const { clock, asked, cloud } = aCloud(() => listOf('1'));
     await cloud.list(blockOf('a'), signal);
     await Promise.all([1, 2, 3].map(() => cloud.list(blockOf('a'), signal, true)));
@@ -64,7 +64,7 @@ describe('the list of a cloud', () => {
     expect(asked).toHaveLength(3);
   });
 
-  it('is asked for again when the cloud said that it may be', async () => {
+  it("is requested again after the cloud's retry delay", async () => {
     const answers = [busy(1_000), busy(3_000), listOf('1')];
     const { clock, asked, cloud } = aCloud(() => answers.shift() ?? listOf());
     const listing = cloud.list(blockOf('a'), signal);
@@ -73,7 +73,7 @@ describe('the list of a cloud', () => {
     expect(asked).toEqual([0, 1_000, 4_000]);
   });
 
-  it('is not asked for before, by any cluster, and the cloud says why', async () => {
+  it("is not requested earlier by any cluster, and the cloud's reason is reported", async () => {
     const { clock, asked, cloud } = aCloud(() => busy(60_000));
     await cloud.list(blockOf('a'), signal);
     await clock.step(20_000);

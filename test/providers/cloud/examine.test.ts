@@ -6,8 +6,8 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
 it.each([
-  ['waits for a cloud that is busy for a moment', 2_000, 3, 'ok'],
-  ['does not wait longer than a person would', 60_000, 1, 'trouble'],
+  ['waits for a cloud that is briefly busy', 2_000, 3, 'ok'],
+  ['does not wait for a long retry delay', 60_000, 1, 'trouble'],
 ])('the doctor %s', async (_, retryAfterMs, asks, level) => {
   const clock = createFakeClock();
   let asked = 0;

@@ -5,14 +5,14 @@ import { expect, it, onTestFinished } from 'vitest';
 import { findProgram } from '../../../src/providers/cloud/program/find-program.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
-it('a program is found from a relative directory too, though it runs elsewhere', () => {
+it('a plugin is found through a relative directory, although it runs in another directory', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-programs-'));
   onTestFinished(() => removeFolder(folder));
   writeFileSync(join(folder, 'mine'), '#!/bin/sh\n', { mode: 0o755 });
   expect(findProgram('mine', relative(process.cwd(), folder))).toEqual({ command: join(folder, 'mine'), args: [] });
 });
 
-it('a directory is a program when it has an OpenTofu module', () => {
+it('a directory is a plugin if it contains an OpenTofu module', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-programs-'));
   onTestFinished(() => removeFolder(folder));
   mkdirSync(join(folder, 'mine'));

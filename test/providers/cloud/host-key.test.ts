@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { hostKeyFromTag, newHostKey } from '../../../src/providers/cloud/host-key.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
-it('the tag of a machine holds the key that its sshd shows, and every cloud can keep that tag', () => {
+it('the host key tag of a machine contains the key that its sshd presents, in a format that every cloud accepts', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-key-'));
   onTestFinished(() => removeFolder(folder));
   for (let i = 0; i < 20; i += 1) {
@@ -20,6 +20,6 @@ it('the tag of a machine holds the key that its sshd shows, and every cloud can 
 });
 
 it.each(['', 'a', 'A'.repeat(53), 'a'.repeat(53), '0'.repeat(53), `${newHostKey().tag}aaaaaaaa`])(
-  'a tag that holds no key gives none: "%s"',
+  'an invalid host key tag yields no key: "%s"',
   (tag) => expect(hostKeyFromTag(tag)).toBeNull(),
 );

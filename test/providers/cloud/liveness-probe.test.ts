@@ -28,8 +28,8 @@ function aPulse() {
   return { clock, dead, asked, silences, isStill: () => isStill(), pulse };
 }
 
-describe('the pulse of machines', () => {
-  it('tells within a second that one fell silent, and as long as it is', async () => {
+describe('the liveness probe', () => {
+  it('reports an unreachable machine within a second, and for as long as it is unreachable', async () => {
     const { clock, dead, silences, isStill, pulse } = aPulse();
     pulse.follow(prod, [a, b]);
     await clock.step(2_500);
@@ -45,7 +45,7 @@ describe('the pulse of machines', () => {
     expect(silences).toHaveLength(3);
   });
 
-  it('goes on with one that only answered late', async () => {
+  it('keeps probing a machine that only responded late', async () => {
     const { clock, dead, silences, isStill, pulse } = aPulse();
     pulse.follow(prod, [a, b]);
     dead.add(b);
@@ -58,7 +58,7 @@ describe('the pulse of machines', () => {
     expect(silences).toEqual([1_000, 3_000]);
   });
 
-  it('asks many machines more rarely', async () => {
+  it('probes less often when there are many machines', async () => {
     const { clock, asked, pulse } = aPulse();
     pulse.follow(
       prod,
@@ -68,7 +68,7 @@ describe('the pulse of machines', () => {
     expect(asked).toHaveLength(200);
   });
 
-  it('ends with its cluster', async () => {
+  it('stops when its cluster is deleted', async () => {
     const { clock, asked, pulse } = aPulse();
     pulse.follow(prod, [a]);
     pulse.follow(prod, []);

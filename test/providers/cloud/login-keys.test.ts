@@ -13,7 +13,7 @@ import { removeFolder } from '../../support/remove-folder.ts';
 
 const SSH = { user: null, identityFile: null, config: null, jump: null };
 
-it('whoever has no key for ssh is told how to make one, and new machines then let skep in', async () => {
+it('a user without an SSH key is shown how to create one, and new machines then accept it', async () => {
   const home = mkdtempSync(join(tmpdir(), 'skep-home-'));
   onTestFinished(() => removeFolder(home));
   mkdirSync(join(home, '.ssh'));

@@ -43,7 +43,7 @@ function listing(pools: readonly string[], act: Cloud['act'], clock = createFake
   });
 }
 
-it('a deletion that fails after its pass had gone on is told to the next one, which asks again', async () => {
+it('a deletion that fails in the background is reported to the next reconciliation, which retries it', async () => {
   const clock = createFakeClock();
   let asked = 0;
   const refuse: Cloud['act'] = async () => {
@@ -63,7 +63,7 @@ it('a deletion that fails after its pass had gone on is told to the next one, wh
   expect(asked).toBe(2);
 });
 
-it('a cluster grows to what its pools need and little more, beside machines of pools that the document no longer has', async () => {
+it('the machine limit is slightly above what the pools need, not counting machines of removed pools', async () => {
   // Three managers, one more while they are replaced, and two that are spare.
   const managers = Array<string>(6).fill('managers');
   const make = async (pools: readonly string[]) => {

@@ -66,27 +66,27 @@ const BARE = { state: 'stopped', neverStarted: true } as const;
 describe('a new machine', () => {
   it.each<[string, Case, Partial<Machine>]>([
     [
-      'without Docker is to be started, which installs it',
+      'without Docker needs to be started, which installs it',
       { says: BARE, version: '28.5.2' },
       { state: 'stopped', neverStarted: true, detail: 'there is no Docker yet' },
     ],
     [
-      'with another Docker than the declared one gets that first',
+      'with another Docker version gets the declared one first',
       { says: { engine }, version: '28.5.2' },
       { state: 'stopped', neverStarted: true, engine: null, detail: 'its engine is 20.10.24, declared 28.5.2' },
     ],
     [
-      'says why its Docker could not be installed',
+      'reports why Docker could not be installed',
       { says: BARE, version: '28.5.2', trouble: 'apt has no docker-ce' },
       { state: 'stopped', detail: 'apt has no docker-ce' },
     ],
     [
-      'boots while Docker is installed, whatever answers there',
+      'counts as booting while Docker is being installed, even if an engine responds',
       { says: { engine }, version: '28.5.2', isInstalling: true },
       { state: 'booting', engine: null, detail: 'Docker 28.5.2 is being installed' },
     ],
     [
-      'without Docker waits for a document that declares a version',
+      'without Docker waits until the spec declares a version',
       { says: BARE },
       { state: 'unknown', detail: expect.stringContaining('set spec.engine.version') },
     ],
@@ -96,18 +96,18 @@ describe('a new machine', () => {
   });
 });
 
-it('a machine that answers with another host key than skep gave it is another machine, and no person can trust it', async () => {
+it('a machine with an unexpected host key counts as a different machine, and cannot be trusted manually', async () => {
   const silence = { kind: 'host-key-changed' } as const;
   const silent = await look({ says: { silence, detail: 'If the change is expected: skep trust prod a1b2' } });
   expect(silent).toMatchObject({ state: 'running', silence: { kind: 'another-machine' }, detail: null });
 });
 
-it('a machine never leaves for want of a line in a document', async () => {
+it('a cloud machine is never removed for lacking an entry in the spec', async () => {
   const leaving = { cause: 'undeclared', at: null } as const;
   expect((await look({ says: { engine, leaving } }))?.leaving).toBeUndefined();
 });
 
-it('a node with another Docker than the declared one stays as it is until a new machine takes its place', async () => {
+it('a node with an undeclared Docker version is left unchanged until it is replaced', async () => {
   const member = { ...engine, swarm: 'active', nodeId: 'node1' as NodeId } as const;
   expect(await look({ says: { engine: member }, version: '28.5.2' })).toMatchObject({
     state: 'running',
@@ -115,7 +115,7 @@ it('a node with another Docker than the declared one stays as it is until a new 
   });
 });
 
-describe('a node that does not answer', () => {
+describe('an unreachable node', () => {
   const member = { ...engine, swarm: 'active', nodeId: 'node1' as NodeId } as const;
   const things = [{ kind: 'volume', name: 'db' }] as const;
 
@@ -181,28 +181,28 @@ describe('a node that does not answer', () => {
     return { seen, patienceMs: asked.at(-1) };
   }
 
-  it('is dead when the cloud calls it off or deleted, and keeps what its disk held', async () => {
+  it('is dead if the cloud reports it stopped or deleted, and keeps its known local data', async () => {
     expect((await silentNode('stopped')).seen).toMatchObject({ isDead: true, state: 'stopped', things });
     expect((await silentNode(null)).seen).toMatchObject({ isDead: true, state: 'unknown', things });
   });
 
-  it('is only silent while the cloud says that it runs', async () => {
+  it('is only unreachable while the cloud reports it running', async () => {
     const { seen, patienceMs } = await silentNode('running');
     expect(seen?.isDead).toBeUndefined();
     expect(patienceMs).toBeUndefined();
   });
 
-  it('is asked for a moment when the cloud calls it off, and not at all when it fell silent just now', async () => {
+  it('is probed briefly if the cloud reports it stopped, and not at all if it just became unreachable', async () => {
     expect((await silentNode('stopped')).patienceMs).toBe(1_000);
     expect((await silentNode('stopped', { isSilent: true })).patienceMs).toBe(0);
   });
 
-  it('is not waited for any more once the cloud says why', async () => {
+  it('is no longer waited for once the cloud reports the cause', async () => {
     const { seen, patienceMs } = await silentNode('stopped', { isSilent: true, isWaitedFor: true });
     expect([seen?.isDead, patienceMs]).toEqual([true, 0]);
   });
 
-  it('is dead also when skep started it a moment ago, unless the list may be from before that', async () => {
+  it('is dead even if skep just started it, unless the list may predate the start', async () => {
     expect((await silentNode('stopped', { startedAs: 'running' })).seen?.isDead).toBe(true);
     expect((await silentNode('stopped', { startedAs: 'stopped' })).seen?.isDead).toBeUndefined();
   });

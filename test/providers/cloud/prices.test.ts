@@ -29,7 +29,7 @@ function listed(size: string | null, zone: string | null, tags = {}): ListedMach
 const tracked = (name: string, zone: string, of: ListedMachine | null) =>
   ({ claim: { name, id: '7', pool: 'web', zone }, listed: of }) as unknown as TrackedMachine;
 
-it('machines cost what their size costs in their zone, and new ones what is declared, and nothing while they are only asked for', () => {
+it('existing machines are priced by their size and zone, new ones by the spec, and requested ones not at all', () => {
   const machines = [tracked('one', 'b', listed('large', 'b')), tracked('two', 'a', null), tracked('three', 'b', null)];
   const asked = { claim: { name: 'four', pool: 'web', zone: 'b' }, listed: null } as unknown as TrackedMachine;
   const prices = pricesOf(ABOUT, SPEC, [...machines, asked]);
@@ -37,7 +37,7 @@ it('machines cost what their size costs in their zone, and new ones what is decl
   expect(costOf(prices, ['one', 'two'])).toEqual({ perMonth: 79, currency: 'EUR' });
 });
 
-it('a machine without a zone costs what it does where the cloud puts it', () => {
+it("a machine without a zone is priced in the cloud's default zone", () => {
   const { spec } = aCloudRef({ zones: [], machine: { type: 'small' } });
   const block = spec.spec.cloud as never;
   const priceIn = (zone: string | null) => {
@@ -47,13 +47,13 @@ it('a machine without a zone costs what it does where the cloud puts it', () => 
   expect([priceIn('a'), priceIn('b')]).toEqual([6, 7.3]);
 });
 
-it('a price that the cloud does not tell is not made up', () => {
+it('a price that the cloud does not report is left unknown', () => {
   expect(pricesOf(undefined, SPEC, [])).toBeUndefined();
   const prices = pricesOf(ABOUT, SPEC, [tracked('one', 'a', listed('odd', 'a'))]);
   expect(costOf(prices, ['one'])).toBeNull();
 });
 
-it('a machine that serves no cluster is shown with its age and price', () => {
+it('a machine that belongs to no cluster is shown with its age and price', () => {
   const tags = { 'skep-owner': 'me', 'skep-cluster': 'old' };
   const why = (size: string) => orphansIn([listed(size, 'a', tags)], 'me', () => false)[0]?.why;
   expect(why('small')).toBe('its cluster old is gone; made 2026-12-21T23:05:11Z; it costs 6.00 EUR a month');

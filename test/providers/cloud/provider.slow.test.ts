@@ -102,14 +102,14 @@ function haveJoined(): void {
 }
 const stateOf = async (id: MachineId) => (await look()).machines.find((machine) => machine.id === id);
 
-describe('a machine of a cloud', () => {
-  it('is noted before the cloud is asked for it', async () => {
+describe('a cloud machine', () => {
+  it('is recorded before it is requested', async () => {
     expect(kindOf(await grow(['one1', 'two2']))).toBe('ok');
     expect(readFileSync(at('noted'), 'utf8')).toBe('true\ntrue\n');
     expect(there()).toHaveLength(2);
   });
 
-  it('that was made without an answer is found, and not made again', async () => {
+  it('is found and not created again if the response was lost', async () => {
     blame({ create: 'lost' });
     expect(kindOf(await grow(['one1']))).toBe('unreachable');
     blame({});
@@ -118,7 +118,7 @@ describe('a machine of a cloud', () => {
     expect(there()).toHaveLength(1);
   });
 
-  it('that was not made is asked for again by the same name, also by the next process', async () => {
+  it('is requested again under the same name if it was not created, also after a controller restart', async () => {
     blame({ create: 'silent' });
     expect(kindOf(await grow(['one1']))).toBe('unreachable');
     blame({});
@@ -130,7 +130,7 @@ describe('a machine of a cloud', () => {
     expect(there().map(({ name }) => name)).toEqual([one]);
   });
 
-  it('that is there twice is there once after the next upkeep', async () => {
+  it('has its duplicate deleted by the next cleanup', async () => {
     blame({ create: 'twice' });
     must(await grow(['one1']));
     const known = JSON.parse(readFileSync(at('me', 'orders', 'prod.json'), 'utf8')).orders[0].id;
@@ -139,7 +139,7 @@ describe('a machine of a cloud', () => {
     expect(there().map(({ id }) => id)).toEqual([known]);
   });
 
-  it('that comes a second time after nobody waited any more is noticed between two looks', async () => {
+  it('has a late duplicate detected between two observations', async () => {
     const hinted: string[] = [];
     const stop = new AbortController();
     provider.infrastructure.hints((cluster) => hinted.push(cluster), stop.signal);
@@ -152,7 +152,7 @@ describe('a machine of a cloud', () => {
     stop.abort();
   });
 
-  it('that the cloud accepted and then did not make is no machine that is missed', async () => {
+  it('is not reported missing if the cloud accepted the request but never created it', async () => {
     blame({ create: 'accepted' });
     must(await grow(['one1']));
     await clock.step(60_000);
@@ -163,7 +163,7 @@ describe('a machine of a cloud', () => {
     expect(shared.growable).toBeUndefined();
   });
 
-  it('that is half made is deleted, and asked for again', async () => {
+  it('is deleted and requested again if it was partially created', async () => {
     blame({ create: 'half' });
     must(await grow(['one1']));
     expect((await look()).shared.differences).toContain(`${one} is half made`);
@@ -174,7 +174,7 @@ describe('a machine of a cloud', () => {
     expect(await stateOf(one)).toMatchObject({ state: 'stopped', neverStarted: true });
   });
 
-  it('goes to another zone when its own is full', async () => {
+  it('is created in another zone if its zone has no capacity', async () => {
     blame({ full: ['a'] });
     must(await grow(['one1']));
     expect(there()).toMatchObject([{ name: one, zone: 'b' }]);
@@ -185,7 +185,7 @@ describe('a machine of a cloud', () => {
     });
   });
 
-  it('is of the next type when the first is sold out, and in another zone when all are', async () => {
+  it('uses the next type if the first is sold out, and another zone if all are', async () => {
     const its = aRef({ machine: { type: ['large', 'small'] } });
     blame({ soldOut: ['large'] });
     must(await grow(['one1'], provider, its));
@@ -196,14 +196,14 @@ describe('a machine of a cloud', () => {
     });
   });
 
-  it('is not made beyond the limit', async () => {
+  it('is not created beyond the limit', async () => {
     const small = aRef({ limit: 2 });
     expect(kindOf(await grow(['one1', 'two2'], provider, small))).toBe('ok');
     expect(kindOf(await grow(['thr3'], provider, small))).toBe('no-capacity');
     expect(there()).toHaveLength(2);
   });
 
-  it('that the cloud does not list any more is gone after a while, and not at once', async () => {
+  it('counts as deleted only after it has been unlisted for a while', async () => {
     must(await grow(['one1', 'two2']));
     must(await ensure());
     haveJoined();
@@ -217,8 +217,8 @@ describe('a machine of a cloud', () => {
   });
 });
 
-describe('a machine that the list lacks', () => {
-  it('counts as one that never came, so that skep gives up after some, and is deleted by its id', async () => {
+describe('a machine that is missing from the list', () => {
+  it('counts as a failed launch, so that skep stops after several, and is deleted by its ID', async () => {
     must(await grow(['one1']));
     must(await ensure());
     await clock.step(60_000);
@@ -237,7 +237,7 @@ describe('a machine that the list lacks', () => {
     expect(there().map(({ name }) => name)).toEqual([one]);
   });
 
-  it('is deleted all the same', async () => {
+  it('can still be deleted', async () => {
     must(await grow(['one1', 'two2']));
     blame({ list: 'empty' });
     must(await provider.infrastructure.removeMachine(ref, one, signal));
@@ -246,7 +246,7 @@ describe('a machine that the list lacks', () => {
     expect(there()).toEqual([]);
   });
 
-  it('is not made again when it is started', async () => {
+  it('is not recreated when it is started', async () => {
     must(await grow(['one1']));
     blame({ list: 'empty' });
     await look();
@@ -254,7 +254,7 @@ describe('a machine that the list lacks', () => {
     expect(asked('create')).toBe(1);
   });
 
-  it('keeps the zone that the cloud chose, or its node would lose the tasks that belong there', async () => {
+  it('keeps the zone that the cloud chose, so that its node keeps its zone-constrained tasks', async () => {
     const its = aRef({ zones: [] });
     const machines = ['one1', 'two2'].map((suffix) => ({ ...requestFor(its, suffix), zone: '' }));
     must(await provider.infrastructure.resize(its, { pool: 'managers', count: 2, machines }, signal));
@@ -264,7 +264,7 @@ describe('a machine that the list lacks', () => {
     expect((await look(provider, its)).machines.map(({ zone }) => zone)).toEqual(['north', 'north']);
   });
 
-  it('keeps its order when it is back', async () => {
+  it('keeps its claim when it reappears', async () => {
     must(await grow(['one1', 'two2']));
     must(await ensure());
     haveJoined();
@@ -281,7 +281,7 @@ describe('a machine that the list lacks', () => {
   });
 });
 
-describe('a list of a cloud', () => {
+describe('the machine list', () => {
   const settled = async (): Promise<void> => {
     must(await grow(['one1', 'two2']));
     must(await ensure());
@@ -295,7 +295,7 @@ describe('a list of a cloud', () => {
       'the machines are in account ours, and the credentials lead to theirs',
       'give its program credentials of account ours',
     ],
-  ])('with %j makes nothing gone and nothing new', async (faults, why, release) => {
+  ])('with %j causes no machine to be removed or created', async (faults, why, release) => {
     await settled();
     blame(faults);
     for (let i = 0; i < 5; i += 1) {
@@ -314,23 +314,20 @@ describe('a list of a cloud', () => {
     expect(there()).toHaveLength(2);
   });
 
-  it.each(['silent', 'denied'])(
-    'that does not come (%s) tells nothing, and nothing is made without it',
-    async (list) => {
-      await settled();
-      blame({ list });
-      await clock.step(6_000);
-      expect((await provider.infrastructure.observe(ref, signal)).ok).toBe(false);
-      expect((await grow(['thr3'])).ok).toBe(false);
-      const begun = provider.records.swap(ref.cluster, null, aRecord({ cluster: ref.cluster, spec: ref.spec }), signal);
-      expect((await begun).ok).toBe(false);
-      expect(asked('create')).toBe(2);
-    },
-  );
+  it.each(['silent', 'denied'])('that fails (%s) is not used, and nothing is created without it', async (list) => {
+    await settled();
+    blame({ list });
+    await clock.step(6_000);
+    expect((await provider.infrastructure.observe(ref, signal)).ok).toBe(false);
+    expect((await grow(['thr3'])).ok).toBe(false);
+    const begun = provider.records.swap(ref.cluster, null, aRecord({ cluster: ref.cluster, spec: ref.spec }), signal);
+    expect((await begun).ok).toBe(false);
+    expect(asked('create')).toBe(2);
+  });
 });
 
 describe('another owner', () => {
-  it.each(['My_Team', 'x-ray', 'Großes Team'])('is told by the name that --owner takes: %s', async (name) => {
+  it.each(['My_Team', 'x-ray', 'Großes Team'])('is reported by the name that --owner accepts: %s', async (name) => {
     const first = open(name);
     must(await grow(['one1'], first));
     await first.close();
@@ -339,7 +336,7 @@ describe('another owner', () => {
     });
   });
 
-  it('can neither begin a cluster of the same name nor delete its machines, and hears whose they are', async () => {
+  it('can neither create a cluster of the same name nor delete its machines, and is told who owns them', async () => {
     must(await grow(['one1']));
     const other = open('you');
     try {
@@ -362,7 +359,7 @@ describe('another owner', () => {
   });
 });
 
-it('a cluster elsewhere has no record on a cloud, and no program is asked about it', async () => {
+it('a cluster of another provider has no cloud record, and no plugin is called for it', async () => {
   const { cloud: _, ...spec } = { ...ref.spec.spec, provider: 'local' as const };
   provider.learn?.({ ...ref, spec: { ...ref.spec, spec } });
   expect(await provider.records.read(ref.cluster, signal)).toEqual({ ok: true, value: null });
@@ -370,7 +367,7 @@ it('a cluster elsewhere has no record on a cloud, and no program is asked about 
   expect(existsSync(at('asked'))).toBe(false);
 });
 
-it('a machine belongs to nobody when its cluster is neither declared nor noted, and a list that fails does not hide it', async () => {
+it('a machine is unmanaged if its cluster is neither declared nor recorded, and a failed list does not hide it', async () => {
   const other = named('other');
   must(await grow(['one1'], provider, other));
   const why = expect.stringContaining('its cluster other is gone');
@@ -388,7 +385,7 @@ it('a machine belongs to nobody when its cluster is neither declared nor noted, 
   expect(kindOf(await provider.strangers(signal))).toBe('refused');
 });
 
-it('a cluster is deleted with everything that the cloud has of it', async () => {
+it('deleting a cluster deletes all its cloud resources', async () => {
   must(await grow(['one1', 'two2']));
   must(await ensure());
   for (const { id } of (await look()).machines) must(await provider.infrastructure.removeMachine(ref, id, signal));
@@ -398,7 +395,7 @@ it('a cluster is deleted with everything that the cloud has of it', async () => 
   expect([there(), readdirSync(at('me', 'orders'))]).toEqual([[], []]);
 });
 
-it('a cluster is over when its machines are, and not when the cloud has said yes', async () => {
+it('a cluster counts as deleted when its machines are gone, not when the cloud accepts the request', async () => {
   must(await grow(['one1']));
   must(await ensure());
   blame({ delete: 'later' });
@@ -417,7 +414,7 @@ it('a cluster is over when its machines are, and not when the cloud has said yes
   expect((await look()).shared).toMatchObject({ state: 'absent', leftovers: 0 });
 });
 
-it('a deletion goes on where skep died, though the cloud lists nothing any more', async () => {
+it('a deletion resumes after a controller crash, even if the cloud lists no machines', async () => {
   must(await grow(['one1', 'two2']));
   must(await ensure());
   await clock.step(60_000);
@@ -433,7 +430,7 @@ it('a deletion goes on where skep died, though the cloud lists nothing any more'
   expect((await look()).shared).toMatchObject({ state: 'absent', leftovers: 0 });
 });
 
-it('the doctor says whether the program answers and whether a key logs in', async () => {
+it('the doctor reports whether the plugin responds and whether an SSH key works', async () => {
   must(await grow(['one1']));
   const levels = async (document = ref) => {
     await clock.step(2_000);
@@ -463,15 +460,15 @@ it('the doctor says whether the program answers and whether a key logs in', asyn
 
 it.each([
   ['damaged', () => writeFileSync(at('me', 'orders', 'prod.json'), '{')],
-  ['of a newer skep', () => writeFileSync(at('me', 'orders', 'prod.json'), '{"machines": []}')],
+  ['from a newer skep', () => writeFileSync(at('me', 'orders', 'prod.json'), '{"machines": []}')],
   [
-    'not to be read',
+    'unreadable',
     () => {
       rmSync(at('me', 'orders', 'prod.json'));
       mkdirSync(at('me', 'orders', 'prod.json'));
     },
   ],
-])('orders that are %s are not taken for none', async (_, spoil) => {
+])('claims that are %s are not treated as empty', async (_, spoil) => {
   must(await grow(['one1']));
   spoil();
   expect(kindOf(await grow(['two2']))).toBe('unreachable');
@@ -480,7 +477,7 @@ it.each([
   expect(there()).toHaveLength(1);
 });
 
-it('damaged orders can be removed, as skep advises, and its machines are found by their tags', async () => {
+it('a corrupt claims file can be removed as advised, and machines are then found by their tags', async () => {
   must(await grow(['one1']));
   writeFileSync(at('me', 'orders', 'prod.json'), '{');
   await clock.step(6_000);
@@ -493,7 +490,7 @@ it('damaged orders can be removed, as skep advises, and its machines are found b
   expect([there().length, asked('create')]).toEqual([1, 1]);
 });
 
-it('a cluster is not over while a machine of it may still be made', async () => {
+it('a cluster does not count as deleted while one of its machines may still be created', async () => {
   blame({ create: 'silent' });
   expect(kindOf(await grow(['one1']))).toBe('unreachable');
   blame({});
@@ -508,7 +505,7 @@ it('a cluster is not over while a machine of it may still be made', async () => 
   expect((await look()).shared.leftovers).toBe(0);
 });
 
-it('the record goes after the machines, though the next process reads in it how they were reached', async () => {
+it('the record is deleted after the machines, although a restarted controller reads their connection settings from it', async () => {
   // No sshd listens at this port of loopback.
   writeFileSync(at('ssh'), 'Host *\n  Port 1\n');
   blame({ address: '127.0.0.1' });

@@ -25,8 +25,8 @@ function ask(script: string, request: Request = DELETE, env = {}) {
 }
 const unclear = (message: unknown) => ({ error: { kind: 'unclear', message, retryAfterMs: null } });
 
-describe('a program', () => {
-  it('reads one request, and its answer counts when it ends well', async () => {
+describe('a plugin', () => {
+  it('reads one request, and its response is used if it exits successfully', async () => {
     const { command, folder } = aProgram('cat >request; echo "{}"');
     const asker = { owner: 'me', settings: { type: 'small' } };
     const options = { env: { PATH: process.env.PATH }, clock: systemClock };
@@ -42,16 +42,16 @@ describe('a program', () => {
     ['echo "{"', 'the response is not valid JSON, and begins with: {'],
     ['echo "[]"', 'the response is not a JSON object'],
     [`echo '{"error": {"kind": "odd", "message": "?"}}'`, 'the response contains an unrecognized error'],
-  ])('leaves it open what happened when it ends like this: %s', async (script, message) => {
+  ])('has an unknown outcome if it runs: %s', async (script, message) => {
     expect(await ask(script)).toEqual(unclear(message));
   });
 
-  it('that prints more than its answer is shown by its first words, without a secret or a part of one', async () => {
+  it('that prints extra output is reported with the start of that output, with secrets and partial secrets redacted', async () => {
     const said = await ask('echo "logs in with $CLOUD_TOKEN"; echo "{}"', DELETE, { CLOUD_TOKEN: 'x'.repeat(80) });
     expect(said).toEqual(unclear('the response is not valid JSON, and begins with: logs in with (secret) {}'));
   });
 
-  it('that is not there leaves it open too', async () => {
+  it('has an unknown outcome if it does not exist', async () => {
     const options = { env: {}, clock: systemClock };
     const answer = await runProgram(
       { command: '/no/such', args: [] },
@@ -63,13 +63,13 @@ describe('a program', () => {
     expect(answer).toEqual(unclear(expect.stringContaining('the plugin could not be started')));
   });
 
-  it('that node refuses to start leaves it open too', async () => {
+  it('has an unknown outcome if Node.js refuses to spawn it', async () => {
     expect(await ask('echo "{}"', DELETE, { LONG: 'x'.repeat(200_000) })).toEqual(
       unclear(expect.stringContaining('the plugin could not be started')),
     );
   });
 
-  it('is over when it has answered, though it leaves something running', async () => {
+  it('is finished once it has responded, even if it leaves a child process running', async () => {
     const { command, folder } = aProgram('sleep 60 & echo $! >left; echo "{}"');
     onTestFinished(() => void process.kill(Number(readFileSync(join(folder, 'left'), 'utf8'))));
     const options = { env: { PATH: process.env.PATH }, clock: systemClock };
@@ -77,7 +77,7 @@ describe('a program', () => {
     expect(await runProgram({ command, args: [] }, asker, DELETE, options, never)).toEqual({ done: { id: null } });
   });
 
-  it('written for Node.js tells its error, and not the version of Node.js', async () => {
+  it('written for Node.js is reported with its error, not with the Node.js version', async () => {
     const script = `exec "${process.execPath}" -e 'throw Object.assign(new TypeError("no zone x"), { code: 1 })'`;
     expect(await ask(script)).toEqual(unclear('it ended with 1: TypeError: no zone x'));
   });
@@ -91,12 +91,12 @@ describe('a program', () => {
       '{"machines": [{"id": "1", "name": "one", "state": "running", "tags": {}, "address": "10.0.0.1 "}]}',
       'machines.0.address',
     ],
-  ])('gives no list with %s', async (text, where) => {
+  ])('has its list rejected if it contains %s', async (text, where) => {
     const answer = await ask(`echo '${text}'`, { do: 'list' });
     expect(answer).toEqual(unclear(expect.stringContaining(`the machine list is invalid at ${where}: `)));
   });
 
-  it('may leave out what it does not know, and add what skep does not know', async () => {
+  it('may omit optional fields and add unknown ones', async () => {
     const machine = { id: '1', name: 'one', state: 'running', tags: {}, colour: 'red' };
     expect(await ask(`echo '${JSON.stringify({ machines: [machine], more: 1 })}'`, { do: 'list' })).toEqual({
       listing: {
@@ -118,13 +118,13 @@ describe('a program', () => {
     });
   });
 
-  it('may list a machine twice, and it counts once', async () => {
+  it('may list a machine twice, which counts once', async () => {
     const machine = { id: '1', name: 'one', state: 'running', tags: {} };
     const answer = await ask(`echo '${JSON.stringify({ machines: [machine, machine] })}'`, { do: 'list' });
     expect(answer).toMatchObject({ listing: { machines: { length: 1 } } });
   });
 
-  it('cannot bring a secret into a message', async () => {
+  it('cannot leak a secret into a message', async () => {
     const error = {
       kind: 'refused',
       message: 'no s3cret-value here, nor -----BEGIN EC PRIVATE KEY-----\nMHc\n-----END EC PRIVATE KEY-----',
@@ -139,7 +139,7 @@ describe('a program', () => {
     expect(await ask(`printf '%b' '${key}' >&2; exit 1`, DELETE, env)).toEqual(unclear('it ended with 1: (secret)'));
   });
 
-  it('has time to end in good order when skep ends', async () => {
+  it('gets time to shut down gracefully when skep exits', async () => {
     const { command, folder } = aProgram(`trap 'echo well >end; exit 0' TERM; sleep 60 & touch begun; wait`);
     const stop = new AbortController();
     const options = { env: { PATH: process.env.PATH }, clock: systemClock };

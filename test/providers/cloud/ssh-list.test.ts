@@ -16,7 +16,7 @@ function aMachine(name: string, address: string | null = '10.0.0.1'): TrackedMac
   return { claim, listed: { id: name, name, state: 'running', ...facts, tags } };
 }
 
-it('a machine that is gone does not come back from what was noted of it', () => {
+it('a deleted machine does not reappear from persisted state', () => {
   const { places, set } = createSshList('/');
   const noted = createSshList('/');
   noted.set(ref, [aMachine('one'), aMachine('two')]);
@@ -32,14 +32,14 @@ it('a machine that is gone does not come back from what was noted of it', () => 
   expect(places.of(ref.cluster)).toEqual([]);
 });
 
-it('a machine whose tags name no pool leaves notes that skep can read', () => {
+it('a machine without a pool tag leaves persisted state that skep can read', () => {
   const { places, set } = createSshList('/');
   const { claim, listed } = aMachine('one');
   set(ref, [{ claim: { ...claim, pool: '' }, listed }]);
   expect(parseSshMachines(JSON.stringify(places.of(ref.cluster)))).toHaveLength(1);
 });
 
-it('a machine without an address cannot be reached, and one that the list lacks today keeps its last', () => {
+it('a machine without an address is unreachable, and an unlisted one keeps its last address', () => {
   const { places, idOf, set } = createSshList('/');
   set(ref, [aMachine('one', null), aMachine('two')]);
   expect(idOf(ref.cluster, 'two' as MachineId)).toBe('two');

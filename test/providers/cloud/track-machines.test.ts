@@ -48,8 +48,8 @@ const storedClaims = (claims: readonly MachineClaim[], over: Partial<StoredClaim
   ...over,
 });
 
-describe('the machines of a cluster', () => {
-  it('has what was ordered, listed or not, and what is only listed', () => {
+describe('machine tracking', () => {
+  it('includes claimed machines, listed or not, and listed machines without a claim', () => {
     const { machines, doubt } = tracking({
       stored: storedClaims([aClaim('one'), aClaim('two')]),
       machines: [listed('1', 'one'), listed('3', 'three')],
@@ -62,7 +62,7 @@ describe('the machines of a cluster', () => {
     expect(doubt).toBeNull();
   });
 
-  describe('of two with one name', () => {
+  describe('with two machines of the same name', () => {
     const twins = [
       listed('2', 'one', { createdAt: '2026-12-21T23:05:11Z' }),
       listed('1', 'one', { createdAt: '2026-12-21T23:05:12Z' }),
@@ -72,12 +72,12 @@ describe('the machines of a cluster', () => {
       return [machines[0]?.listed?.id, machines[0]?.isAmbiguous ?? false, duplicates.map(({ id }) => id)];
     };
 
-    it('keeps the one that is known, or the older one before any can be a node', () => {
+    it('keeps the known one, or the older one if neither can be a node yet', () => {
       expect(kept({ stored: storedClaims([aClaim('one', { id: '1' })]) })).toEqual(['1', false, ['2']]);
       expect(kept({ stored: storedClaims([aClaim('one')]) })).toEqual(['2', false, ['1']]);
     });
 
-    it('keeps the one that is a node when its claim is lost, and both until one says so', () => {
+    it('keeps the one that is a node if the claim is lost, and both until one reports that it is', () => {
       expect(kept({})).toEqual(['2', true, []]);
       expect(kept({ answers: new Map([['2', 'no node']]) })).toEqual(['1', true, []]);
       expect(kept({ answers: new Map([['2', 'silent']]) })).toEqual(['1', true, []]);
@@ -107,7 +107,7 @@ describe('the machines of a cluster', () => {
       ).toEqual(['2', false, ['1']]);
     });
 
-    it('waits for the node when the list has only the other one', () => {
+    it('waits for the node if the list contains only the duplicate', () => {
       const stored = storedClaims([aClaim('one', { id: '1', hostKey: 'ssh-ed25519 A' })]);
       const tracked = tracking({ stored, machines: twins.slice(0, 1) });
       expect([tracked.machines.map(({ listed: there }) => there), tracked.duplicates]).toEqual([[null], []]);
@@ -115,34 +115,34 @@ describe('the machines of a cluster', () => {
       expect(updatedClaims(stored, found, 9).claims).toEqual(stored.claims);
     });
 
-    it('has the other one go when the node was deleted', () => {
+    it('deletes the duplicate if the node was deleted', () => {
       const stored = storedClaims([aClaim('one', { id: '1', hostKey: 'ssh-ed25519 A', isGoing: true })]);
       const { machines } = tracking({ stored, machines: twins.slice(0, 1) });
       expect(machines.map(deletable)).toMatchObject([{ id: '2' }]);
     });
 
-    it('notes neither while it is not sure', () => {
+    it('records neither while it is uncertain', () => {
       const tracked = tracking({ machines: twins });
       const found = { tracked, account: null, isGone: none, isStaying: none };
       expect(updatedClaims(null, found, 9).claims).toEqual([]);
     });
   });
 
-  it('has a half-made machine go, unless it is being made', () => {
+  it('deletes a partially created machine, unless its creation is in progress', () => {
     const machines = [listed('1', 'one', { state: 'failed' })];
     const stored = storedClaims([aClaim('one')]);
     expect(tracking({ stored, machines }).duplicates.map(({ id }) => id)).toEqual(['1']);
     expect(tracking({ stored, machines, isAsked: (name) => name === 'one' }).duplicates).toEqual([]);
   });
 
-  it('has what is left of a node go only as nodes go, since it may have data', () => {
+  it('leaves a failed node to normal node removal, because it may have data', () => {
     const machines = [listed('1', 'one', { state: 'failed' })];
     const served = storedClaims([aClaim('one', { id: '1', hostKey: 'ssh-ed25519 A' })]);
     const { machines: kept, duplicates } = tracking({ stored: served, machines });
     expect([kept.map((one) => one.listed?.id), duplicates]).toEqual([['1'], []]);
   });
 
-  it('has a failed machine without an claim go only as nodes go, since its claim may be lost', () => {
+  it('leaves a failed machine without a claim to normal node removal, because its claim may be lost', () => {
     const machines = [listed('1', 'one', { state: 'failed' })];
     const { machines: kept, duplicates } = tracking({ machines });
     expect([kept.map((one) => one.listed?.id), duplicates]).toEqual([['1'], []]);
@@ -151,7 +151,7 @@ describe('the machines of a cluster', () => {
     expect(tracking({ stored, machines }).duplicates).toEqual([]);
   });
 
-  it('never has machines of another owner or another cluster go', () => {
+  it('never deletes machines of another owner or another cluster', () => {
     const others = [
       listed('1', 'one', { state: 'failed' }, 'you'),
       listed('2', 'two', { tags: { 'skep-owner': 'me', 'skep-cluster': 'other' }, state: 'failed' }),
@@ -165,7 +165,7 @@ describe('the machines of a cluster', () => {
     });
   });
 
-  it('does not have what was just deleted, though a late list does', () => {
+  it('excludes a machine that was just deleted, although a stale list contains it', () => {
     const machines = [listed('1', 'one')];
     const deleted = new Set(['1']);
     expect(tracking({ machines, deleted })).toMatchObject({ machines: [], listedCount: 0, undeleted: machines });
@@ -173,7 +173,7 @@ describe('the machines of a cluster', () => {
     expect(tracking({ machines: going, deleted })).toMatchObject({ machines: [], listedCount: 0, undeleted: [] });
   });
 
-  it('doubts a list that has none of the machines, until an operator agrees', () => {
+  it('distrusts a list that contains none of the machines, until an operator confirms it', () => {
     const claims = [aClaim('one', { id: '1' }), aClaim('two', { id: '2' })];
     expect(tracking({ stored: storedClaims(claims) }).doubt).toContain('none of its machines');
     expect(tracking({ stored: storedClaims(claims), machines: [listed('2', 'two')] }).doubt).toBeNull();
@@ -183,7 +183,7 @@ describe('the machines of a cluster', () => {
     expect(tracking({ stored, retriedAt: 5_001 }).doubt).toBeNull();
   });
 
-  it('misses only machines that a list had, or that answered', () => {
+  it('reports as missing only machines that were once listed or reachable', () => {
     const { isListed: _, ...accepted } = aClaim('one', { id: '1' });
     expect(tracking({ stored: storedClaims([accepted]) }).doubt).toBeNull();
     expect(tracking({ stored: storedClaims([accepted]), listedBefore: new Set(['1']) }).doubt).not.toBeNull();
@@ -191,7 +191,7 @@ describe('the machines of a cluster', () => {
     expect(tracking({ stored: storedClaims([answered]) }).doubt).not.toBeNull();
   });
 
-  it('believes an empty list after the last machine that it had was deleted', () => {
+  it('trusts an empty list after the last listed machine was deleted', () => {
     const stored = storedClaims([aClaim('one', { id: '1' }), aClaim('two', { id: '2' })]);
     const one = 'one' as MachineId;
     expect(tracking({ stored: withDeleting(stored, one) }).doubt).not.toBeNull();
@@ -201,7 +201,7 @@ describe('the machines of a cluster', () => {
     expect(tracking({ stored: wrong, listing: { account: 'ours', machines: [] } }).doubt).toBeNull();
   });
 
-  it('doubts the list of another account, until an operator agrees or the list has one of the machines', () => {
+  it('distrusts the list of another account, until an operator confirms it or it contains one of the machines', () => {
     const stored = storedClaims([aClaim('one', { id: '1' })], { account: 'ours', emptySince: 1 });
     const theirs = (machines: ListedMachine[]) => ({ stored, listing: { account: 'theirs', machines } });
     expect(tracking(theirs([listed('2', 'two')])).doubt).toContain('account ours');
@@ -213,28 +213,28 @@ describe('the machines of a cluster', () => {
   });
 });
 
-it('a machine that was asked for twice may come once more after it was deleted, for a minute', () => {
+it('a machine that was requested twice may reappear for a minute after its deletion', () => {
   const claim = aClaim('one', { id: '1', isGoing: true });
   expect(isDeletionSettled(claim, 50_000)).toBe(true);
   const again = withRetryTime(storedClaims([claim]), claim.name, 40_000)?.claims[0] ?? claim;
   expect([isDeletionSettled(again, 99_000), isDeletionSettled(again, 100_000)]).toEqual([false, true]);
 });
 
-it('a late answer about a second machine does not make the first one, which may be a node, the duplicates', () => {
+it('a late response about a second machine does not mark the first one, which may be a node, as the duplicate', () => {
   const served = storedClaims([aClaim('one', { id: '1', hostKey: 'ssh-ed25519 A' })]);
   const stored = withId(served, 'one' as MachineId, '2');
   const { duplicates } = tracking({ stored, machines: [listed('2', 'one'), listed('1', 'one')] });
   expect(duplicates.map(({ id }) => id)).toEqual(['2']);
 });
 
-it('the machine that got a key of its own is the node, whatever the list says of another one', () => {
+it('the machine that received its own host key is the node, regardless of what the list reports about another', () => {
   const stored = withHostKey(storedClaims([aClaim('one')]), 'one' as MachineId, 'ssh-ed25519 A', '2');
   const machines = [listed('1', 'one', { state: 'starting' }), listed('2', 'one')];
   expect(tracking({ stored, machines }).duplicates.map(({ id }) => id)).toEqual(['1']);
 });
 
-describe('the claims after a look', () => {
-  it('has the ids of machines, and the claims that came meanwhile', () => {
+describe('updating claims after an observation', () => {
+  it('adds machine IDs, and keeps claims that were added meanwhile', () => {
     const tracked = tracking({
       stored: storedClaims([aClaim('one')]),
       machines: [listed('1', 'one'), listed('3', 'three')],
@@ -249,7 +249,7 @@ describe('the claims after a look', () => {
     expect(account).toBe('ours');
   });
 
-  it('loses what is gone, and nothing while the list is in doubt', () => {
+  it('drops deleted machines, except while the list is distrusted', () => {
     const stored = storedClaims([aClaim('one', { id: '1' })], { account: 'ours' });
     const gone = { account: 'ours', isGone: () => true, isStaying: none };
     expect(updatedClaims(stored, { tracked: { ...tracking({ stored }), doubt: null }, ...gone }, 9).claims).toEqual([]);
@@ -260,7 +260,7 @@ describe('the claims after a look', () => {
     const since = { ...stored, emptySince: 7 };
     expect(updatedClaims(since, { tracked: tracking({ stored: since }), ...gone }, 9)).toEqual(since);
   });
-  it('remembers that an operator agreed, as long as the list has none of the machines', () => {
+  it("keeps an operator's confirmation while the list contains none of the machines", () => {
     const stored = storedClaims([aClaim('one', { id: '1' })], { emptySince: 7 });
     const next = (machines: ListedMachine[]) => {
       const tracked = tracking({ stored, machines, retriedAt: 8 });
@@ -269,7 +269,7 @@ describe('the claims after a look', () => {
     expect([next([]), next([listed('1', 'one')])]).toEqual([7, undefined]);
   });
 
-  it('takes back a deletion that did not happen, and keeps one that may still bring a machine', () => {
+  it('reverts a deletion that did not happen, and keeps one whose machine may still appear', () => {
     const stored = storedClaims([aClaim('one', { id: '1', isGoing: true }), aClaim('two', { isGoing: true })]);
     const tracked = tracking({ stored, machines: [listed('1', 'one')], now: 50_000 });
     const next = (isStaying: () => boolean, now: number) =>

@@ -138,8 +138,8 @@ async function tryWith(fault: Fault, names?: string) {
   return { findings, wrong, left, machines, deleted };
 }
 
-describe('the trial of a program', () => {
-  it('tells before what it makes, and what that costs', async () => {
+describe('the plugin test', () => {
+  it('announces what it creates and what that costs', async () => {
     const clock = aClock();
     const request = { program: 'docker', settings: { size: 'small' }, zone: 'a', logsIn: false };
     const trial = createTrial(request, { cwd: '/', env: { TOKEN }, clock, run: aCloud('none', clock).run });
@@ -149,7 +149,7 @@ describe('the trial of a program', () => {
   });
 
   it.each<Fault>(['none', 'fails now and then'])(
-    'finds nothing wrong with one that does all, and leaves nothing: %s',
+    'passes a conforming plugin, and leaves nothing behind: %s',
     async (fault) => {
       const { findings, left, machines } = await tryWith(fault);
       expect(findings.map(({ level }) => level)).toEqual(findings.map(() => 'good'));
@@ -159,9 +159,9 @@ describe('the trial of a program', () => {
   );
 
   it.each([
-    ['lets skep in under its name after a while', '$(cat name)', []],
-    ['has another name', 'localhost', [expect.stringContaining('hostname is localhost')]],
-  ])('logs in with the keys that it gave to a machine, which %s', async (_, says, wrong) => {
+    ['accepts the login after a while', '$(cat name)', []],
+    ['has the wrong hostname', 'localhost', [expect.stringContaining('hostname is localhost')]],
+  ])('logs in with the keys that it gave to a machine that %s', async (_, says, wrong) => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-ssh-'));
     onTestFinished(() => removeFolder(folder));
     const script = `#!/bin/sh
@@ -195,7 +195,7 @@ echo ${says}
     ['stays', /still listed a minute after/],
     ['stubborn', /^exits on SIGTERM/],
     ['no machine', /^creates a machine.*the account is closed/],
-  ])('finds out: %s', async (fault, finding) => {
+  ])('detects the fault: %s', async (fault, finding) => {
     const { wrong, left, machines } = await tryWith(fault);
     expect(wrong).toContainEqual(expect.stringMatching(finding));
     expect(wrong.join()).not.toContain(TOKEN);
@@ -203,13 +203,13 @@ echo ${says}
     else expect([left, machines]).toEqual([[], []]);
   });
 
-  it('ends at once when the cloud gives no list', async () => {
+  it('stops immediately if the cloud returns no list', async () => {
     const { findings, left } = await tryWith('no answer');
     expect(findings).toMatchObject([{ level: 'wrong', saw: 'nobody is at home' }]);
     expect(left).toEqual([]);
   });
 
-  it('never deletes a machine that it did not ask for, whatever the list says', async () => {
+  it('never deletes a machine that it did not request, whatever the list contains', async () => {
     const { left, machines, deleted } = await tryWith('one tag for all');
     expect(left).toEqual([expect.stringMatching(/^machine database \(x\): .*never requested by it/)]);
     expect(deleted).not.toContain('x');

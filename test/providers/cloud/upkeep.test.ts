@@ -15,7 +15,7 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
-it('the end of a cluster takes the second machine of a name too, though its node is in no list any more', async () => {
+it('deleting a cluster also deletes a duplicate machine whose node is no longer listed', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-upkeep-'));
   onTestFinished(() => removeFolder(folder));
   const ref = aCloudRef();

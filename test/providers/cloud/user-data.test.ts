@@ -5,9 +5,9 @@ import { shellHost } from '../../support/hosts/shell-host.ts';
 const DROP_IN = 'etc/systemd/system/docker.service.d/10-skep.conf';
 
 it.each([
-  ['Docker 28 and newer join older managers', 'Docker version 28.5.2, build 9', true],
-  ['an older Docker stays as it is', 'Docker version 20.10.24, build 2', false],
-  ['a machine without Docker gets its settings with the engine', '', false],
+  ['the user data lets Docker 28 and later join older managers', 'Docker version 28.5.2, build 9', true],
+  ['the user data leaves an older Docker unchanged', 'Docker version 20.10.24, build 2', false],
+  ['the user data leaves the settings to the installation if there is no Docker', '', false],
 ])('%s', (_, version, isSet) => {
   const host = shellHost({
     getent: 'exit 2',

@@ -34,19 +34,19 @@ async function afterSilence(listAt: (ms: number) => string, silentAt: (ms: numbe
   return { hinted, asked, isNews: news.aborted };
 }
 
-describe('a machine that fell silent', () => {
-  it('has its cluster looked at as soon as the cloud calls it off, and the look under way end', async () => {
+describe('a machine that becomes unreachable', () => {
+  it('triggers a reconciliation and aborts the current observation as soon as the cloud reports it stopped', async () => {
     expect(await afterSilence(() => 'one is off')).toMatchObject({ hinted: [0], isNews: true });
     const later = await afterSilence((ms) => (ms < 2_500 ? 'all run' : 'one is off'));
     expect(later).toMatchObject({ hinted: [3_000], isNews: true });
   });
 
-  it('changes nothing while the cloud says that it runs, which is asked ever more rarely', async () => {
+  it('triggers nothing while the cloud reports it running, and the cloud is polled with backoff', async () => {
     const { hinted, asked, isNews } = await afterSilence(() => 'all run');
     expect([hinted, asked, isNews]).toEqual([[], [0, 1_000, 3_000, 7_000, 15_000], false]);
   });
 
-  it('is left to the look that knows of it already', async () => {
+  it('triggers nothing if the current observation has already detected it', async () => {
     const { watch, ref, clock, hinted, asked } = aWatch(() => 'one is off');
     watch.askSoon(ref.cluster, 'a' as MachineId, () => true);
     watch.follow(ref, 'one is off');
@@ -56,7 +56,7 @@ describe('a machine that fell silent', () => {
     expect([hinted, asked]).toEqual([[], [0]]);
   });
 
-  it('is noticed at once after another one that only answered late, and seconds after it did so itself', async () => {
+  it("is detected immediately after another machine's late response, and seconds after its own", async () => {
     const listAt = (ms: number): string => (ms < 2_000 ? 'all run' : 'one is off');
     const silentAfter = (first: string) => (ms: number) => (ms < 500 ? first : ms < 2_000 ? null : 'a');
     expect(await afterSilence(listAt, silentAfter('b'))).toMatchObject({ hinted: [2_000] });

@@ -6,7 +6,7 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 
 const { signal } = new AbortController();
 
-it('a host whose engine was killed while it was claimed is nobody’s, and can be claimed', async () => {
+it('a host whose engine was killed while it was being claimed is unowned, and can be claimed', async () => {
   let volume: object | null = { Name: 'skep-host', Labels: null };
   const call = async ({ method, body }: EngineCall): Promise<unknown> => {
     if (method === 'DELETE') volume = null;

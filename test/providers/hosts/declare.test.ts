@@ -39,13 +39,13 @@ function configOf(config: string, cwd: string): string | null | undefined {
   return place?.ssh.config;
 }
 
-it('a path for ssh is relative to its document, wherever skep was started', () => {
+it('an SSH path is relative to its spec, regardless of the working directory', () => {
   writeFileSync(join(dir, 'specs', 'ssh.conf'), '');
   for (const cwd of ['/', dir, join(dir, 'specs')])
     expect(configOf('../ssh.conf', cwd)).toBe(join(dir, 'specs', 'ssh.conf'));
 });
 
-it('a document that was written for the folder in which skep is started goes on working', () => {
+it('an SSH path that is relative to the working directory still works', () => {
   writeFileSync(join(dir, 'ssh.conf'), '');
   expect(configOf('ssh.conf', dir)).toBe(join(dir, 'ssh.conf'));
   expect(configOf('ssh.conf', '/')).toBe(join(dir, 'specs', 'team', 'ssh.conf'));
@@ -56,4 +56,4 @@ it.each([
   ['~/.ssh/other', join(homedir(), '.ssh/other')],
   ['%d/.ssh/other', '%d/.ssh/other'],
   ['none', 'none'],
-])('%s is what it says', (written, path) => expect(configOf(written, '/')).toBe(path));
+])('the SSH path %s is not resolved against the spec', (written, path) => expect(configOf(written, '/')).toBe(path));

@@ -11,7 +11,7 @@ const declaring = (version: string): ClusterDocument => ({
   path: 'demo.yaml',
 });
 
-it('28.5.10 is not the declared 28.5.1, though it begins with the same characters', async () => {
+it('the doctor does not match 28.5.10 to the declared 28.5.1, although they share a prefix', async () => {
   const info = (Name: string) => ({ Name, ServerVersion: '28.5.10', Swarm: { NodeID: '' } });
   const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const examine = createExamine({
@@ -27,7 +27,7 @@ it('28.5.10 is not the declared 28.5.1, though it begins with the same character
   expect(same).toMatchObject({ level: 'ok' });
 });
 
-it('gives no tick to a server without Docker while the installation check is still running', async () => {
+it('the doctor does not pass a server without Docker while the installation check is still running', async () => {
   const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const examine = createExamine({
     ...{ places, declare: createDeclare(places, '/') },

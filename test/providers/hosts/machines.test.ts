@@ -32,7 +32,7 @@ function machinesOn(call: (call: EngineCall) => Promise<unknown>) {
   });
 }
 
-it('a host that was moved to another swarm since the last look is not told to leave that', async () => {
+it('a host that moved to another swarm since the last observation is not made to leave it', async () => {
   const calls: string[] = [];
   const call = async ({ method, path }: EngineCall) => {
     calls.push(`${method} ${path}`);
@@ -44,7 +44,7 @@ it('a host that was moved to another swarm since the last look is not told to le
   expect(calls).toEqual(['GET /info']);
 });
 
-it('a host that is given back keeps what is on its disk: all that goes is its part in the swarm, and the claim', async () => {
+it('a released host keeps the data on its disk, and loses only its swarm membership and its claim', async () => {
   const calls: string[] = [];
   const call = async ({ method, path }: EngineCall) => {
     calls.push(`${method} ${path}`);
@@ -55,7 +55,7 @@ it('a host that is given back keeps what is on its disk: all that goes is its pa
   expect(calls).toEqual(['GET /info', 'POST /swarm/leave', 'DELETE /volumes/skep-host']);
 });
 
-it('a manager of some swarm that is locked since it started again is not taken, though nothing runs on it', async () => {
+it('a locked manager of another swarm is not claimed, although nothing runs on it', async () => {
   const calls: string[] = [];
   const Swarm = { NodeID: '', LocalNodeState: 'locked', ControlAvailable: false, Error: '' };
   const { resize } = machinesOn(async ({ method, path }) => {

@@ -20,7 +20,7 @@ const at = 'deploy@203.0.113.1:2222';
 const near = (bastion: string) =>
   Object.fromEntries(members.map(({ id, address }) => [`${bastion}>deploy@${address}:2222`, id]));
 
-it('a member that only has a name in the configuration of ssh is reached by that name', async () => {
+it('a member that is known only by an alias in the SSH configuration is reached by that alias', async () => {
   const found = await ways({
     ...{ [at]: 'm1', 'deploy@10.0.0.2:2222': 'm2', 'deploy@10.0.0.3:2222': 'm3' },
     'w1.internal': 'w1',
@@ -34,14 +34,14 @@ it('a member that only has a name in the configuration of ssh is reached by that
   ]);
 });
 
-it('members with private addresses are reached through each manager that leads there', async () => {
+it('members with private addresses are reached through each manager that can reach them', async () => {
   const found = await ways({ [at]: 'm1', m2: 'm2', m3: 'm3', ...near(at), ...near('m3') });
   expect(found.ssh.jump).toEqual([at, 'm3']);
   expect(found.hosts.map(({ trouble }) => trouble)).toEqual([null, null, null, null]);
   expect((await ways({ [at]: 'm1', ...near(at) })).ssh.jump).toBe(at);
 });
 
-it('a manager that leads nowhere is no bastion', async () => {
+it('a manager that reaches no member is not used as a bastion', async () => {
   const found = await ways({ [at]: 'm1' });
   expect([found.ssh.jump, found.hosts.filter(({ trouble }) => trouble === null).length]).toEqual([null, 1]);
 });

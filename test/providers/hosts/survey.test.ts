@@ -10,7 +10,7 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 it.each([
   ['connection-refused', 'names the ssh that has to work'],
   ['login-refused', 'leaves it to what ssh said'],
-] as const)('a first look that ends with %s %s', async (kind: UnreachableCause['kind'], _) => {
+] as const)('an initial survey that fails with %s %s', async (kind: UnreachableCause['kind'], _) => {
   const tunnels = {
     meet: async (way: SshTarget) => way,
     connect: () => Promise.reject(new NotReached('no', { kind })),
@@ -24,7 +24,7 @@ it.each([
   else expect(!seen.ok && seen.problem).toMatchObject({ detail: 'skep cannot inspect root@203.0.113.11: no' });
 });
 
-it('a first look waits for a server whose sshd takes 12 s to let people in', async () => {
+it('an initial survey waits for a server whose SSH login takes 12 s', async () => {
   const clock = createFakeClock(0);
   const tunnels = {
     meet: async (way: SshTarget) => way,

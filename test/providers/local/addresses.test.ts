@@ -4,25 +4,25 @@ import { parseNetwork } from '../../../src/model/cluster-spec/network.ts';
 import { freeSubnets } from '../../../src/providers/local/network.ts';
 
 describe('nextAddress', () => {
-  it('gives the lowest free one, from .10 up', () => {
+  it('returns the lowest free address, starting at .10', () => {
     expect(nextAddress('172.30.5.0/24', new Set())).toBe('172.30.5.10');
     expect(nextAddress('172.30.5.0/24', new Set(['172.30.5.10', '172.30.5.12']))).toBe('172.30.5.11');
   });
 
-  it('uses a small network too, and says when one is full', () => {
+  it('supports a small network, and reports a full one', () => {
     expect(nextAddress('10.0.0.0/29', new Set())).toBe('10.0.0.3');
     const all = new Set(['10.0.0.3', '10.0.0.4', '10.0.0.5', '10.0.0.6']);
     expect(nextAddress('10.0.0.0/29', all)).toBeNull();
   });
 
-  it('never gives the forwarder’s', () => {
+  it("never returns the forwarder's address", () => {
     expect(forwarderAddress('172.30.5.0/24')).toBe('172.30.5.2');
     expect(forwarderAddress('10.0.0.0/29')).toBe('10.0.0.2');
   });
 });
 
 describe('createReservations', () => {
-  it('keeps what was given away until a listing that began afterwards', () => {
+  it('keeps a reservation until a listing that started after it', () => {
     const reservations = createReservations();
     reservations.reserve('a');
     const early = reservations.begin();
@@ -35,7 +35,7 @@ describe('createReservations', () => {
 });
 
 describe('freeSubnets', () => {
-  it('takes the lowest /24 that overlaps with nothing', () => {
+  it('picks the lowest /24 that overlaps no other network', () => {
     expect(freeSubnets([])[0]).toBe('172.30.0.0/24');
     const taken = ['172.30.0.0/23', '172.30.2.128/25', '10.0.0.0/8'].flatMap((text) => parseNetwork(text) ?? []);
     expect(freeSubnets(taken)[0]).toBe('172.30.3.0/24');

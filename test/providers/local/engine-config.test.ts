@@ -33,7 +33,7 @@ describe("a machine's daemon.json", () => {
     };
   }
 
-  it('is in place before the engine starts for the first time, and stands on the machine', async () => {
+  it('is in place before the engine first starts, and is stored on the machine', async () => {
     const host = aHost({ engine: { config: CONFIG } });
     await host.make();
     expect(host.said()).toEqual([
@@ -46,14 +46,14 @@ describe("a machine's daemon.json", () => {
     expect(host.config()).toContain(JSON.stringify(CONFIG));
   });
 
-  it('is the one that the machine was made with, whatever the spec says when it is started again', async () => {
+  it('stays as it was at creation when the machine is restarted with a changed spec', async () => {
     const host = aHost({ engine: { config: { debug: true } } }, { [LABEL.config]: JSON.stringify(CONFIG) });
     await host.start();
     expect(host.config()).toContain(JSON.stringify(CONFIG));
     expect(host.said().at(-1)).toBe('POST /containers/demo-web-aaaa/start');
   });
 
-  it('is left to the image where the spec says nothing', async () => {
+  it('is left to the image if the spec has no engine config', async () => {
     const host = aHost(undefined);
     await host.make();
     await host.start();

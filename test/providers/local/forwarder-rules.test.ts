@@ -46,7 +46,7 @@ describe('the forwarder', () => {
     return { child, forwards, said: () => parseTargets(said.trim().split('\n').at(-1) ?? '') };
   }
 
-  it('sends new connections to the nodes that answer on that port, by turns, and follows them', async () => {
+  it('balances new connections round-robin across the nodes that respond on the port, and tracks changes', async () => {
     const { forwards, said } = start(['8080:80', '9090:81'], 'a b c', ' a:80 c:80 b:81 ');
     const every = (n: number): string => `-m statistic --mode nth --every ${n} --packet 0 `;
     await expect
@@ -57,14 +57,14 @@ describe('the forwarder', () => {
     expect(said()).toEqual(['a', 'b', 'c']);
   });
 
-  it('leaves out a node that is frozen, though its kernel still takes connections', async () => {
+  it('skips a frozen node, although its kernel still accepts connections', async () => {
     const { forwards } = start(['8080:80'], 'a b', ' a:80 b:80 ');
     await expect.poll(() => forwards()).toHaveLength(2);
     write('answering', ' a:80 b:80 a:frozen ');
     await expect.poll(() => forwards()).toEqual([expect.stringMatching(/ b:80$/)]);
   });
 
-  it('sends them to all where none answers, and to none that is no longer named', async () => {
+  it('uses all nodes if none responds, and never a node that was removed', async () => {
     const { child, forwards, said } = start(['8080:80'], 'a b', '');
     await expect.poll(() => said()).toEqual(['a', 'b']);
     expect(forwards()).toHaveLength(2);
@@ -74,7 +74,7 @@ describe('the forwarder', () => {
     expect(forwards().join()).toMatch(/ b:80$/);
   });
 
-  it('sends all to the first where the kernel cannot share', async () => {
+  it('sends all connections to the first node if the kernel cannot balance them', async () => {
     const { forwards, said } = start(['8080:80'], 'a b', '', false);
     await expect.poll(() => said()).toEqual(['a', 'b']);
     expect(forwards()[0]).toBe('20000 a:80');
@@ -87,13 +87,13 @@ describe('parseTargets', () => {
     ['forwards to: \n', []],
     ['cannot forward: iptables-restore: not found', null],
     ['', null],
-  ])('reads %j', (line, targets) => {
+  ])('parses %j', (line, targets) => {
     expect(parseTargets(line)).toEqual(targets);
   });
 });
 
 describe('tarOf', () => {
-  it('writes blocks whose checksums hold', () => {
+  it('writes blocks with valid checksums', () => {
     const tar = tarOf({ 'a/b': 'hello', c: 'x'.repeat(512) });
     expect(tar.length).toBe(512 * (2 + 2 + 2));
     expect(tar.subarray(0, 3).toString()).toBe('a/b');

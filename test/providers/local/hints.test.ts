@@ -4,7 +4,7 @@ import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { createEngineHints } from '../../../src/providers/local/hints.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
-it('follows machines by their label and networks by their name, since Docker tells no label of those', async () => {
+it("hints track machines by label and networks by name, because Docker's network events have no labels", async () => {
   const asked: EngineCall[] = [];
   const engine = {
     async stream(call: EngineCall) {
@@ -28,7 +28,7 @@ it('follows machines by their label and networks by their name, since Docker tel
   expect(asked).toHaveLength(2);
 });
 
-it('says that a machine is paused before it hints: a look under way would wait for its answer', async () => {
+it('a paused machine is marked before the hint is emitted, so that a running observation does not wait for it', async () => {
   const event = {
     Type: 'container',
     Action: 'pause',

@@ -22,7 +22,7 @@ describe.each(['ssh://ops@host', 'tcp://10.0.0.1:2375', 'unix:///no/such.sock'])
         failpoint: noFailpoint,
       });
 
-    it('every port of the local provider answers a problem', async () => {
+    it('every port of the local provider returns a problem', async () => {
       const provider = local();
       const detail = dockerHost.startsWith('unix:') ? 'ENOENT' : `DOCKER_HOST: ${dockerHost} is no unix:// socket`;
       for (const answer of [
@@ -40,7 +40,7 @@ describe.each(['ssh://ops@host', 'tcp://10.0.0.1:2375', 'unix:///no/such.sock'])
       await provider.close();
     });
 
-    it('simulated clusters are kept', async () => {
+    it('simulated clusters are still managed', async () => {
       const keeper = createKeeper();
       const provider = local();
       keeper.ports.providers.local = provider;

@@ -40,7 +40,7 @@ function aNode(loaded: string) {
 }
 
 describe('an image that is copied to a node', () => {
-  it('by digest is there afterwards, under its tag too', async () => {
+  it('by digest is present afterwards, also under its tag', async () => {
     const node = aNode(ID);
     expect(await node.missing(IMAGE)).toEqual([IMAGE]);
     await node.load(IMAGE);
@@ -48,13 +48,13 @@ describe('an image that is copied to a node', () => {
     expect(await node.missing('host:5000/app:2')).toEqual([]);
   });
 
-  it('by its name has it already', async () => {
+  it('by name needs no additional tag', async () => {
     const node = aNode('shop:1');
     await node.load('shop:1');
     expect(node.said()).toEqual([]);
   });
 
-  it('is not missing where the node pulled it by itself', async () => {
+  it('is not reported missing if the node pulled it', async () => {
     const node = aNode(ID);
     node.digests.push(`host:5000/app@${DIGEST}`);
     expect(await node.missing(IMAGE)).toEqual([]);

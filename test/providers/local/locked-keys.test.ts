@@ -19,14 +19,14 @@ const PLAIN = '-----BEGIN PRIVATE KEY-----\nkek-version: 0\n\nAAAA\n-----END PRI
 const refused = { kind: 'refused', detail: expect.stringContaining('skep recover demo --unlock-key-file FILE') };
 
 it.each([
-  ['begins anew from a plain key', PLAIN, { ok: true }],
-  ['begins anew from no locked one', PLAIN.replaceAll('PRIVATE', 'ENCRYPTED PRIVATE'), { problem: refused }],
+  ['is recovered from an unencrypted key', PLAIN, { ok: true }],
+  ['is not recovered from a locked key', PLAIN.replaceAll('PRIVATE', 'ENCRYPTED PRIVATE'), { problem: refused }],
   [
-    'begins anew from none that is locked in the older way',
+    'is not recovered from a key that is locked in the legacy format',
     PLAIN.replace('kek', 'Proc-Type: 4,ENCRYPTED\nkek'),
     { problem: refused },
   ],
-  ['is left to the engine where there is no key', null, { ok: true }],
+  ['is left to the engine if there is no key', null, { ok: true }],
 ])('a swarm %s', async (_, key, expected) => {
   const host = aHostEngine({
     'HEAD /': () => {

@@ -13,7 +13,7 @@ import { aSpec } from '../../support/planner/builders.ts';
 const cluster = 'demo' as ClusterName;
 
 describe('securityOptions', () => {
-  it('says systempaths=unconfined as the API wants it, and nothing about paths otherwise', async () => {
+  it('translates systempaths=unconfined for the API, and sets no paths otherwise', async () => {
     expect(await securityOptions(['seccomp=unconfined', 'systempaths=unconfined'])).toEqual({
       SecurityOpt: ['seccomp=unconfined'],
       MaskedPaths: [],
@@ -22,7 +22,7 @@ describe('securityOptions', () => {
     expect(await securityOptions(['apparmor=unconfined'])).toEqual({ SecurityOpt: ['apparmor=unconfined'] });
   });
 
-  it("takes a seccomp profile's file by its text, and throws when it cannot be read", async () => {
+  it('inlines a seccomp profile file, and throws if it cannot be read', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'skep-seccomp-'));
     writeFileSync(join(dir, 'p.json'), '{ "defaultAction": "SCMP_ACT_ALLOW" }');
     expect(await securityOptions([`seccomp=${dir}/p.json`])).toEqual({
@@ -44,12 +44,12 @@ describe('machineOptions', () => {
     return options.HostConfig as Readonly<Record<string, unknown>>;
   };
 
-  it("takes a privileged node out of the engine's user namespaces: it would be refused there", async () => {
+  it('disables user namespace remapping for a privileged node, which Docker would reject otherwise', async () => {
     expect(await made({})).toMatchObject({ Privileged: true, UsernsMode: 'host' });
     expect(await made({ privileged: false })).not.toHaveProperty('UsernsMode');
   });
 
-  it("leaves a privileged node's cgroup namespace to Docker, unless it is to have its own", async () => {
+  it("leaves a privileged node's cgroup namespace to Docker, unless a private one is requested", async () => {
     expect(await made({})).not.toHaveProperty('CgroupnsMode');
     expect(await made({ cgroup: 'private' })).toMatchObject({ CgroupnsMode: 'private' });
     expect(await made({ privileged: false })).toMatchObject({ CgroupnsMode: 'host' });
@@ -58,7 +58,7 @@ describe('machineOptions', () => {
 
 describe('isOurs', () => {
   const labels = labelsOf('me', cluster, 'machine');
-  it('asks for owner, cluster and kind', () => {
+  it('checks the owner, cluster and kind', () => {
     expect(isOurs(labels, 'me', cluster, 'machine')).toBe(true);
     expect(isOurs(labels, 'you', cluster)).toBe(false);
     expect(isOurs(labels, 'me', 'other' as ClusterName)).toBe(false);
@@ -93,7 +93,7 @@ describe('isRecentlyStarted', () => {
 });
 
 describe('parseEvent', () => {
-  it('names the cluster of a thing that has our label', () => {
+  it("returns the cluster of a resource with skep's label", () => {
     expect(parseEvent('{"Type":"container","Action":"die","Actor":{"Attributes":{"skep.cluster":"demo"}}}')).toBe(
       'demo',
     );
@@ -101,7 +101,7 @@ describe('parseEvent', () => {
     expect(parseEvent('')).toBeNull();
   });
 
-  it('knows the network of a cluster by its name: Docker tells none of its labels', () => {
+  it('identifies a cluster network by name, because Docker omits its labels', () => {
     const about = (name: string) =>
       `{"Type":"network","Action":"disconnect","Actor":{"Attributes":{"name":"${name}"}}}`;
     expect(parseEvent(about('skep-demo'))).toBe('demo');
@@ -110,7 +110,7 @@ describe('parseEvent', () => {
 });
 
 describe('socketPath', () => {
-  it('takes unix sockets only', () => {
+  it('accepts only Unix sockets', () => {
     expect(socketPath(undefined)).toBe('/var/run/docker.sock');
     expect(socketPath('unix:///run/user/1/docker.sock')).toBe('/run/user/1/docker.sock');
     expect(() => socketPath('tcp://10.0.0.1:2375')).toThrow('unix://');

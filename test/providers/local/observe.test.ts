@@ -62,8 +62,8 @@ async function look(
   return { view: must(view), asked, followed };
 }
 
-describe('a look at a local cluster', () => {
-  it('says of a paused node what ends that, and does not wait for its engine', async () => {
+describe('observing a local cluster', () => {
+  it('reports how to resume a paused node, and does not wait for its engine', async () => {
     const { view, asked } = await look([aContainer(NODE, { Labels: LABELS, State: 'paused' })]);
     expect(view.machines).toMatchObject([
       { isPaused: true, detail: `it is paused: run docker unpause ${NODE} to resume it` },
@@ -71,32 +71,32 @@ describe('a look at a local cluster', () => {
     expect(asked).toEqual([]);
   });
 
-  it('asks a node that came a moment ago only when nobody looks again later', async () => {
+  it('probes a newly started node only in a one-shot command', async () => {
     const young = [aContainer(NODE, { Labels: LABELS })];
     expect((await look(young)).view.machines).toMatchObject([{ engine: null, detail: 'it is starting' }]);
     expect((await look(young, [], { isHeard: false })).view.machines).toMatchObject([{ engine: { swarm: 'active' } }]);
   });
 
-  it('follows what people change inside the swarm', async () => {
+  it('reflects manual changes in the swarm', async () => {
     expect((await look([aContainer(NODE, { Labels: LABELS })])).followed).toEqual([NODE]);
   });
 
-  it('names the disk of a node that somebody removed', async () => {
+  it('reports the volume of a manually removed node', async () => {
     expect((await look([], [DISK])).view.leftDisks).toMatchObject([{ machine: NODE, pool: 'web', volume: 'disk1' }]);
     expect((await look([aContainer(NODE, { Labels: LABELS })], [DISK])).view.leftDisks).toBeUndefined();
   });
 
   it.each([
     ['still lists its container', [aContainer(NODE, { Labels: LABELS, State: 'removing' })]],
-    ['lists it no more', []],
-  ])('names that disk also while Docker removes the node and %s', async (_, containers) => {
+    ['no longer lists it', []],
+  ])('also reports that volume while Docker is removing the node and %s', async (_, containers) => {
     const { view } = await look(containers, [DISK], { unused: [] });
     expect(view.machines).toEqual([]);
     expect(view.leftDisks).toMatchObject([{ machine: NODE, volume: 'disk1', isUsed: true }]);
   });
 });
 
-it('the disk of a node that somebody removed is removed like the node itself', async () => {
+it('the volume of a manually removed node is removed like the node itself', async () => {
   const host = aHostEngine({
     'GET /containers/': () => {
       throw new EngineError(404, 'no such container');

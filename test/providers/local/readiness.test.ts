@@ -11,13 +11,13 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 const LISTENS = 'level=info msg="API listen on /var/run/docker.sock"\n';
 const more = 'level=info msg="memberlist: …"\n'.repeat(500);
 
-describe('an engine that has been started a moment ago', () => {
+describe('a newly started engine', () => {
   it.each([
-    ['once it says that it listens', 0, [LISTENS]],
-    ['once it says that in two parts', 0, [LISTENS.slice(0, 30), LISTENS.slice(30)]],
-    ['when it said that amid all the rest, before skep began to read', 0, [more + LISTENS + more]],
-    ['some seconds later where its log level leaves that out', 3_000, []],
-  ] as const)('is worth asking %s', async (_, afterMs, log) => {
+    ['once it logs that it is listening', 0, [LISTENS]],
+    ['if that log line arrives in two chunks', 0, [LISTENS.slice(0, 30), LISTENS.slice(30)]],
+    ['if it logged that among other lines before skep started reading', 0, [more + LISTENS + more]],
+    ['after a few seconds if its log level omits that line', 3_000, []],
+  ] as const)('is ready to be probed %s', async (_, afterMs, log) => {
     const clock = createFakeClock();
     const closed = new AbortController();
     const machine = 'demo-web-a1b2' as MachineId;

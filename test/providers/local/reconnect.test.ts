@@ -37,14 +37,14 @@ function aHost(row: ReturnType<typeof network>, containers: readonly ContainerRo
   });
 }
 
-describe('a network that somebody removed', () => {
-  it('is made again where its machines have their addresses', async () => {
+describe('a manually removed network', () => {
+  it('is recreated with the subnet of its machines', async () => {
     const { engine, changes } = aHost(network(0), [machine('demo-web-aaaa', '172.30.9.11')]);
     expect(must(await ensureNetwork(engine, 'me', ref, signal))).toBe('172.30.9.0/24');
     expect(changes[0]?.body).toMatchObject({ IPAM: { Config: [{ Subnet: '172.30.9.0/24' }] } });
   });
 
-  it('gets its machines back, running and stopped, each with its own address, and another forwarder', async () => {
+  it('has its running and stopped machines reconnected at their addresses, and gets a new forwarder', async () => {
     const stale = machine('demo-web-bbbb', '172.30.9.12', { State: 'exited', ...on('old') });
     const host = aHost(network(MADE_AT + 60), [machine('demo-web-aaaa', '172.30.9.11'), stale, forwarder]);
     must(await reconnect(host.engine, 'me', ref, signal));
@@ -60,10 +60,10 @@ describe('a network that somebody removed', () => {
   });
 
   it.each([
-    ['is on it', network(MADE_AT + 60), on('new')],
-    ['was cut off from a network that still stands', network(MADE_AT - 60), {}],
-    ["would be put on another owner's", network(MADE_AT + 60, 'you'), {}],
-  ])('leaves a machine alone that %s', async (_, row, over) => {
+    ['is already connected', network(MADE_AT + 60), on('new')],
+    ['was disconnected from a network that still exists', network(MADE_AT - 60), {}],
+    ["would join another owner's network", network(MADE_AT + 60, 'you'), {}],
+  ])('is not reconnected to a machine that %s', async (_, row, over) => {
     const host = aHost(row, [machine('demo-web-aaaa', '172.30.9.11', over)]);
     must(await reconnect(host.engine, 'me', ref, signal));
     expect(host.said()).toEqual([]);
@@ -81,13 +81,13 @@ describe('sharedInfrastructure', () => {
       ...over,
     });
 
-  it('calls a network that is missing under machines a difference, not a cluster without infrastructure', () => {
+  it('reports a missing network with existing machines as drift, not as absent infrastructure', () => {
     expect(view({}).state).toBe('absent');
     const { state, differences } = view({ containers: [machine('demo-web-aaaa', '172.30.9.11')] });
     expect([state, differences]).toEqual(['partial', ['the network is missing']]);
   });
 
-  it('names machines that are not on the network that was made anew', () => {
+  it('lists machines that are not connected to the recreated network', () => {
     const containers = [machine('demo-web-aaaa', '172.30.9.11'), machine('demo-web-bbbb', '172.30.9.12', on('new'))];
     const { state, differences } = view({ containers, networks: [network(MADE_AT + 60)] });
     expect([state, differences]).toEqual(['partial', ['demo-web-aaaa is not connected to the recreated network']]);

@@ -44,7 +44,7 @@ describe('createRecords', () => {
     throw new Died('killed');
   };
 
-  it('reads the newer of two revisions that a crash left, and tidies up at the next swap', async () => {
+  it('reads the newer of two revisions that a crash left, and cleans up at the next swap', async () => {
     const { volumes, open } = aWorld();
     await open().swap(cluster, null, record(1), signal);
     await expect(open(dying).swap(cluster, 1, record(2), signal)).rejects.toThrow('killed');
@@ -58,7 +58,7 @@ describe('createRecords', () => {
     expect([...volumes.keys()]).toEqual(['skep-demo-record-3']);
   });
 
-  it('shows none after a removal that was cut short, and begins anew over it', async () => {
+  it('returns no record after an interrupted removal, and can create a new one', async () => {
     const { volumes, open } = aWorld();
     await open().swap(cluster, null, record(1), signal);
     await expect(open(dying).swap(cluster, 1, null, signal)).rejects.toThrow('killed');
@@ -69,7 +69,7 @@ describe('createRecords', () => {
     expect(await open().read(cluster, signal)).toEqual({ ok: true, value: record(1, 5) });
   });
 
-  it('takes back what a writer wrote that was overtaken while it stood still', async () => {
+  it('rolls back the write of a paused writer that was overtaken', async () => {
     const { volumes, open } = aWorld();
     await open().swap(cluster, null, record(1), signal);
     const later = { ...[...volumes.values()][0], Name: 'skep-demo-record-3' } as LabelledVolume;
@@ -79,7 +79,7 @@ describe('createRecords', () => {
     expect(volumes.has('skep-demo-record-3')).toBe(true);
   });
 
-  it('names the owner as whom a skep in a moved folder goes on', async () => {
+  it('reports the --owner value to use after the directory was moved', async () => {
     const { open } = aWorld();
     await open().swap(cluster, null, record(1), signal);
     const moved = await open(noFailpoint, 'moved').swap(cluster, null, record(1), signal);
@@ -87,7 +87,7 @@ describe('createRecords', () => {
     expect(await open(noFailpoint, owner).read(cluster, signal)).toEqual({ ok: true, value: record(1) });
   });
 
-  it('is written over a volume that lost its labels when the engine was killed', async () => {
+  it('overwrites a volume that lost its labels when the engine was killed', async () => {
     const { volumes, open } = aWorld();
     await open().swap(cluster, null, record(1), signal);
     volumes.set('skep-demo-record-2', { Name: 'skep-demo-record-2', Labels: null } as unknown as LabelledVolume);

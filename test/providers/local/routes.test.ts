@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { networksIn } from '../../../src/providers/local/routes.ts';
 
-it('the networks behind the routes of a host are read, without the default route', () => {
+it('the routed networks of a host are parsed, without the default route', () => {
   const table = `Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT
 eth0\t00000000\t010011AC\t0003\t0\t0\t0\t00000000\t0\t0\t0
 br-1\t00001EAC\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0

@@ -38,13 +38,13 @@ const listed: readonly Request[] = [
 const isSame = (one: Request, row: Request): boolean =>
   one.file === row.file && one.method === row.method && row.path.endsWith(one.path);
 
-describe('the page of what cannot be compared', () => {
-  it('names each request that changes something in Docker, with each file that sends it', () => {
+describe('the list of unfenced writes', () => {
+  it('names each mutating Docker request and each file that sends it', () => {
     expect(sent.length).toBeGreaterThan(20);
     expect(sent.filter((one) => !listed.some((row) => isSame(one, row)))).toEqual([]);
   });
 
-  it('names no other', () => {
+  it('names no other request', () => {
     expect(listed.filter((row) => !sent.some((one) => isSame(one, row)))).toEqual([]);
   });
 });

@@ -14,16 +14,16 @@ describe('unmanagedResourcesOf', () => {
   const onNetwork = { NetworkSettings: { Networks: { 'skep-demo': { NetworkID: 'n' } } } };
 
   it.each([
-    ['a name that a machine of ours could bear', aContainer('demo-web-ab12')],
+    ['a name that a managed machine could have', aContainer('demo-web-ab12')],
     ["the forwarder's name", aContainer('skep-demo-forwarder')],
-    ["a place on the cluster's network", aContainer('guest', onNetwork)],
-  ])('names a container that has %s', (_, row) => {
+    ["a connection to the cluster's network", aContainer('guest', onNetwork)],
+  ])('reports a container that has %s', (_, row) => {
     expect(strangers({ containers: [row] })).toEqual([
       { what: `container ${row.Names[0]?.slice(1)}`, why: 'it has no label of skep' },
     ]);
   });
 
-  it("names another owner's things of the same cluster name, each once", () => {
+  it('reports each resource of another owner with the same cluster name once', () => {
     const row = aContainer('demo-web-ab12', { Labels: theirs, ...onNetwork });
     const networks = [aNetwork('skep-demo', { Labels: labelsOf('you', cluster, 'network') })];
     const volumes = [{ Name: 'v', Labels: labelsOf('you', cluster, 'disk') }];
@@ -35,7 +35,7 @@ describe('unmanagedResourcesOf', () => {
     ]);
   });
 
-  it('names nothing of ours, and nothing that has nothing to do with us', () => {
+  it('reports neither managed nor unrelated resources', () => {
     const containers = [aContainer('demo-web-ab12', { Labels: ours, ...onNetwork }), aContainer('demo-database')];
     expect(strangers({ containers })).toEqual([]);
   });

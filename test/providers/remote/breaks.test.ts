@@ -15,8 +15,8 @@ const WELL: EngineFacts = {
   aheadMs: 0,
 };
 
-describe('what a host says before its engine is changed', () => {
-  it('is read from words', () => {
+describe('parseFacts', () => {
+  it('parses the facts that a host reports before an engine upgrade', () => {
     const words = '1766300000 docker-ce:5:28.5.2-1~debian.12~bookworm 20.10.24+dfsg1 overlay2 false secret,other';
     expect(parseFacts(words, NOW)).toEqual({ ...WELL, encrypted: ['secret', 'other'] });
     expect(parseFacts('1766300000 docker.io:26.1.5+dfsg1-9 - - - ', NOW)).toMatchObject({
@@ -28,10 +28,10 @@ describe('what a host says before its engine is changed', () => {
   });
 });
 
-describe('what would break', () => {
+describe('findIncompatibility', () => {
   const said = (over: Partial<EngineFacts>): string | null => findIncompatibility({ ...WELL, ...over });
 
-  it('nothing, mostly', () => {
+  it('finds nothing on a typical host', () => {
     expect(said({})).toBeNull();
     expect(said({ runs: null, offered: null, driver: '-' })).toBeNull();
     expect(said({ encrypted: ['secret'] })).toBeNull();
@@ -47,7 +47,7 @@ describe('what would break', () => {
     [{ offered: '29.0.4', encrypted: ['secret'] }, 'cannot exchange traffic on the encrypted network secret'],
     [{ runs: '28.5.2', offered: '28.5.1' }, 'specify 28.5.2 or newer'],
     [{ aheadMs: -720_000 }, "the host's clock is 12 min behind that of skep"],
-  ] satisfies [Partial<EngineFacts>, string][])('%o', (over, why) => expect(said(over)).toContain(why));
+  ] satisfies [Partial<EngineFacts>, string][])('reports %o', (over, why) => expect(said(over)).toContain(why));
 
   it.each([
     { driver: 'devicemapper', offered: '24.0.9' },
@@ -57,5 +57,5 @@ describe('what would break', () => {
     { runs: '29.0.0', offered: '29.0.4', encrypted: ['secret'] },
     { runs: '29.1.3', offered: '29.1.3' },
     { aheadMs: 60_000 },
-  ] satisfies Partial<EngineFacts>[])('not by %o', (over) => expect(said(over)).toBeNull());
+  ] satisfies Partial<EngineFacts>[])('accepts %o', (over) => expect(said(over)).toBeNull());
 });

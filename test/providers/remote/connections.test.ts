@@ -9,7 +9,7 @@ import type { Tunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 
-it('a server without Docker is known as one, so that skep can found a swarm there', async () => {
+it('a server without Docker is recognized as such, so that skep can initialize a swarm on it', async () => {
   const cluster = 'demo' as ClusterName;
   const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   places.declare(cluster, aHostsSpec().spec.hosts as HostsBlock);

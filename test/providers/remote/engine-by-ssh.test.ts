@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { engineBySsh } from '../../../src/providers/remote/ssh/engine-by-ssh.ts';
 
-it('what a login shell prints is no answer of the engine', async () => {
+it('login shell output is not treated as an engine response', async () => {
   const said = `echo 'Welcome to 1.2'; printf 'here> skep 1.41\\nHTTP/1.1 200 OK'`;
   const run = () => spawn('sh', ['-c', said]);
   const stream = await engineBySsh([], { clock: systemClock, signal: new AbortController().signal, run });

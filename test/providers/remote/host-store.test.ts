@@ -14,7 +14,7 @@ import { removeFolder } from '../../support/remove-folder.ts';
 
 const DEMO = 'demo' as ClusterName;
 
-it('the next skep knows which member a host was, though it read the document first and no manager answers', async () => {
+it("a restarted controller knows a host's member ID, even if it read the spec first and no manager is reachable", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'skep-store-'));
   onTestFinished(() => removeFolder(directory));
   const open = () => {

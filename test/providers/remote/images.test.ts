@@ -83,12 +83,12 @@ function aServer(images: readonly Image[], containers: readonly object[] = []) {
   };
 }
 
-describe('images that services left on a server', () => {
+describe('unused service images on a server', () => {
   it.each<[string, Image, readonly object[]]>([
     ['has a tag', left('a', { RepoTags: ['app:v1'] }), []],
     ['was built there, so Docker cannot pull it again', left('a', { RepoDigests: [] }), []],
-    ['has a container, also a stopped one', left('a'), [{ ImageID: 'sha256:a', State: 'exited' }]],
-    ['is named by a container in another way', left('a'), [{ ImageID: 'sha256:x', Image: `app@${digest('a')}` }]],
+    ['has a container, even a stopped one', left('a'), [{ ImageID: 'sha256:a', State: 'exited' }]],
+    ['a container references by another name', left('a'), [{ ImageID: 'sha256:x', Image: `app@${digest('a')}` }]],
   ])('do not include one that %s', async (_, image, containers) => {
     const { look, calls } = aServer([image, left('b')], containers);
     expect(await look()).toEqual(['b 0']);
@@ -96,13 +96,13 @@ describe('images that services left on a server', () => {
   });
 
   it.each([
-    ['of Docker with its own store, to clients with an old API', ['<none>:<none>']],
-    ['of Docker with the store of containerd', [`app:v1@${digest('a')}`]],
-  ])('are known in the list %s', async (_, RepoTags) =>
+    ['of the classic image store, with an old API version', ['<none>:<none>']],
+    ['of the containerd image store', [`app:v1@${digest('a')}`]],
+  ])('are recognized in the image list %s', async (_, RepoTags) =>
     expect(await aServer([left('a', { RepoTags })]).look()).toEqual(['a 0']),
   );
 
-  it('are unused from when skep first sees them without a container', async () => {
+  it('count as unused from when skep first sees them without a container', async () => {
     const { look, there } = aServer([left('a')]);
     await look();
     there.images = [left('a'), left('b')];
@@ -113,7 +113,7 @@ describe('images that services left on a server', () => {
     expect(await look(1)).toEqual(['a 0', 'b 2']);
   });
 
-  it('are not looked at where the document does not let skep remove them', async () => {
+  it('are not listed if the spec does not allow removing them', async () => {
     const { look, calls } = aServer([left('a')]);
     await look();
     calls.length = 0;
@@ -122,7 +122,7 @@ describe('images that services left on a server', () => {
   });
 });
 
-it('volumes are measured only on a full disk, and a few times a day', async () => {
+it('volumes are measured only on a full disk, and only a few times a day', async () => {
   const { look, there, calls, told, cares } = aServer([]);
   const measured = () => calls.filter((call) => call.startsWith('GET /system/df')).length;
   there.used = 80;
@@ -137,14 +137,14 @@ it('volumes are measured only on a full disk, and a few times a day', async () =
   expect(measured()).toBe(2);
 });
 
-it('a disk that is too slow for that still gets rid of its images', async () => {
+it('images are still removed from a disk that is too slow to measure', async () => {
   const { look, there } = aServer([left('a')]);
   there.isSlow = true;
   expect(await look()).toEqual(['a 0']);
 });
 
 describe('removing images', () => {
-  it('names them by id, without force, and takes no other with them', async () => {
+  it('removes them by ID, without force and without pruning others', async () => {
     const { look, remove, deleted, calls, told, cares } = aServer([left('a'), left('b'), left('c')]);
     await look();
     expect(await remove('a', 'c')).toEqual({ ok: true, value: undefined });
@@ -155,7 +155,7 @@ describe('removing images', () => {
     expect(cares.diskOf(PROD, W1)).toBeUndefined();
   });
 
-  it('leaves one that got a container or a tag meanwhile', async () => {
+  it('skips an image that gained a container or a tag meanwhile', async () => {
     const { look, there, remove, deleted } = aServer([left('a'), left('b'), left('c')]);
     await look();
     there.images = [left('a'), left('b', { RepoTags: ['app:mine'] }), left('c')];
@@ -164,7 +164,7 @@ describe('removing images', () => {
     expect(deleted()).toEqual(['c']);
   });
 
-  it('goes on when Docker keeps one, and counts that one anew', async () => {
+  it("continues if Docker refuses to remove an image, and resets that image's age", async () => {
     const { look, there, remove, deleted, told } = aServer([left('a'), left('b')]);
     await look();
     there.refuses = (id) => (id === 'sha256:a' ? 409 : null);
@@ -174,7 +174,7 @@ describe('removing images', () => {
     expect(await look(1)).toEqual(['a 0']);
   });
 
-  it('says what failed otherwise, and looks again before the next try', async () => {
+  it('reports other failures, and lists the images again before retrying', async () => {
     const { look, there, remove, deleted, told, cares } = aServer([left('a'), left('b')]);
     await look();
     there.refuses = () => 500;
@@ -183,7 +183,7 @@ describe('removing images', () => {
   });
 });
 
-it('the disk of containerd counts where images lie there, and its volumes are on another one', async () => {
+it("containerd's disk is checked if it stores the images and the volumes are on another disk", async () => {
   const { look, there, calls, told, cares } = aServer([left('a')]);
   there.used = 99;
   there.apart = '\tdisk 100 50 50 /var/lib/containerd';
@@ -196,6 +196,6 @@ it('the disk of containerd counts where images lie there, and its volumes are on
   expect(calls.filter((call) => call.startsWith('GET /system/df'))).toEqual([]);
 });
 
-it('a server that names no other place has its images with the rest of its data', () => {
+it("images are assumed to be in Docker's data directory if the server reports no other location", () => {
   expect(parseDiskSpace('disk 102400 20 80  \tnow 1766448000 \t')).toEqual({ total: 102_400, free: 20_480 });
 });

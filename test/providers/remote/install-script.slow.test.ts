@@ -55,7 +55,7 @@ function upgrade(installed: string) {
   return { said: host.run(installScript('28.5.2', false)).out, calls: host.calls() };
 }
 
-it('an upgrade renews old lists of apt, and starts what people ran there with docker run', () => {
+it('an upgrade refreshes stale apt lists, and restarts standalone containers', () => {
   const { said, calls } = upgrade(OLD);
   expect(said).toBe('done');
   const [fetched, stopped, started, again] = [
@@ -68,7 +68,7 @@ it('an upgrade renews old lists of apt, and starts what people ran there with do
   expect(fetched).toBeGreaterThan(0);
 });
 
-it('packages are fetched before any node is drained', () => {
+it('packages are downloaded before any node is drained', () => {
   const host = serverWith(OLD);
   host.write('run/listed', `${NEW}\n`);
   const fetches = () => host.calls().filter((call) => call.includes('--download-only')).length;
@@ -76,7 +76,7 @@ it('packages are fetched before any node is drained', () => {
   expect([host.run(installScript('28.5.2', false)).out, fetches()]).toEqual(['done', 0]);
 });
 
-describe('trouble with apt is known before any node is drained', () => {
+describe('the apt check before any node is drained', () => {
   /** What the check says, and what an upgrade does all the same. */
   function troubled(change: (host: ReturnType<typeof serverWith>) => void) {
     const host = serverWith(OLD);
@@ -89,7 +89,7 @@ describe('trouble with apt is known before any node is drained', () => {
   const refusing = (words: string) =>
     SERVER['apt-get'].replace('case "$*" in\n', `case "$*" in\n  *download-only*) echo "E: ${words}"; exit 100 ;;\n`);
 
-  it('such as an installation that was interrupted, and the engine is not stopped for it', () => {
+  it('detects an interrupted installation, and does not stop the engine', () => {
     const words = 'dpkg was interrupted, you must manually run dpkg --configure -a';
     const { host, out } = troubled(({ command }) => command('apt-get', refusing(words)));
     expect(out).toBe(`no apt cannot install docker-ce=${NEW} docker-ce-cli=${NEW} containerd.io there: ${words}`);
@@ -100,13 +100,13 @@ describe('trouble with apt is known before any node is drained', () => {
     expect(host.calls()).not.toContain(STOP);
   });
 
-  it('such as packages of others that are half installed', () => {
+  it('detects other packages that are half-installed', () => {
     const dpkg = SERVER.dpkg.replace("'-l docker-ce')", "-l) echo 'iF  mysql-server  8' ;;\n  '-l docker-ce')");
     const { out } = troubled(({ command }) => command('dpkg', dpkg));
     expect(out).toBe('no packages are half installed there (mysql-server), and apt would fail: dpkg --configure -a');
   });
 
-  it('but not what an upgrade by skep left half done: the next one finishes that', () => {
+  it('accepts an interrupted upgrade by skep, which the next attempt finishes', () => {
     const { out } = troubled(({ command, write }) => {
       command('apt-get', refusing('dpkg was interrupted'));
       write('var/lib/docker/volumes/skep-unproven/_data/x', '');
@@ -114,7 +114,7 @@ describe('trouble with apt is known before any node is drained', () => {
     expect(out.split(' ')[0]).toBe('facts');
   });
 
-  it('and a lock of its lists is waited for, which apt itself does not do', () => {
+  it('waits for the lock on the package lists, which apt itself does not do', () => {
     const { out, host } = troubled(({ write, command }) => {
       command('sleep', '');
       write('run/locked', '1\n2\n3\n4\n5\n');
@@ -124,7 +124,7 @@ describe('trouble with apt is known before any node is drained', () => {
     expect(host.run(installScript('28.5.2', false)).out).toBe('done');
   });
 
-  it('and sources that cannot be read are named beside the version that is missing', () => {
+  it('reports unreadable sources along with the missing version', () => {
     const { out } = troubled((host) => {
       host.write('run/listed', `${OLD}\n`);
       host.command('apt-get', 'echo "W: Failed to fetch http://deb.example.com  Could not resolve"');
@@ -133,7 +133,7 @@ describe('trouble with apt is known before any node is drained', () => {
   });
 });
 
-it('the engine stops only when apt has all that it needs, and is kept off until its packages are there', () => {
+it('the engine is stopped only after all packages are downloaded, and stays stopped until they are installed', () => {
   const host = serverWith(OLD);
   host.write('run/listed', `${NEW}\n`);
   const conf = '/run/systemd/system/docker.service.d/skep-upgrade.conf';
@@ -147,7 +147,7 @@ it('the engine stops only when apt has all that it needs, and is kept off until 
   expect(host.has('run/systemd/system/docker.service.d/skep-upgrade.conf')).toBe(false);
 });
 
-it('docker.io is installed with its client, which is a package of its own from Debian 13 on', () => {
+it('docker.io is installed with its client, which is a separate package since Debian 13', () => {
   const version = '26.1.5+dfsg1-9';
   const host = serverWith('20.10.24+dfsg1-1');
   host.command('dpkg', SERVER.dpkg.replaceAll('docker-ce', 'docker.io'));
@@ -158,13 +158,13 @@ it('docker.io is installed with its client, which is a package of its own from D
   expect(fetched).toContain(`docker.io=${version} docker-cli`);
 });
 
-it('an engine that has the version already is not stopped', () => {
+it('an engine that already has the version is not stopped', () => {
   const { said, calls } = upgrade(NEW);
   expect(said).toBe('done');
   expect(calls).not.toContain('systemctl stop docker.socket docker.service');
 });
 
-it('packages of others are not removed for it, and that is known before the engine stops', () => {
+it('an upgrade that would remove other packages is refused before the engine stops', () => {
   const host = serverWith(OLD);
   host.write('run/listed', `${NEW}\n`);
   host.write('run/conflicts', 'Remv runc [1.1]\nInst containerd.io [1.7]\n');
@@ -174,7 +174,7 @@ it('packages of others are not removed for it, and that is known before the engi
   expect(host.calls()).not.toContain(STOP);
 });
 
-it('an installation that fails stops the engine again only after pauses that grow', () => {
+it('a failing installation stops the engine again only after an increasing backoff', () => {
   const host = serverWith(OLD);
   host.write('run/listed', `${NEW}\n`);
   host.write('run/broken', '');
@@ -190,7 +190,7 @@ it('an installation that fails stops the engine again only after pauses that gro
   expect(asked(0)).toBe('facts');
 });
 
-it('a Docker that does not run, and has containers wherever it keeps them, is not started', () => {
+it('a stopped Docker that has containers in any data directory is not started', () => {
   const host = shellHost(SERVER);
   host.write('run/installed', `${NEW}\n`);
   host.write('run/listed', `${NEW}\n`);
@@ -200,7 +200,7 @@ it('a Docker that does not run, and has containers wherever it keeps them, is no
   expect(host.calls()).not.toContain('systemctl start docker.service');
 });
 
-it('a new engine that does not start at first is started by the next attempt', () => {
+it('a new engine that fails to start is started by the next attempt', () => {
   const host = shellHost(SERVER);
   host.write('run/installed', '');
   host.write('run/listed', `${NEW}\n`);
@@ -214,7 +214,7 @@ it('a new engine that does not start at first is started by the next attempt', (
   expect(host.has(INSTALL_MARKER)).toBe(false);
 });
 
-describe("Docker's own repository", () => {
+describe("Docker's apt repository", () => {
   /** A new server without Docker, whose sources do not have the wanted version. */
   function bare(update: string) {
     const { dockerd: _, ...commands } = SERVER;
@@ -231,13 +231,13 @@ describe("Docker's own repository", () => {
   }
   const LIST = 'etc/apt/sources.list.d/docker.list';
 
-  it('is not added beside the one that is there, since two with different keys end all work of apt', () => {
+  it('is not added twice, because two entries with different keys break apt', () => {
     const host = bare('');
     host.command('apt-cache', 'echo " 500 https://download.docker.com/linux/debian trixie/stable amd64 Packages"');
     expect(host.run(installScript('28.5.2', true)).out).toContain('there is no Docker 28.5.2 for debian trixie');
     expect(host.has(LIST)).toBe(false);
   });
-  it('is added beside one that is switched off, as Ubuntu leaves it after a release upgrade', () => {
+  it('is added next to a disabled entry, as Ubuntu leaves after a release upgrade', () => {
     const host = bare('');
     host.write(
       'etc/apt/sources.list.d/docker.sources',
@@ -246,12 +246,12 @@ describe("Docker's own repository", () => {
     host.run(installScript('28.5.2', true));
     expect(host.has(LIST)).toBe(true);
   });
-  it('is not added on other systems, and they are told where they find it', () => {
+  it('is not added on other distributions, and the error points to instructions', () => {
     const host = bare('');
     host.write('etc/os-release', 'ID=raspbian\nVERSION_CODENAME=trixie\n');
     expect(host.run(installScript('28.5.2', true)).out).toContain('only on Debian and Ubuntu, not on raspbian');
   });
-  it('does not stay when apt cannot read it', () => {
+  it('is removed again if apt cannot read it', () => {
     const host = bare(`[ ! -e /${LIST} ] || { echo "E: no Release file"; exit 100; }`);
     expect(host.run(installScript('28.5.2', true)).out).toContain('it cannot read https://download.docker.com');
     expect(host.has(LIST)).toBe(false);

@@ -21,20 +21,20 @@ async function attempts(keys: readonly string[], seconds: number, open: (at: num
   return tried;
 }
 
-it('a host that does not answer is tried again after 3 s', async () =>
+it('an unreachable host is retried after 3 s', async () =>
   expect(await attempts(['w1'], 10, () => Promise.reject(new Error('No route to host')))).toEqual([0, 3, 6, 9]));
 
-it('a host that refuses is tried less and less often', async () =>
+it('a host that refuses the login is retried with backoff', async () =>
   expect(await attempts(['w1'], 300, () => refused('ops@w1'))).toEqual([0, 15, 45, 105, 165, 225, 285]));
 
-it('a server that closes each connection after it refused some is given the same time', async () =>
+it('a server that closes connections after refused logins gets the same backoff', async () =>
   expect(
     await attempts(['w1'], 100, (at) =>
       at === 0 ? refused('ops@w1') : Promise.reject(new Error('Connection closed by 10.0.0.1 port 22')),
     ),
   ).toEqual([0, 15, 45]));
 
-it('a bastion that refuses is asked by one host for all, and all go on when it lets that one in', async () => {
+it('a bastion that refuses the login is retried for one host only, and all hosts continue once that succeeds', async () => {
   const hosts = ['w1', 'w2', 'w3'];
   expect(await attempts(hosts, 30, () => refused('ops@bastion'))).toEqual([0, 0, 0, 15]);
   expect(await attempts(hosts, 30, (at) => (at === 0 ? refused('ops@bastion') : login()))).toEqual([

@@ -19,19 +19,24 @@ const saying = (over: Partial<Info['Swarm']>): Info => ({
 const peers = (...ids: readonly string[]) => ({ RemoteManagers: ids.map((NodeID) => ({ NodeID })) });
 
 it.each<[string, Partial<Info['Swarm']>, SurvivingSwarm, string]>([
-  ['believes in the old swarm, which has a leader again', { Cluster: { ID: 'swarm1' } }, GONE_ON, 'member'],
-  ['has no leader, and knows the one that went on', peers('id-m1', 'id-m2', 'id-m3'), GONE_ON, 'member'],
-  ['has no leader, while the swarm is silent', peers('id-m1', 'id-m2'), { members: null, known: ['id-m1'] }, 'member'],
-  ['is listed still, and out of raft', { ControlAvailable: false }, listed('unreachable'), 'member'],
-  ['came back into raft in time', { Cluster: { ID: 'swarm1' } }, listed('reachable'), 'free'],
-  ['was installed anew', { NodeID: '', LocalNodeState: 'inactive' }, GONE_ON, 'free'],
-  ['is in another swarm by now: nothing is ever done to it', { Cluster: { ID: 'swarm2' } }, GONE_ON, 'stranger'],
-  ['is in another one that has no leader', peers('id-x', 'id-m2'), GONE_ON, 'stranger'],
-])('a manager that was given up %s', (_, said, goneOn, is) => {
+  ['is still in the old swarm, which has a leader again', { Cluster: { ID: 'swarm1' } }, GONE_ON, 'member'],
+  ['has no leader, and has the survivor as a peer', peers('id-m1', 'id-m2', 'id-m3'), GONE_ON, 'member'],
+  [
+    'has no leader, while the swarm is unreachable',
+    peers('id-m1', 'id-m2'),
+    { members: null, known: ['id-m1'] },
+    'member',
+  ],
+  ['is still listed, but not in Raft', { ControlAvailable: false }, listed('unreachable'), 'member'],
+  ['rejoined Raft in time', { Cluster: { ID: 'swarm1' } }, listed('reachable'), 'free'],
+  ['was reinstalled', { NodeID: '', LocalNodeState: 'inactive' }, GONE_ON, 'free'],
+  ['is now in another swarm, and must not be changed', { Cluster: { ID: 'swarm2' } }, GONE_ON, 'stranger'],
+  ['is in another swarm that has no leader', peers('id-x', 'id-m2'), GONE_ON, 'stranger'],
+])('classifyReturnedManager classifies an abandoned manager that %s', (_, said, goneOn, is) => {
   expect(classifyReturnedManager(saying(said).Swarm, LOST, goneOn)).toBe(is);
 });
 
-it('a host that was moved to another swarm since the last look is not told to leave that', async () => {
+it('a host that moved to another swarm since the last observation is not made to leave it', async () => {
   const call = async () => ({ Swarm: { NodeID: 'elsewhere' } });
   const options = { places: createSshMachines(SPEC_INVENTORY_MESSAGES), connections: { to: () => ({ call }) } };
   const { left } = createLostHosts(options as unknown as Parameters<typeof createLostHosts>[0]);
@@ -42,7 +47,7 @@ it('a host that was moved to another swarm since the last look is not told to le
   expect([answer, told]).toMatchObject([{ problem: { kind: 'conflict' } }, []]);
 });
 
-it('a manager that was given up and answers after the look has its cluster looked at again, and a dead one has not', async () => {
+it('an abandoned manager that responds after the observation triggers a reconciliation, and a dead one does not', async () => {
   const clock = createFakeClock();
   const hinted: string[] = [];
   async function lookAt(answers: boolean): Promise<void> {

@@ -63,17 +63,17 @@ function aServer(say: () => string, ofW1?: string) {
   return { swarm, written, live, mend };
 }
 
-describe('an entry that skep is to put right', () => {
+describe('a forwarding entry under repair', () => {
   const LOST = 'entry 0 no-way 1-shop1';
 
-  it('is written when the task still needs it, and the table still lacks it', async () => {
+  it('is written if the task still needs it and it is still missing', async () => {
     const { live, mend, written } = aServer(() => LOST, 'data');
     await live(5_000);
     expect(await mend()).toMatchObject({ ok: true });
     expect(written).toEqual([expect.stringContaining('fdb replace 02:42:0a:00:01:03 dev vxlan0 dst 192.0.2.2 ')]);
   });
 
-  it("leads to the server's data path address", async () => {
+  it("points to the server's data path address", async () => {
     const { live, mend, written } = aServer(() => LOST, 'data 198.51.100.2');
     await live(5_000);
     expect(await mend()).toMatchObject({ ok: true });
@@ -81,7 +81,7 @@ describe('an entry that skep is to put right', () => {
   });
 
   it.each(['unknown ways not-root', 'data not-an-address'])(
-    'is not written when its server says "%s"',
+    'is not written if its server reports "%s"',
     async (said) => {
       const { live, mend, written } = aServer(() => LOST, said);
       await live(5_000);
@@ -94,9 +94,9 @@ describe('an entry that skep is to put right', () => {
   );
 
   it.each([
-    ['its task has ended', [], LOST],
+    ['its task has exited', [], LOST],
     ['a task on another server has its address now', [taskOn('w2')], LOST],
-    ['Docker has put it right itself', [taskOn('w1')], ''],
+    ['Docker has already repaired it', [taskOn('w1')], ''],
   ])('is not written when %s', async (_, tasks, said) => {
     const { live, mend, written, swarm } = aServer(() => said, 'data');
     await live(5_000);
@@ -106,8 +106,8 @@ describe('an entry that skep is to put right', () => {
   });
 });
 
-describe('a server that can tell nothing of its networks', () => {
-  it('is asked once when sudo refuses the user', async () => {
+describe('a server that cannot run network checks', () => {
+  it('is tried only once if sudo rejects the user', async () => {
     let times = 0;
     const { live } = aServer(() => {
       times += 1;
@@ -117,7 +117,7 @@ describe('a server that can tell nothing of its networks', () => {
     expect(times).toBe(1);
   });
 
-  it('is asked again otherwise: a program may be installed, or Docker may only have started', async () => {
+  it('is retried otherwise, because a tool may be installed or Docker may have just started', async () => {
     let times = 0;
     const { live } = aServer(() => {
       times += 1;

@@ -31,7 +31,7 @@ function setUp() {
   };
 }
 
-it('a cluster is looked at again as soon as a silent host answers, once, and nobody asks those that answer', async () => {
+it('a cluster is reconciled once as soon as an unreachable host responds, and reachable hosts are not polled', async () => {
   const { clock, asked, hinted, server, returns } = setUp();
   returns.await(PROD, [host('w1', true), host('w2', false)]);
   returns.await(PROD, [host('w1', true), host('w2', false)]);
@@ -42,7 +42,7 @@ it('a cluster is looked at again as soon as a silent host answers, once, and nob
   expect([asked.length, hinted]).toEqual([3, ['prod']]);
 });
 
-it('managers that were given up are asked more often: together they would be a second swarm', async () => {
+it('abandoned managers are polled more often, because together they could form a second swarm', async () => {
   const { clock, server, hinted, returns } = setUp();
   returns.await(PROD, [{ ...host('m2', true), isLost: true }]);
   await clock.step(60_000);

@@ -128,7 +128,7 @@ const readAnew = async (): Promise<number | null> => {
 };
 const inSwarm = (host: FakeHost): string | undefined => host.swarm.configs[0]?.Spec.Labels['skep.revision'];
 
-it('is written on while the only manager that there is is stopped to be read, and the swarm has it afterwards', async () => {
+it('the record can be written while the only manager is stopped for a backup, and reaches the swarm afterwards', async () => {
   const own = records();
   expect(await own.swap(CLUSTER, null, aNth(1), signal)).toMatchObject({ ok: true });
   for (const host of Object.values(hosts)) host.isUp = false;
@@ -140,7 +140,7 @@ it('is written on while the only manager that there is is stopped to be read, an
   expect(inSwarm(hosts.m2)).toBe('3');
 });
 
-it('is written without a leader though the first manager is lost, and counts more than what the swarm had before', async () => {
+it("the record can be written without a leader or the first manager, and supersedes the swarm's older copy", async () => {
   const own = records();
   await own.swap(CLUSTER, null, aNth(1), signal);
   hosts.m1.isUp = false;
@@ -152,7 +152,7 @@ it('is written without a leader though the first manager is lost, and counts mor
   expect(await readAnew()).toBe(2);
 });
 
-it('is not that of managers that the swarm went on without', async () => {
+it('the record is not read from managers that the swarm was recovered without', async () => {
   const own = records();
   await own.swap(CLUSTER, null, aNth(1), signal);
   const { m1, m2 } = hosts;
@@ -166,7 +166,7 @@ it('is not that of managers that the swarm went on without', async () => {
   expect([inSwarm(m1), inSwarm(m2)]).toEqual(['1', '3']);
 });
 
-it('is the one in the old swarm again, when that was given up whole and comes back first', async () => {
+it('the record is read from the old swarm again if that was abandoned entirely and returns first', async () => {
   const none: FakeSwarm = { id: '', configs: [], hasLeader: true };
   const worker = (): FakeHost => ({ isUp: true, swarm: none, volumes: new Map() });
   Object.assign(hosts, { w1: worker(), w2: worker() });
@@ -188,7 +188,7 @@ it('is the one in the old swarm again, when that was given up whole and comes ba
   expect(inSwarm(hosts.m1)).toBe('2');
 });
 
-it('is none that a copy has of a cluster that was released and adopted anew', async () => {
+it('the record is not read from a stale copy after the cluster was released and adopted again', async () => {
   const old = aNth(57, { firstReadyAt: 1 });
   await records().swap(CLUSTER, null, aNth(1), signal);
   const [copy] = hosts.m1.volumes.values();
@@ -197,7 +197,7 @@ it('is none that a copy has of a cluster that was released and adopted anew', as
   expect(await readAnew()).toBe(1);
 });
 
-it('is in the notes alone while the cluster has no machine yet', async () => {
+it('the record is stored only locally while the cluster has no machine', async () => {
   const own = records([]);
   const early = aNth(1, { spec: aSpec(), swarmId: null, firstReadyAt: null });
   expect(await own.swap(CLUSTER, null, early, signal)).toMatchObject({ ok: true });
@@ -208,7 +208,7 @@ it('is in the notes alone while the cluster has no machine yet', async () => {
   expect(await records([]).read(CLUSTER, signal)).toEqual({ ok: true, value: null });
 });
 
-it('is nowhere while no manager ever had Docker, and may be somewhere as long as one of them is silent', async () => {
+it('the record is absent if no manager ever had Docker, and unknown while one is unreachable', async () => {
   const none: FakeSwarm = { id: '', configs: [], hasLeader: true };
   for (const host of Object.values(hosts)) Object.assign(host, { swarm: none, isBare: true });
   expect(await records().read(CLUSTER, signal)).toEqual({ ok: true, value: null });
@@ -217,7 +217,7 @@ it('is nowhere while no manager ever had Docker, and may be somewhere as long as
   expect(await records().read(CLUSTER, signal)).toMatchObject({ ok: false });
 });
 
-it('may be somewhere while the notes on its hosts cannot be read', async () => {
+it('the record is unknown while the local state of its hosts is unreadable', async () => {
   const read = () => Promise.reject(new Error('the table does not answer'));
   const own = records([], createFakeClock(), { ...createDirectoryStore(directory), read, clusters: read });
   const troubled = { ok: false, problem: { kind: 'unreachable', detail: 'the table does not answer' } };
@@ -225,7 +225,7 @@ it('may be somewhere while the notes on its hosts cannot be read', async () => {
   expect(await own.list(signal)).toMatchObject(troubled);
 });
 
-it('takes an excluded host again at once when an operator says so', async () => {
+it('an excluded host is reused immediately when an operator requests it', async () => {
   const own = records();
   await own.swap(CLUSTER, null, aNth(1), signal);
   await own.exclude(CLUSTER, M1, signal);
@@ -236,7 +236,7 @@ it('takes an excluded host again at once when an operator says so', async () => 
   expect(benched()).toBe(false);
 });
 
-it('is removed with all its copies that can be reached, though the first manager is silent', async () => {
+it('the record is removed with all reachable copies, even if the first manager is unreachable', async () => {
   const own = records();
   await own.swap(CLUSTER, null, aNth(1), signal);
   hosts.m1.isUp = false;
@@ -244,7 +244,7 @@ it('is removed with all its copies that can be reached, though the first manager
   expect([hosts.m2.volumes.size, hosts.m3.volumes.size]).toEqual([0, 0]);
 });
 
-it('does not come back from a host that was silent when an operator gave the cluster back', async () => {
+it('the record is not restored from a host that was unreachable when the cluster was released', async () => {
   const running = records();
   await running.swap(CLUSTER, null, aNth(1), signal);
   hosts.m1.isUp = false;
@@ -255,7 +255,7 @@ it('does not come back from a host that was silent when an operator gave the clu
   expect(await running.list(signal)).toEqual({ ok: true, value: [] });
 });
 
-it('is listed though the hosts of another cluster say nothing, and nobody waits for those', async () => {
+it('the record is listed without waiting for the unreachable hosts of another cluster', async () => {
   await records().swap(CLUSTER, null, aNth(1), signal);
   const clock = createFakeClock();
   const listed = createRecordsReader(
@@ -271,7 +271,7 @@ it('is listed though the hosts of another cluster say nothing, and nobody waits 
   });
 });
 
-it('is noted by whoever reads it on another computer, so that commands there find the hosts', async () => {
+it('the record is cached when it is read on another computer, so that commands there find the hosts', async () => {
   await records().swap(CLUSTER, null, aNth(1), signal);
   const there = createDirectoryStore(join(directory, 'there'));
   await records([CLUSTER], createFakeClock(), there).read(CLUSTER, signal);
@@ -280,7 +280,7 @@ it('is noted by whoever reads it on another computer, so that commands there fin
   expect(places.of(CLUSTER).map(({ line }) => line.name)).toContain(M1);
 });
 
-it('that is not there yet does not make a swarm leaderless of which one manager is cut off', async () => {
+it('a missing record does not make a swarm with one partitioned manager appear leaderless', async () => {
   const told = async () => {
     const read = await records().read(CLUSTER, signal);
     return read.ok ? 'ok' : describeProblem(read.problem);
@@ -293,7 +293,7 @@ it('that is not there yet does not make a swarm leaderless of which one manager 
   expect(await told()).toMatch(/^the swarm has no leader/);
 });
 
-describe('in a folder that was copied to another computer', () => {
+describe('the record in a directory that was copied to another computer', () => {
   const copied = () => records([CLUSTER], createFakeClock(), createDirectoryStore(directory), 'copy');
   /** What skep tells when it reads the record there, and when it writes one. */
   async function told(): Promise<readonly string[]> {
@@ -305,10 +305,13 @@ describe('in a folder that was copied to another computer', () => {
   const kept = () => Object.values(hosts).map(({ volumes }) => [...volumes.keys()]);
 
   it.each<[string, () => void]>([
-    ['one manager is silent', () => Object.assign(hosts.m1, { isUp: false })],
-    ['all are silent', () => Object.values(hosts).forEach((host) => void Object.assign(host, { isUp: false }))],
-    ['no manager leads', () => Object.assign(hosts.m1.swarm, { hasLeader: false })],
-  ])('is the other owner’s, and nothing is to be removed, while %s', async (_, happens) => {
+    ['one manager is unreachable', () => Object.assign(hosts.m1, { isUp: false })],
+    [
+      'all managers are unreachable',
+      () => Object.values(hosts).forEach((host) => void Object.assign(host, { isUp: false })),
+    ],
+    ['there is no leader', () => Object.assign(hosts.m1.swarm, { hasLeader: false })],
+  ])("is reported as the other owner's, without advice to remove it, while %s", async (_, happens) => {
     await records().swap(CLUSTER, null, aNth(1), signal);
     const before = kept();
     happens();
@@ -320,7 +323,7 @@ describe('in a folder that was copied to another computer', () => {
   });
 });
 
-it('is in the way of another cluster, and is to be removed only from a server that is in no swarm', async () => {
+it('the record blocks another cluster, and removing it is advised only on a server that is in no swarm', async () => {
   await records().swap(CLUSTER, null, aNth(1), signal);
   const first = aNth(1, { owner: 'another', swarmId: null, firstReadyAt: null });
   const note = JSON.stringify({ hosts: [], record: { revision: 1, text: JSON.stringify(first) } });

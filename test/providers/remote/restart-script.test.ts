@@ -24,8 +24,8 @@ function aServer() {
   return { ...host, restart, restarts, boot, state: () => parseRestart(host.run(RESTART_STATE).out) };
 }
 
-describe('a server restarts', () => {
-  it('once for each name, and then its engine is tried and what people ran there is started', () => {
+describe('the reboot script', () => {
+  it('reboots once per request, then tests the engine and starts standalone containers', () => {
     const { restart, restarts, boot, state, calls } = aServer();
     expect(state()).toBeUndefined();
     expect([restart(), restarts(), state()]).toEqual(['asked', 1, { at: 7, is: 'asked' }]);
@@ -39,7 +39,7 @@ describe('a server restarts', () => {
     expect([restart(8), restarts()]).toEqual(['asked', 1]);
   });
 
-  it('and what was still to start since an earlier stop of its engine starts then', () => {
+  it('also starts containers that were still pending from an earlier engine stop', () => {
     const { restart, boot, write, calls } = aServer();
     write('run/skep-containers', 'proxy\n');
     restart();
@@ -53,7 +53,7 @@ describe('a server restarts', () => {
     ).toEqual(['docker start own1', 'docker start proxy']);
   });
 
-  it('again when it was told and did not', () => {
+  it('reboots again if the requested reboot did not happen', () => {
     const { restart, restarts } = aServer();
     expect([restart(), restart(), restarts()]).toEqual(['asked', 'asked', 2]);
   });
@@ -62,7 +62,7 @@ describe('a server restarts', () => {
     ['half', 'hostname\n', 'half installed'],
     ['enabled', 'disabled\n', 'does not start at boot'],
     ['../proc/812/comm', 'update-initramf\n', 'at work'],
-  ])('not while it would not come back: %s', (file, text, why) => {
+  ])('does not reboot a server that would not come back: %s', (file, text, why) => {
     const { restart, restarts, write, state, run } = aServer();
     write(`run/${file}`, text);
     expect(restart()).toContain(why);
@@ -71,7 +71,7 @@ describe('a server restarts', () => {
     expect([restart(), restarts(), state()]).toEqual(['asked', 1, { at: 7, is: 'asked' }]);
   });
 
-  it('and is not over while its engine starts no container', () => {
+  it('does not finish while the engine cannot start a container', () => {
     const { restart, restarts, boot, write, state, run } = aServer();
     restart();
     boot();

@@ -35,33 +35,34 @@ function chatty(shell = 'sh', after = "; echo Bye; printf '\\0'") {
     spawn(shell, ['-c', `echo Welcome; printf 'to w1 '; ${args.at(-1)}${after}`], { env });
 }
 
-it.each(['sudo: a password is required', 'sh: 1: exec: sudo: not found'])('%s: says who may be root', async (err) =>
-  expect(run({ err, code: 1 })).rejects.toThrow('or let this user run sudo without a password'),
+it.each(['sudo: a password is required', 'sh: 1: exec: sudo: not found'])(
+  'runScript explains how to grant root access after: %s',
+  async (err) => expect(run({ err, code: 1 })).rejects.toThrow('or let this user run sudo without a password'),
 );
 
-it('tells the last word of whatever else fails', async () =>
+it('runScript reports the last line of any other error', async () =>
   expect(run({ err: 'ssh: connect to host w1 port 22: Connection refused\n', code: 255 })).rejects.toThrow(
     'ssh: connect to host w1 port 22: Connection refused',
   ));
 
-it('tells that the user has no shell', async () =>
+it('runScript reports that the user has no shell', async () =>
   expect(run({ out: 'This account is not available.\n', code: 1 })).rejects.toThrow('skep needs a shell on the host'));
 
 const has = (shell: string): boolean => ['/bin', '/usr/bin'].some((at) => existsSync(`${at}/${shell}`));
 
-describe.each(['sh', 'bash', 'fish', 'tcsh'].filter(has))('what a login shell prints (%s)', (shell) => {
+describe.each(['sh', 'bash', 'fish', 'tcsh'].filter(has))('login shell output (%s)', (shell) => {
   const read = async (script: string): Promise<Buffer> =>
     buffer(await readScript({ ...wish, script }, systemClock, signal, chatty(shell)));
 
-  it('never gets into data, whatever the data is', async () => {
+  it('never gets into the output data, whatever that contains', async () => {
     expect(await read(`printf 'a\\0b\\377\\n\\n'`)).toEqual(Buffer.from('a\0b\xff\n\n', 'latin1'));
     expect(await read('true')).toEqual(Buffer.alloc(0));
     expect((await read('head -c 3000000 /dev/zero')).equals(Buffer.alloc(3_000_000))).toBe(true);
   });
-  it('is not the answer of a script', async () => {
+  it("is not treated as the script's output", async () => {
     expect(await runScript({ ...wish, script: 'echo one; echo two' }, systemClock, signal, chatty(shell))).toBe('two');
   });
-  it('does not reach the data that a script gets', async () => {
+  it("does not get into the script's input", async () => {
     const data = Buffer.from([...Array(70_000).keys()]);
     const script = `[ "$(cksum)" = "$(printf '${'\\1\\2\\3'.repeat(2)}' | cksum)" ] && echo "it's\nwhole"`;
     const input = Readable.from([Buffer.from([1, 2, 3]), Buffer.from([1, 2, 3])]);
@@ -71,7 +72,7 @@ describe.each(['sh', 'bash', 'fish', 'tcsh'].filter(has))('what a login shell pr
   });
 });
 
-it('data is whole for a reader who takes it only after ssh has ended', async () => {
+it('output data is complete for a reader that starts after ssh has exited', async () => {
   // As tar writes. What is behind the last block waits until the first one is read.
   const script = 'for i in 1 2; do head -c 10240 /dev/zero; sleep 0.1; done';
   const data = await readScript({ ...wish, script }, systemClock, signal, chatty());
@@ -79,7 +80,7 @@ it('data is whole for a reader who takes it only after ssh has ended', async () 
   expect(await buffer(data)).toHaveLength(20_480);
 });
 
-it('data that was cut off is no data, also when ssh says that all went well', async () => {
+it('truncated output data is rejected, even if ssh exits successfully', async () => {
   const cutting = (_: string, args: string[]): ChildProcess => chatty()(_, [`${args.at(-1)} | head -c 1000`]);
   const script = 'head -c 5000 /dev/zero';
   const data = await readScript({ ...wish, script }, systemClock, signal, cutting);
@@ -87,7 +88,7 @@ it('data that was cut off is no data, also when ssh says that all went well', as
   await expect(runScript({ ...wish, script }, systemClock, signal, cutting)).rejects.toThrow('cut off');
 });
 
-it('a script that fails is told by its last word, and its output is no data', async () => {
+it('a failed script is reported with its last line, and its output data is rejected', async () => {
   const script = 'echo half; echo "no room" >&2; exit 3';
   await expect(runScript({ ...wish, script }, systemClock, signal, chatty('sh', ''))).rejects.toThrow('no room');
 });

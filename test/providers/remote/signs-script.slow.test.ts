@@ -95,7 +95,7 @@ const TIMER = { apt: 'apt-daily-upgrade.timer\n' };
 const UNATTENDED = 'APT::Periodic::Unattended-Upgrade "1";\n';
 
 it.each(Object.keys(SYSTEMS) as System[])(
-  'a server with %s shows nothing while it is well, and needs a restart for a newer kernel; a look changes nothing there',
+  'a healthy server with %s reports no conditions, needs a reboot for a newer kernel, and is not modified by the check',
   (system) => {
     const { look, calls, write } = server(system);
     write('boot/vmlinuz-9.9.9-1-cloud-other', '');
@@ -111,14 +111,14 @@ it.each(Object.keys(SYSTEMS) as System[])(
   },
 );
 
-it('a server whose kernel comes from elsewhere needs no restart for one that is installed', () => {
+it('a server that boots an external kernel needs no reboot for an installed one', () => {
   const { look, write, command } = server('Debian 12');
   write(`boot/vmlinuz-${SYSTEMS['Debian 12'].newer}`, '');
   command('uname', 'echo 6.9.3-x86_64-linode164');
   expect(look()).toEqual([]);
 });
 
-it('a server whose disk asks for a passphrase at boot says so, and none whose disks open by themselves', () => {
+it('a disk that needs a passphrase at boot is reported, and disks that unlock automatically are not', () => {
   const { look, write } = server('Debian 12');
   write('etc/crypttab', '# all\nswap /dev/sdb2 /dev/urandom swap\ndata /dev/sdb1 none luks,tpm2-device=auto\n');
   expect(look()).toEqual([]);
@@ -128,7 +128,7 @@ it('a server whose disk asks for a passphrase at boot says so, and none whose di
   ]);
 });
 
-it('a server whose disk is opened by Clevis, with the line of a disk that asks, restarts without anybody', () => {
+it('a disk that Clevis unlocks does not block a reboot, although its crypttab entry asks for a passphrase', () => {
   const { look, write, command } = server('Debian 12');
   command('findfs', 'echo /dev/sdb1');
   command('clevis', `[ "$*" != 'luks list -d /dev/sdb1' ] || echo "1: tang '{}'"`);
@@ -140,10 +140,10 @@ it('a server whose disk is opened by Clevis, with the line of a disk that asks, 
   ]);
 });
 
-describe('packages of Debian and Ubuntu', () => {
+describe('on Debian and Ubuntu, the host check', () => {
   const system = 'Ubuntu 24.04';
 
-  it('that wait for a restart are named', () => {
+  it('lists the packages that need a reboot', () => {
     const { look, write } = server(system);
     write('run/reboot-required', '*** System restart required ***\n');
     write('run/reboot-required.pkgs', 'libc6\nlinux-image-6.1.0-31-amd64\nlibc6\n');
@@ -152,7 +152,7 @@ describe('packages of Debian and Ubuntu', () => {
     ]);
   });
 
-  it('that are updates for security wait, unless something installs them', () => {
+  it('reports pending security updates, unless they are installed automatically', () => {
     const { look, write } = server(system);
     write(
       'run/waiting',
@@ -167,7 +167,7 @@ Conf libssl3 (3.0.15 Debian-Security:12/stable-security [amd64])\n`,
     expect(look()).toEqual([]);
   });
 
-  it('wait too where all of that is switched off', () => {
+  it('also reports them if periodic apt jobs are disabled', () => {
     const { look, write } = server(system);
     write('run/waiting', 'Inst libssl3 [3.0.14] (3.0.15 Debian-Security:12/stable-security [amd64])\n');
     write('etc/apt/apt.conf.d/20auto-upgrades', `${UNATTENDED}APT::Periodic::Enable "0";\n`);
@@ -175,7 +175,7 @@ Conf libssl3 (3.0.15 Debian-Security:12/stable-security [amd64])\n`,
     expect(look()).toEqual([{ sign: 'UpdatesWait', what: '1', system: 'apt' }]);
   });
 
-  it('restart the server by themselves only where they are installed by themselves, and not after the cure', async () => {
+  it('reports automatic reboots only if updates are installed automatically, and not after the remediation', async () => {
     const { look, write, run } = server(system);
     write(
       'etc/apt/apt.conf.d/50unattended-upgrades',
@@ -190,7 +190,7 @@ Conf libssl3 (3.0.15 Debian-Security:12/stable-security [amd64])\n`,
     expect(look()).toEqual([]);
   });
 
-  it('restart Docker by themselves, where its packages are those of the system and not held', async () => {
+  it("reports automatic Docker restarts if Docker's packages come from the distribution and are not held", async () => {
     const { look, write, run } = server(system);
     write('etc/apt/apt.conf.d/20auto-upgrades', UNATTENDED);
     write('etc/timers', TIMER.apt);
@@ -202,7 +202,7 @@ Conf libssl3 (3.0.15 Debian-Security:12/stable-security [amd64])\n`,
   });
 });
 
-describe('packages of Rocky and Fedora', () => {
+describe('on Rocky and Fedora, the host check', () => {
   const NEEDED = `Core libraries or services have been updated since boot-up:
   * glibc
   * kernel-core
@@ -210,7 +210,7 @@ describe('packages of Rocky and Fedora', () => {
 Reboot is required to fully utilize these updates.
 More information: https://access.redhat.com/solutions/27943\n`;
 
-  it('that wait for a restart are named', () => {
+  it('lists the packages that need a reboot', () => {
     const { look, write } = server('Rocky 9');
     write('run/restarting', `1\n${NEEDED}`);
     expect(look()).toEqual([{ sign: 'RebootNeeded', what: 'glibc kernel-core', since: 1_765_000_000_000 }]);
@@ -219,13 +219,13 @@ More information: https://access.redhat.com/solutions/27943\n`;
   it.each([
     ['the command is missing', '1\nNo such command: needs-restarting. Please use /usr/bin/dnf --help\n'],
     ['a mirror is dead', '1\nError: Failed to download metadata for repo\n'],
-  ])('need no restart when %s', (_, said) => {
+  ])('reports no reboot when %s', (_, said) => {
     const { look, write } = server('Rocky 9');
     write('run/restarting', said);
     expect(look()).toEqual([]);
   });
 
-  it('that are updates for security wait, unless something installs them, which may also restart the server', async () => {
+  it('reports pending security updates unless they are installed automatically, and reports automatic reboots', async () => {
     const { look, write, run } = server('Fedora');
     write('run/waiting', '100\n\nkernel.x86_64   6.13.4-200.fc41   updates\nopenssl.x86_64  1:3.2.4-1.fc41  updates\n');
     expect(look()).toEqual([{ sign: 'UpdatesWait', what: '2', system: 'dnf' }]);
@@ -238,15 +238,15 @@ More information: https://access.redhat.com/solutions/27943\n`;
   });
 });
 
-describe('a sick server shows', () => {
-  it('no file system that can only be read, where df names another mount of the same disk', () => {
+describe('an unhealthy server reports', () => {
+  it('no read-only file system if df shows another mount of the same disk', () => {
     const { look, write, command } = server('Debian 12');
     command('df', 'echo; echo "/dev/sda1 102624184 9000000 93000000 9% /mnt/copy"');
     write('proc/mounts', '/dev/sda1 / ext4 rw,relatime 0 0\n/dev/sda1 /mnt/copy ext4 ro,relatime 0 0\n');
     expect(look()).toEqual([]);
   });
 
-  it('all that is wrong there at once, with commands that work', async () => {
+  it('all its conditions at once, with commands that work', async () => {
     const { look, write, command, run, calls } = server('Debian 12');
     command(
       'df',
@@ -273,7 +273,7 @@ describe('a sick server shows', () => {
     expect(calls()).toContain('systemctl status srv.mount');
   });
 
-  it('a full disk of containerd, where a new Docker 29 keeps images, and not where an older one left it', () => {
+  it('a full containerd disk if a fresh Docker 29 stores images there, but not after an upgrade from an older version', () => {
     const { look, write, command } = server('Debian 12');
     write('etc/containerd/config.toml', "version = 3\nroot = '/var/images'\n");
     write('var/images/there', '');
@@ -292,7 +292,7 @@ esac`,
     expect(look()).toEqual([]);
   });
 
-  it('containers that do not start again since skep stopped the engine, once a drain no longer explains it', async () => {
+  it('containers that have not restarted since skep stopped the engine, once the node is no longer drained', async () => {
     const { look, write, run, command, calls } = server('Debian 12');
     command('docker', `[ "$1" != inspect ] || echo /proxy`);
     write('run/skep-containers', 'c0ffee\n');
@@ -306,7 +306,7 @@ esac`,
     expect(calls()).toContain('docker start proxy');
   });
 
-  it('no errors of other disks, and none of a task at its own limit of memory', () => {
+  it('neither errors of other disks nor a task that hit its own memory limit', () => {
     const { look, write } = server('Debian 12');
     write(
       'run/kernel-log',
@@ -318,7 +318,7 @@ esac`,
     expect(look()).toEqual([{ sign: 'DiskFails', what: 'sda' }]);
   });
 
-  it('a certificate that Docker did not renew in the last tenth of its life', () => {
+  it('a certificate that Docker has not renewed in the last tenth of its lifetime', () => {
     const { write, run } = server('Debian 12');
     const made = execFileSync(
       'openssl',

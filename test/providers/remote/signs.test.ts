@@ -40,7 +40,7 @@ function aServer(...answers: readonly (string | Error)[]) {
   };
 }
 
-it('a look waits for no answer, and a new answer asks for another look', async () => {
+it('an observation does not wait for host checks, and a new result triggers a reconciliation', async () => {
   const { look, hints, asked } = aServer('restarts apt 02:00\t');
   expect(await look()).toEqual([]);
   expect(hints).toEqual(['prod']);
@@ -50,7 +50,7 @@ it('a look waits for no answer, and a new answer asks for another look', async (
   expect([asked.length, hints.length]).toEqual([2, 1]);
 });
 
-it('a sign ends with the next answer, and stays while the server does not answer', async () => {
+it('a host condition clears with the next result, and persists while the server is unreachable', async () => {
   const { look } = aServer('restarts apt 02:00\t', new Error('Connection refused'), '');
   await look();
   expect(await look(15)).toEqual(['RebootsByItself']);
@@ -58,7 +58,7 @@ it('a sign ends with the next answer, and stays while the server does not answer
   expect(await look(1)).toEqual([]);
 });
 
-it('a server that shows something is asked again after five minutes, and any server after a retry', async () => {
+it('a server with a condition is checked again after five minutes, and any server after a retry', async () => {
   const { look, asked } = aServer('restarts apt 02:00\t', '');
   await look();
   expect([await look(4), asked.length]).toEqual([['RebootsByItself'], 1]);
@@ -67,28 +67,28 @@ it('a server that shows something is asked again after five minutes, and any ser
   expect([await look(1, true), asked.length]).toEqual([[], 3]);
 });
 
-it('little memory counts when it is little twice', async () => {
+it('low memory is reported only after two checks', async () => {
   const { look } = aServer('memory 100 3\t', 'memory 100 2\t');
   await look();
   expect(await look(15)).toEqual([]);
   expect(await look(1)).toEqual(['MemoryLow']);
 });
 
-it('a user who may not be root is asked for sudo once, and sees what a user sees', async () => {
+it('a user without root access tries sudo once, and then runs the unprivileged checks', async () => {
   const { look, asked } = aServer(new NeedsRoot('a password is required'), 'restarts apt 02:00\t');
   await look();
   expect(await look(15)).toEqual(['RebootsByItself']);
   expect(asked).toEqual(['root', 'user', 'user']);
 });
 
-it('a command that looks once asks nothing', async () => {
+it('a one-shot command runs no host checks', async () => {
   const { look, asked, nobodyListens } = aServer('restarts apt 02:00\t');
   nobodyListens();
   await look();
   expect(asked).toEqual([]);
 });
 
-it('reports every check as skipped when the script fails, and tries again after five minutes', async () => {
+it('every check is reported as skipped when the script fails, and is retried after five minutes', async () => {
   const { look, skipped, hints } = aServer(new Error('no answer within 120 s'), 'unknown certificate not-root\t');
   await look();
   expect([skipped(), hints]).toEqual([expect.arrayContaining(['disk no-result', 'clock no-result']), ['prod']]);

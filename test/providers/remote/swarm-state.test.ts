@@ -24,7 +24,7 @@ function aBackup(): Readable {
   return Readable.from([execFileSync('tar', ['-cf', '-', '-C', dir, 'swarm'])]);
 }
 
-it('a backup goes beside swarm state that was set aside, which may be the last of its swarm', async () => {
+it('restoring a backup keeps swarm state that was set aside, which may be the last copy', async () => {
   const host = shellHost({
     systemctl: 'case "$*" in *LoadState*) echo loaded ;; *ActiveState*) echo inactive ;; esac',
   });

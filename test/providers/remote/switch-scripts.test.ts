@@ -16,7 +16,7 @@ case $1 in ps) printf 'own1 \\ntask1 t1\\n' ;; esac`,
 };
 const STOP = { isForGood: false, why: 'a backup', setsAside: false };
 
-it('what people started with docker run stops with the engine, and starts with it again', () => {
+it('standalone containers stop and start with the engine', () => {
   const host = shellHost(ENGINE);
   host.write('run/on', '');
   expect(host.run(stopScript(STOP))).toMatchObject({ status: 0 });
@@ -29,7 +29,7 @@ it('what people started with docker run stops with the engine, and starts with i
   expect(host.has('run/skep-containers')).toBe(false);
 });
 
-it('what cannot start while the node is drained starts when it is active, and nothing else stands in the list', () => {
+it('a container that cannot start on a drained node starts once the node is active, and only it stays pending', () => {
   const host = shellHost({
     ...ENGINE,
     sleep: '',
@@ -49,7 +49,7 @@ esac`,
   expect(host.has('run/skep-containers')).toBe(false);
 });
 
-it('swarm state that an interrupted attempt has set aside does not hold up the next one', () => {
+it('swarm state that an interrupted attempt set aside does not block the next attempt', () => {
   const host = shellHost(ENGINE);
   host.write('run/on', '');
   host.write('run/stuck', '');

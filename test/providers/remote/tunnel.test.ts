@@ -45,18 +45,18 @@ function saying({ out = '', err = '', code }: { out?: string; err?: string; code
   return { open, killed };
 }
 
-describe('arguments of ssh', () => {
-  it('a name in the line goes before the one for all', () => {
+describe('the ssh arguments', () => {
+  it('prefer the user name of the host entry to the default', () => {
     expect(greetingArgs(way, how)).toContain('ops');
     expect(greetingArgs({ ...way, ssh: 'me@w1:2222' }, how).join(' ')).toContain('-l me -p 2222 -- w1');
   });
-  it('no ssh outlives skep, whatever the operator has configured', () =>
+  it("let no ssh process outlive skep, regardless of the operator's configuration", () =>
     expect(greetingArgs(way, how)).toContain('ControlPersist=no'));
-  it('a bastion carries the connection, and no shell takes a name for more', () =>
+  it('route the connection through a bastion, and are safe from shell injection', () =>
     expect(greetingArgs(way, { ...how, via: "/it's/50%" })).toContainEqual(
       expect.stringMatching(/^ProxyCommand=ssh -W '\[%h\]:%p' .*'ControlPath=\/it'\\''s\/50%%'/),
     ));
-  it('a key in the document is the only one that counts', () => {
+  it('accept only the host key in the spec, if there is one', () => {
     const args = greetingArgs(way, { ...how, known: '/s.key' }).join(' ');
     expect(args).toContain('StrictHostKeyChecking=yes -o UserKnownHostsFile=/s.key -o GlobalKnownHostsFile=/dev/null');
     expect(greetingArgs(way, how)).toContain('StrictHostKeyChecking=accept-new');
@@ -65,17 +65,17 @@ describe('arguments of ssh', () => {
   });
 });
 
-it('an operator is told the ssh that skep uses', () => {
+it('the ssh command that is shown to the operator matches the one that skep uses', () => {
   const jump = { ...options, identityFile: 'key', jump: 'me@b' };
   expect(sshCommandLine({ ...way, ssh: 'w1:2222', options: jump })).toBe('ssh -i key -J me@b -p 2222 ops@w1');
 });
 
-describe('what a host says about its engine', () => {
+describe('the engine probe', () => {
   const greeting = (host: ReturnType<typeof shellHost>): string =>
     host.run(greetingArgs(way, how).at(-1) ?? '', { SSH_CONNECTION: '10.0.0.1 5 10.0.0.21 22', LOGNAME: 'ops' }).out;
 
-  it('there is none', () => expect(greeting(shellHost({}))).toBe('skep bare 10.0.0.21 ops'));
-  it('it does not run: it kept containers there, or its settings say where', () => {
+  it('reports that Docker is not installed', () => expect(greeting(shellHost({}))).toBe('skep bare 10.0.0.21 ops'));
+  it('reports a stopped Docker if it has containers in the default or the configured data directory', () => {
     const containers = shellHost({});
     containers.write('var/lib/docker/containers/one/config', '');
     expect(greeting(containers)).toBe('skep none 10.0.0.21 ops');
@@ -84,7 +84,7 @@ describe('what a host says about its engine', () => {
     settings.write('etc/docker/daemon.json', '{"data-root": "/data"}');
     expect(greeting(settings)).toBe('skep none 10.0.0.21 ops');
   });
-  it('an installation that was cut off is none yet, also when its engine did not start', () => {
+  it('treats an interrupted installation as not installed, even if its engine failed to start', () => {
     const host = shellHost({});
     host.command('dockerd', '', 'usr/sbin');
     expect(greeting(host)).toBe('skep bare 10.0.0.21 ops');
@@ -92,7 +92,7 @@ describe('what a host says about its engine', () => {
     host.write('run/skep-engine/new', '');
     expect(greeting(host)).toBe('skep bare 10.0.0.21 ops');
   });
-  it('a socket is no engine when nobody listens', () => {
+  it('does not treat a socket without a listener as an engine', () => {
     const host = shellHost({});
     host.write('var/run/docker.sock', '');
     host.write('var/lib/docker/containers/one/config', '');
@@ -108,8 +108,8 @@ describe('what a host says about its engine', () => {
   });
 });
 
-describe('a way in', () => {
-  it('is open once the host says that this user may use the socket, whatever it prints before', async () => {
+describe('a tunnel', () => {
+  it('opens once the host confirms access to the socket, ignoring earlier output', async () => {
     const { open, killed } = saying({ out: 'Welcome!\nskep yes 10.0.0.21 ops\n' });
     const tunnel = await open();
     expect(tunnel.address).toBe('10.0.0.21');
@@ -139,7 +139,7 @@ describe('a way in', () => {
       { err: 'No ED25519 host key is known for w1 and you have requested strict checking.\n', code: 255 },
       'the host key is unknown',
     ],
-  ])('%o', async (said, why) => {
+  ])('fails with an explanation after %o', async (said, why) => {
     const { open, killed } = saying(said);
     await expect(open()).rejects.toThrow(why);
     expect(killed).toEqual(['killed']);

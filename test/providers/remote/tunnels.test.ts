@@ -11,7 +11,7 @@ const options = { user: null, identityFile: null, config: null, jump: null };
 const way = { ssh: 'w1', hostKey: 'ssh-ed25519 AAAA', options, name: 'w1' };
 const signal = new AbortController().signal;
 
-it('many silent hosts do not hold up another one', async () => {
+it('many unreachable hosts do not delay another host', async () => {
   const clock = createFakeClock();
   const tried: string[] = [];
   const spawn = (_: string, args: string[]): ChildProcess => {
@@ -32,7 +32,7 @@ it('many silent hosts do not hold up another one', async () => {
   expect(tried).toEqual([...silent, ...silent, 'w1']);
 });
 
-it('the file with the key of a host is there while ssh logs in, and does not stay', async () => {
+it('the host key file exists only while ssh logs in', async () => {
   const keys: { readonly file: string; readonly text: string }[] = [];
   const spawn = (_: string, args: string[]): ChildProcess => {
     const [file = ''] = args.flatMap((arg) => /^UserKnownHostsFile=(.*)/.exec(arg)?.[1] ?? []);
@@ -91,24 +91,21 @@ function friendlySsh({ known = false } = {}) {
 it.each([
   { known: true, hostKey: null },
   { known: false, hostKey: 'ssh-ed25519 AAAA' },
-])(
-  'a host that no document names is met with one login, which serves its document too: %o',
-  async ({ known, hostKey }) => {
-    const { spawn, logins } = friendlySsh({ known });
-    const tunnels = createTunnels(systemClock, spawn);
-    onTestFinished(() => tunnels.close());
-    const meet = () => tunnels.meet({ ssh: 'w1', hostKey: null, options }, signal);
-    expect(await Promise.all([meet(), meet()])).toEqual([
-      { ssh: 'w1', hostKey, options },
-      { ssh: 'w1', hostKey, options },
-    ]);
-    await meet();
-    expect(await tunnels.addressOf({ ...way, hostKey }, signal)).toBe('10.0.0.21');
-    expect(logins).toEqual(['/home/me/known /home/me/known2']);
-  },
-);
+])('an undeclared host needs one login, which is reused once it is declared: %o', async ({ known, hostKey }) => {
+  const { spawn, logins } = friendlySsh({ known });
+  const tunnels = createTunnels(systemClock, spawn);
+  onTestFinished(() => tunnels.close());
+  const meet = () => tunnels.meet({ ssh: 'w1', hostKey: null, options }, signal);
+  expect(await Promise.all([meet(), meet()])).toEqual([
+    { ssh: 'w1', hostKey, options },
+    { ssh: 'w1', hostKey, options },
+  ]);
+  await meet();
+  expect(await tunnels.addressOf({ ...way, hostKey }, signal)).toBe('10.0.0.21');
+  expect(logins).toEqual(['/home/me/known /home/me/known2']);
+});
 
-it('a script for a host goes through the ssh that is open, and logs in by itself where there is none', async () => {
+it('a script reuses the open SSH connection, and logs in separately if there is none', async () => {
   const { spawn, scripts } = friendlySsh({ known: true });
   const tunnels = createTunnels(systemClock, spawn);
   onTestFinished(() => tunnels.close());
@@ -119,7 +116,7 @@ it('a script for a host goes through the ssh that is open, and logs in by itself
   expect(scripts).toEqual(['none', expect.stringMatching(/\.ssh$/)]);
 });
 
-it('an engine that ended after the way to it was opened is noticed, and the next question opens the way anew', async () => {
+it('an engine that stops after its tunnel was opened is detected, and the next request reopens the tunnel', async () => {
   let says = 'yes';
   let logins = 0;
   const spawn = (): ChildProcess => {

@@ -20,7 +20,7 @@ function hostSaying(...answers: readonly (string | Error | 'nothing')[]) {
 }
 const FACTS = `${createFakeClock().now() / 1_000} docker-ce:5:28.5.2-1 20.10.24 overlay2 false`;
 
-it('what is in the way is asked again soon, and that nothing is holds longer', async () => {
+it('an upgrade blocker is rechecked soon, and a clean result is cached longer', async () => {
   const { ask, clock, count } = hostSaying('no the disk is full', `facts ${FACTS}`);
   expect(await ask()).toEqual({ said: 'the disk is full', isReached: true });
   await ask();
@@ -32,23 +32,23 @@ it('what is in the way is asked again soon, and that nothing is holds longer', a
   expect(count()).toBe(2);
 });
 
-it('an upgrade that goes on there has nothing in its way', async () =>
+it('an upgrade in progress has no blockers', async () =>
   expect(await hostSaying('facts').ask()).toEqual({ said: null, isReached: true }));
 
-it('a host without a way in is told apart', async () =>
+it('an unreachable host is reported separately from a blocker', async () =>
   expect(await hostSaying(new Error('Connection refused')).ask()).toEqual({
     said: 'Connection refused',
     isReached: false,
   }));
 
-it('what failed is known without a question', async () => {
+it('a failed upgrade is reported without querying the host', async () => {
   const { ask, blockers, count } = hostSaying('facts');
   blockers.note(way, '28.5.2', { said: 'its engine does not start', isReached: true });
   expect(await ask()).toEqual({ said: 'its engine does not start', isReached: true });
   expect(count()).toBe(0);
 });
 
-it('why the last attempt failed is told while the next one runs, until one succeeds', async () => {
+it('the last failure is reported during later attempts, until one succeeds', async () => {
   const { ask, blockers, clock } = hostSaying('facts');
   blockers.note(way, '28.5.2', { said: 'its engine does not start', isReached: true });
   await clock.step(31_000);
@@ -57,14 +57,14 @@ it('why the last attempt failed is told while the next one runs, until one succe
   expect(await ask()).toEqual({ said: null, isReached: true });
 });
 
-it('a pause on the host is told, and a retry by the operator asks the host at once', async () => {
+it("a backoff on the host is reported, and an operator's retry queries the host immediately", async () => {
   const { ask, count } = hostSaying('later 1766314800 apt could not install it', 'facts');
   expect(await ask()).toMatchObject({ said: 'apt could not install it', triesAgainAt: 1_766_314_800_000 });
   expect(await ask()).toMatchObject({ said: 'apt could not install it' });
   expect([await ask(1), count()]).toEqual([{ said: null, isReached: true }, 2]);
 });
 
-it('a look does not wait for packages that take long, and takes no silence for an answer', async () => {
+it('an observation does not wait for a slow package download, and does not treat it as a result', async () => {
   const { ask, clock } = hostSaying('nothing');
   const answer = ask();
   await clock.step(21_000);

@@ -14,7 +14,7 @@ Offending ED25519 key in /home/me/.ssh/known_hosts:7
 Host key verification failed.
 `;
 
-describe('what ssh says tells whether a server may be off', () => {
+describe('classifying ssh errors by whether the server may be down', () => {
   it.each([
     ['ssh: connect to host 10.0.0.21 port 22: Connection timed out', 'no-answer'],
     ['ssh: connect to host 10.0.0.21 port 22: No route to host', 'no-answer'],
@@ -41,7 +41,7 @@ describe('what ssh says tells whether a server may be off', () => {
 describe('a changed host key', () => {
   const said = (over: Partial<SshTarget>) => parseSshError(CHANGED, { ...way, ...over }).message;
 
-  it('can be trusted by a command, as long as the document has a line into which it goes', () => {
+  it('can be trusted with a command, as long as the spec has an entry for the host', () => {
     expect(said({})).toMatch(/If the change is expected: skep trust NAME w1$/);
     expect(said({ isFormer: true })).toMatch(/If the change is expected: add the entry for w1 back to the spec/);
   });
@@ -54,13 +54,13 @@ describe('behind a bastion', () => {
     ['ops@b: Permission denied (publickey).'],
     ['channel 0: open failed: administratively prohibited: open failed\nstdio forwarding failed'],
     [CHANGED],
-  ])('nothing is known of the server when the bastion lets nobody through: %s', (said) => {
+  ])("the server's state is unknown if the bastion fails: %s", (said) => {
     const { silence } = parseSshError(`${said}\n${NO_WAY}`, behind);
     expect(silence).toEqual({ kind: 'no-way', through: 'ops@b' });
     expect(parseSshError(`${said}\n${NO_WAY}`, way).silence).toEqual({ kind: 'no-way' });
   });
 
-  it('a bastion that answers tells of the server', () => {
+  it("a reachable bastion reports the server's state", () => {
     const told = (why: string) =>
       parseSshError(`channel 0: open failed: connect failed: ${why}\nstdio forwarding failed\n${NO_WAY}`, behind)
         .silence;
@@ -69,7 +69,7 @@ describe('behind a bastion', () => {
     expect(told('Name or service not known')).toEqual({ kind: 'unclear' });
   });
 
-  it('a server that drops everything is told from a bastion that does, which says so earlier', () => {
+  it('a server timeout is distinguished from a bastion timeout, which occurs earlier', () => {
     const late = 'Connection timed out during banner exchange\nConnection to UNKNOWN port 65535 timed out';
     expect(parseSshError(late, behind).silence).toEqual({ kind: 'no-answer' });
     expect(parseSshError(`ssh: connect to host b port 22: Connection timed out\n${late}`, behind).silence.kind).toBe(
@@ -82,14 +82,14 @@ describe('behind a bastion', () => {
   it.each([
     'ssh: connect to host b port 22: Connection timed out',
     'channel 0: open failed: connect failed: No route to host',
-  ])('people read the line that says why: %s', (why) =>
+  ])('the error shows the line with the cause: %s', (why) =>
     expect(parseSshError(`${why}\nstdio forwarding failed\n${NO_WAY}`, behind).message).toBe(why),
   );
 
-  it('the login of the server itself is refused as anywhere', () =>
+  it('a login that the server refuses is reported as it is without a bastion', () =>
     expect(parseSshError('ops@w1: Permission denied (publickey).', behind).silence).toEqual({ kind: 'login-refused' }));
 
-  it('the changed key of a bastion is not taken for the key of the server', () =>
+  it('a changed host key of the bastion is not attributed to the server', () =>
     expect(parseSshError(`${CHANGED}${NO_WAY}`, behind).message).toBe(
       'ops@b: its host key is not the one in /home/me/.ssh/known_hosts:7: was ops@b reinstalled, or is this another server? If the change is expected, remove that line',
     ));

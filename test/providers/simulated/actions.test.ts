@@ -13,8 +13,8 @@ async function three(): Promise<AWorld> {
 }
 const machine = async (world: AWorld, name: string) => (await world.machines()).find((m) => m.id === name);
 
-describe('what happens to a simulated machine', () => {
-  it('locked: its engine says so and is in no swarm until it is unlocked; then it is the same node', async () => {
+describe('simulated machine faults', () => {
+  it('locked: the engine reports it and is in no swarm, and returns as the same node when unlocked', async () => {
     const world = await three();
     const before = await world.member('m3');
     must(await world.acts.lock(world.cluster, id('m3')));
@@ -31,7 +31,7 @@ describe('what happens to a simulated machine', () => {
     });
   });
 
-  it('expired: its engine reports an error, and its member goes down', async () => {
+  it('expired: the engine reports an error, and its member goes down', async () => {
     const world = await three();
     const { id: node } = await world.member('m4');
     must(await world.acts.expire(world.cluster, id('m4')));
@@ -46,7 +46,7 @@ describe('what happens to a simulated machine', () => {
     expect((await machine(world, 'm4'))?.engine).toMatchObject({ swarm: 'inactive' });
   });
 
-  it('announced to be taken away: it says so; what is taken back as a spot instance goes at that time', async () => {
+  it('termination notice: the machine reports it, and a spot instance is reclaimed at that time', async () => {
     const world = await three();
     const at = world.clock.now() + 120_000;
     must(await world.acts.announce(world.cluster, id('m3'), { cause: 'terminating', at: null }));
@@ -59,14 +59,14 @@ describe('what happens to a simulated machine', () => {
     expect(await machine(world, 'm3')).toBeDefined();
   });
 
-  it('a locked majority is a lost quorum', async () => {
+  it('a locked majority loses quorum', async () => {
     const world = await three();
     for (const name of ['m2', 'm3']) must(await world.acts.lock(world.cluster, id(name)));
     const look = await world.provider.swarm.observe(world.ref, await world.machines(), signal);
     expect(look).toMatchObject({ ok: false, problem: { kind: 'no-leader' } });
   });
 
-  it('a dark zone: all of it stops at once, nothing in it starts, and it comes back by itself', async () => {
+  it('zone outage: all machines stop at once, none can start, and they return automatically', async () => {
     const world = await three();
     const { provider, ref, cluster, clock } = world;
     const options = aMachineRequest('m5', { zone: 'b' });
@@ -86,7 +86,7 @@ describe('what happens to a simulated machine', () => {
     must(await provider.infrastructure.startMachine(ref, id('m6'), signal));
   });
 
-  it('a zone that is cut off is down for the others and comes back', async () => {
+  it('a partitioned zone appears down to the others, and then returns', async () => {
     const world = await three();
     must(await world.acts.cutOffZone(world.cluster, 'a'));
     await world.clock.step(15_000);
@@ -96,8 +96,8 @@ describe('what happens to a simulated machine', () => {
   });
 });
 
-describe('what happens to a simulated swarm', () => {
-  it('another leader: every state is unknown for a while, and nobody is lost', async () => {
+describe('simulated swarm events', () => {
+  it('leader change: all node states are briefly unknown, and no node is lost', async () => {
     const world = await three();
     const leader = (await world.look()).members.find((m) => m.manager?.leader)?.hostname;
     must(await world.acts.changeLeader(world.cluster));
@@ -109,7 +109,7 @@ describe('what happens to a simulated swarm', () => {
     expect((await world.look()).members.map((m) => m.state)).toEqual(Array(4).fill('ready'));
   });
 
-  it('a rotation of its root, which waits for every listed member', async () => {
+  it('root CA rotation: waits for every listed member', async () => {
     const world = await three();
     const isRotating = async () => (await world.look()).rootRotationInProgress;
     must(await world.acts.rotateRoot(world.cluster));

@@ -27,7 +27,7 @@ async function tell(world: AWorld, steps: typeof story extends fc.Arbitrary<infe
 }
 
 describe('advance', () => {
-  it('gives the same world however often one looks', async () => {
+  it('produces the same world however often it is observed', async () => {
     await fc.assert(
       fc.asyncProperty(story, fc.integer({ min: 25, max: 900 }), async (steps, everyMs) => {
         const often = await tell(aWorld(), steps);
@@ -42,7 +42,7 @@ describe('advance', () => {
     );
   });
 
-  it('comes to rest, with a leader exactly if a majority can vote together', async () => {
+  it('settles, with a leader if and only if a majority is connected', async () => {
     await fc.assert(
       fc.asyncProperty(story, async (steps) => {
         const world = await tell(aWorld(), steps);
@@ -57,7 +57,7 @@ describe('advance', () => {
     );
   });
 
-  it('never runs two tasks of one slot on nodes that the leader hears of', async () => {
+  it('never runs two tasks of one slot on nodes that the leader can reach', async () => {
     await fc.assert(
       fc.asyncProperty(story, async (steps) => {
         const world = await tell(aWorld(), steps);
@@ -75,7 +75,7 @@ describe('advance', () => {
     );
   });
 
-  it('does nothing while the wall clock lies behind', () => {
+  it('does nothing while the wall clock is behind', () => {
     const world = { at: 1_000, machines: [], swarms: [] } as unknown as World;
     advance(world, 10);
     expect(world.at).toBe(1_000);

@@ -27,8 +27,8 @@ function aFaultyWorld() {
   return { ...world, infrastructure, ensure, state, calls, next };
 }
 
-describe('faults on demand', () => {
-  it('refuse: nothing happens, and the call is told with its cluster', async () => {
+describe('injected faults', () => {
+  it('refuse: the call has no effect, and is reported with its cluster', async () => {
     const { next, ensure, state, calls, cluster } = aFaultyWorld();
     next('ensure', { kind: 'refuse', problem: { kind: 'throttled', retryAfterMs: 5_000 } });
     expect(kindOf(await ensure())).toBe('throttled');
@@ -37,14 +37,14 @@ describe('faults on demand', () => {
     expect(calls[0]?.args).toHaveLength(2);
   });
 
-  it('lose: it happens, the answer does not come', async () => {
+  it('lose: the call takes effect, and the response is lost', async () => {
     const { next, ensure, state } = aFaultyWorld();
     next('ensure', { kind: 'lose' });
     expect(kindOf(await ensure())).toBe('unreachable');
     expect(await state()).toBe('ready');
   });
 
-  it('delay: it happens later, or never when the signal aborts', async () => {
+  it('delay: the call takes effect later, or never if the signal aborts', async () => {
     const { next, ensure, state, clock, infrastructure, ref } = aFaultyWorld();
     next('ensure', { kind: 'delay', ms: 10_000 });
     const late = ensure();
@@ -60,7 +60,7 @@ describe('faults on demand', () => {
     expect(await state()).toBe('ready');
   });
 
-  it('stale: answers what it answered last time', async () => {
+  it('stale: the previous response is returned', async () => {
     const { next, ensure, state } = aFaultyWorld();
     expect(await state()).toBe('absent');
     must(await ensure());
@@ -69,7 +69,7 @@ describe('faults on demand', () => {
     expect(await state()).toBe('ready');
   });
 
-  it('edit: tampers with the answer', async () => {
+  it('edit: the response is modified', async () => {
     const { next, ensure, infrastructure, ref } = aFaultyWorld();
     must(await ensure());
     must(await infrastructure.resize(ref, { pool: 'managers', count: 1, machines: [requestFor(ref, 'aaa1')] }, signal));
@@ -83,7 +83,7 @@ describe('faults on demand', () => {
     expect(must(await infrastructure.observe(ref, signal)).machines).toMatchObject([{ state: 'unknown' }]);
   });
 
-  it('a world has no engine to dial', async () => {
+  it('a simulated world has no engine to dial', async () => {
     const { provider, cluster } = aFaultyWorld();
     expect(await provider.dial(cluster, signal)).toMatchObject({
       problem: { kind: 'refused', detail: 'a simulated world has no engine' },

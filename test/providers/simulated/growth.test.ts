@@ -28,7 +28,7 @@ describe('a simulated cluster', () => {
     return world.revision;
   }
 
-  it('is written as often for a hundred new machines as for ten', async () => {
+  it('needs as many writes for 100 new machines as for 10', async () => {
     expect(await writesFor(100)).toBe(await writesFor(10));
   });
 
@@ -58,7 +58,7 @@ describe('a simulated cluster', () => {
     return looks;
   }
 
-  it('with three times the members costs its scheduler three times the work', async () => {
+  it('needs three times the scheduler work for three times the members', async () => {
     expect((await looksFor(300)) / (await looksFor(100))).toBeLessThan(3.5);
   });
 });

@@ -14,7 +14,7 @@ function listen(world: ReturnType<typeof aWorld>, provider = world.provider) {
 }
 
 describe('hints of simulated worlds', () => {
-  it('come when a machine has booted, at that very moment', async () => {
+  it('are emitted as soon as a machine has booted', async () => {
     const world = aWorld();
     must(await world.provider.infrastructure.ensure(world.ref, { forwardTo: [] }, signal));
     const machines = [requestFor(world.ref, 'aaa1')];
@@ -24,7 +24,7 @@ describe('hints of simulated worlds', () => {
     expect(at).toEqual([2_000]);
   });
 
-  it('come when a person acts, and when the swarm draws its conclusions', async () => {
+  it("are emitted for an operator's action, and for the swarm's reaction", async () => {
     const world = aWorld();
     await found(world, { managers: 1, workers: 1 });
     const { at } = listen(world);
@@ -33,7 +33,7 @@ describe('hints of simulated worlds', () => {
     expect(at).toEqual([0, 12_000]);
   });
 
-  it('do not come for record writes, nor for other owners worlds', async () => {
+  it('are not emitted for record writes, or for the worlds of other owners', async () => {
     const world = aWorld();
     const stranger = createSimulatedProvider({ owner: 'you', clock: world.clock, worlds: world.worlds });
     const mine = listen(world);
@@ -45,7 +45,7 @@ describe('hints of simulated worlds', () => {
     expect(theirs.at).toEqual([]);
   });
 
-  it('end with their signal, leaving nobody asleep', async () => {
+  it('stop when their signal aborts, leaving no timer pending', async () => {
     const world = aWorld();
     await found(world, { managers: 1, workers: 1 });
     const { at, stop } = listen(world);

@@ -48,7 +48,7 @@ async function hosts() {
 }
 
 describe('a simulated host', () => {
-  it('serves once it was taken, and keeps what is on its disk when it is given back', async () => {
+  it('can be used once it is claimed, and keeps its data when it is released', async () => {
     const { see, take, acts, cluster, provider, ref, worlds } = await hosts();
     expect(await see()).toEqual([]);
     must(await take());
@@ -60,7 +60,7 @@ describe('a simulated host', () => {
     expect((await take()).ok).toBe(false);
   });
 
-  it('gets its new engine though nobody waits for it, and keeps the old one when its power goes meanwhile', async () => {
+  it('finishes an engine upgrade in the background, and keeps the old engine if it loses power meanwhile', async () => {
     const { clock, see, take, upgradeInPlace, acts, cluster } = await hosts();
     must(await take());
     void upgradeInPlace();

@@ -15,8 +15,8 @@ async function demote(world: AWorld, name: string, via = id('m1')) {
   return world.provider.swarm.demote(world.ref, via, await world.node(name), signal);
 }
 
-describe('roles in a simulated swarm', () => {
-  it('shows a promoted member as no peer, then an unreachable one, then a reachable one, in 0.8 s', async () => {
+describe('the simulated Raft cluster', () => {
+  it('shows a promoted member as a non-peer, then unreachable, then reachable, within 0.8 s', async () => {
     const world = aWorld();
     await found(world, { managers: 1, workers: 1 });
     must(await promote(world, 'm2'));
@@ -27,7 +27,7 @@ describe('roles in a simulated swarm', () => {
     expect(managersOf(await world.look())).toEqual(['m1 reachable', 'm2 reachable']);
   });
 
-  it('cannot demote one that died before it became a peer; only force removes it', async () => {
+  it('cannot demote a member that died before it became a peer, and removes it only by force', async () => {
     const world = aWorld();
     await found(world, { managers: 1, workers: 1 });
     const { id: node } = await world.member('m2');
@@ -39,7 +39,7 @@ describe('roles in a simulated swarm', () => {
     expect(kindOf(await world.provider.swarm.remove(world.ref, id('m1'), node, true, signal))).toBe('ok');
   });
 
-  it('counts a dead manager in n until it is demoted', async () => {
+  it('counts a dead manager as a member until it is demoted', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 0 });
     must(await world.acts.removeMachine(world.cluster, id('m3')));
@@ -51,7 +51,7 @@ describe('roles in a simulated swarm', () => {
     expect(managersOf(await world.look())).toEqual(['m1 reachable', 'm2 reachable']);
   });
 
-  it('does not remove a raft member even by force', async () => {
+  it('does not remove a Raft member, even by force', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 0 });
     const { id: node } = await world.member('m3');
@@ -60,7 +60,7 @@ describe('roles in a simulated swarm', () => {
     expect(kindOf(await world.provider.swarm.remove(world.ref, id('m1'), node, true, signal))).toBe('refused');
   });
 
-  it('hands leadership over within a moment when the leader is demoted', async () => {
+  it('transfers leadership quickly when the leader is demoted', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 0 });
     must(await demote(world, 'm1', id('m2')));
@@ -71,7 +71,7 @@ describe('roles in a simulated swarm', () => {
     expect((await world.look()).members.map(({ state }) => state)).toEqual(['unknown', 'unknown', 'unknown']);
   });
 
-  it('shows a lost manager reachable for a moment still, and a status change makes versions stale', async () => {
+  it('briefly shows a lost manager as reachable, and invalidates versions when its status changes', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 0 });
     const before = await world.node('m3');
@@ -83,7 +83,7 @@ describe('roles in a simulated swarm', () => {
     expect(kindOf(await world.provider.swarm.demote(world.ref, id('m1'), before, signal))).toBe('conflict');
   });
 
-  it('leads in the larger part of a divided network only', async () => {
+  it('has a leader only in the majority side of a partition', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 1 });
     must(await world.acts.cutOff(world.cluster, id('m1')));
@@ -103,7 +103,7 @@ describe('roles in a simulated swarm', () => {
     expect(managersOf(await world.look())).toContain('m1 reachable');
   });
 
-  it('comes back as the same swarm after everything was stopped', async () => {
+  it('returns as the same swarm after all machines were stopped', async () => {
     const world = aWorld();
     const ids = await found(world, { managers: 3, workers: 2 });
     const before = await world.look();
@@ -118,7 +118,7 @@ describe('roles in a simulated swarm', () => {
     );
   });
 
-  it('may be two swarms when somebody starts a second one', async () => {
+  it('can coexist with a second swarm that is initialized manually', async () => {
     const world = aWorld();
     await found(world, { managers: 1, workers: 1 });
     const init = { addressPools: ['10.200.0.0/16'], subnetSize: 24, dataPathPort: 4789, ...DEFAULT_SWARM_OPTIONS };
@@ -127,7 +127,7 @@ describe('roles in a simulated swarm', () => {
     expect(world.worlds.read(world.cluster)?.swarms).toHaveLength(2);
   });
 
-  it('takes a machine in once it is heard of, not before', async () => {
+  it('admits a machine only once it is reachable', async () => {
     const world = aWorld();
     await found(world, { managers: 1, workers: 2 });
     for (const machine of [id('m2'), id('m3')]) {
@@ -145,7 +145,7 @@ describe('roles in a simulated swarm', () => {
     expect((await world.look()).members.map(({ state }) => state)).toEqual(['ready', 'down', 'down', 'ready', 'ready']);
   });
 
-  it('makes versions stale that were seen before an election', async () => {
+  it('invalidates versions that were read before an election', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 0 });
     const before = await world.node('m3');

@@ -30,10 +30,18 @@ async function tasks(world: AWorld, name = 'web'): Promise<readonly string[]> {
 describe('a task is placed', () => {
   it.each<[string, NewService, readonly string[]]>([
     ['where its constraints are met', { name: 'web', replicas: 2, constraints: ['node.role==manager'] }, ['m1', 'm1']],
-    ['one a node where it takes a port', { name: 'web', replicas: 4, hostPorts: ['80/tcp'] }, ['m1', 'm2', 'm3', '-']],
-    ['so many a node', { name: 'web', replicas: 4, maxReplicasPerNode: 1 }, ['m1', 'm2', 'm3', '-']],
     [
-      'where its reservation is left',
+      'once per node if it publishes a host port',
+      { name: 'web', replicas: 4, hostPorts: ['80/tcp'] },
+      ['m1', 'm2', 'm3', '-'],
+    ],
+    [
+      'up to the maximum replicas per node',
+      { name: 'web', replicas: 4, maxReplicasPerNode: 1 },
+      ['m1', 'm2', 'm3', '-'],
+    ],
+    [
+      'where its reservation fits',
       { name: 'web', replicas: 4, reservations: { nanoCpus: 0, memoryBytes: 3 * GIB } },
       ['m1', 'm2', 'm3', '-'],
     ],
@@ -42,7 +50,7 @@ describe('a task is placed', () => {
     expect(await tasks(await aSwarmWith(options))).toEqual(states);
   });
 
-  it('where other services left something', async () => {
+  it('where other services left capacity', async () => {
     const most = { reservations: { nanoCpus: 1.5e9, memoryBytes: 0 } };
     const world = await aSwarmWith({ name: 'api', replicas: 2, ...most }, { name: 'web', replicas: 2, ...most });
     expect(await tasks(world)).toEqual(['m3 running', 'nowhere pending']);
@@ -52,8 +60,8 @@ describe('a task is placed', () => {
   });
 });
 
-describe('a task that ended', () => {
-  it('does not come back with restart condition none', async () => {
+describe('a task that exited', () => {
+  it('is not restarted with restart condition none', async () => {
     const world = await aSwarmWith({ name: 'web', replicas: 3, restart: 'none' });
     must(await world.acts.drainByHand(world.cluster, id('m3')));
     await world.clock.step(5_000);
@@ -66,7 +74,7 @@ describe('a task that ended', () => {
     expect(await tasks(world)).toEqual(['m1 running', 'm2 running']);
   });
 
-  it('comes back as often as it may', async () => {
+  it('is restarted up to its maximum attempts', async () => {
     const world = await aSwarmWith({ name: 'web', replicas: 1, restartMaxAttempts: 1 });
     for (const [host, restarts, left] of [
       ['m1', 0, 1],
@@ -83,7 +91,7 @@ describe('a task that ended', () => {
 });
 
 describe('a job', () => {
-  it('runs to its end once', async () => {
+  it('runs to completion once', async () => {
     const world = await aSwarmWith({ name: 'web', replicas: 3, job: true, jobMs: 10_000 });
     expect(await tasks(world)).toEqual(['m1 running', 'm2 running', 'm3 running']);
     expect((await world.look()).services).toMatchObject([{ mode: 'replicated-job', replicas: 3 }]);
@@ -95,14 +103,14 @@ describe('a job', () => {
     expect(await tasks(world)).toEqual([]);
   });
 
-  it('is begun again elsewhere when its node is drained', async () => {
+  it('is restarted elsewhere when its node is drained', async () => {
     const world = await aSwarmWith({ name: 'web', replicas: 3, job: true, jobMs: 10_000 });
     must(await world.acts.drainByHand(world.cluster, id('m3')));
     await world.clock.step(1_000);
     expect(await tasks(world)).toEqual(['m1 running', 'm1 running', 'm2 running']);
   });
 
-  it('of every node runs on each once', async () => {
+  it('runs once on each node if it is global', async () => {
     const world = await aSwarmWith({ name: 'web', replicas: 'global', job: true, jobMs: 1_000 });
     expect(await tasks(world)).toEqual(['m1 running', 'm2 running', 'm3 running']);
     await world.clock.step(5_000);

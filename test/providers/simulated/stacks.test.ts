@@ -49,7 +49,7 @@ async function kept() {
 }
 
 describe('a stack of a simulated cluster', () => {
-  it('is deployed, changed and removed', async () => {
+  it('is deployed, updated and removed', async () => {
     const keeper = await kept();
     expect(await keeper.declared({ web: service({}, { replicas: 3 }) }, 'Healthy')).toMatchObject({ running: 3 });
     await keeper.declared({ api: service() }, 'Healthy');
@@ -60,7 +60,7 @@ describe('a stack of a simulated cluster', () => {
     expect(await keeper.services()).toEqual([]);
   });
 
-  it('whose update fails pauses, or goes back to the version before', async () => {
+  it('pauses or rolls back when its update fails', async () => {
     const keeper = await kept();
     await keeper.declared({ web: service() }, 'Healthy');
     await keeper.declared({ web: service({}, fails) }, 'Failed');
@@ -71,14 +71,14 @@ describe('a stack of a simulated cluster', () => {
     expect(keeper.status().status.stacks, 'it is left alone').toMatchObject([{ state: 'RolledBack', running: 1 }]);
   });
 
-  it('says that its nodes have no image', async () => {
+  it('reports an image that its nodes lack', async () => {
     const keeper = await kept();
     await keeper.declared({ web: service() }, 'Healthy');
     const unseen = service({}, { labels: { 'skep.simulated': 'no-image' } });
     expect((await keeper.declared({ web: unseen }, 'Failed')).because).toContain('No such image: web');
   });
 
-  it('has done its work when a program ends that is not started again', async () => {
+  it('is complete when a process exits and is not restarted', async () => {
     const keeper = await kept();
     const migrate = service({}, { restart_policy: { condition: 'none' } });
     await keeper.declared({ migrate }, 'Healthy');

@@ -18,7 +18,7 @@ describe('a simulated swarm', () => {
     ]);
   });
 
-  it('elects another leader about 10 s after one died, and then knows nobody for a while', async () => {
+  it('elects a new leader about 10 s after the old one dies, and then briefly reports all nodes as unknown', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 1 });
     must(await world.acts.killMachine(world.cluster, id('m1')));
@@ -35,7 +35,7 @@ describe('a simulated swarm', () => {
     expect(later[0]?.manager).toEqual({ leader: false, reachability: 'unreachable' });
   });
 
-  it('has no leader without a majority, and one again when a manager comes back', async () => {
+  it('has no leader without a majority, and elects one when a manager returns', async () => {
     const world = aWorld();
     await found(world, { managers: 3, workers: 0 });
     must(await world.acts.killMachine(world.cluster, id('m2')));
@@ -47,7 +47,7 @@ describe('a simulated swarm', () => {
     expect((await world.look()).members).toHaveLength(3);
   });
 
-  it('calls a dead worker down after about 12 s, and moves its tasks then', async () => {
+  it('marks a dead worker as down after about 12 s, and then reschedules its tasks', async () => {
     const world = aWorld();
     await found(world, { managers: 1, workers: 2 });
     must(await world.acts.deployService(world.cluster, { name: 'web', replicas: 3 }));

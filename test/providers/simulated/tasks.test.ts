@@ -48,7 +48,7 @@ describe('tasks in a simulated swarm', () => {
     expect(await running(world)).toEqual(['m1', 'm1', 'm1', 'm2', 'm2', 'm3']);
   });
 
-  it('wait while no node suits them', async () => {
+  it('stay pending while no node is suitable', async () => {
     const world = await aSwarmWith(1, { constraints: ['node.labels.tier==db'] });
     expect((await world.look()).tasks).toMatchObject([{ state: 'pending', nodeId: null, detail: 'no suitable node' }]);
     must(await world.acts.labelByHand(world.cluster, id('m2'), { tier: 'db' }));
@@ -64,14 +64,14 @@ describe('tasks in a simulated swarm', () => {
     expect(await running(world)).toEqual(['m1', 'm3']);
   });
 
-  it('go with their service when one of another mode takes its name', async () => {
+  it('are removed when their service is replaced by one with the same name and another mode', async () => {
     const world = await aSwarmWith('global');
     must(await world.acts.deployService(world.cluster, { name: 'web', replicas: 1 }));
     await world.clock.step(5_000);
     expect(await running(world)).toHaveLength(1);
   });
 
-  it('run on, on a node that was cut off, and are told to stop when it is back', async () => {
+  it('keep running on a partitioned node, and are shut down when it returns', async () => {
     const world = await aSwarmWith(3);
     must(await world.acts.cutOff(world.cluster, id('m3')));
     await world.clock.step(13_000);
@@ -94,7 +94,7 @@ describe('tasks in a simulated swarm', () => {
     expect(await running(world)).toHaveLength(3);
   });
 
-  it('become fewer with fewer replicas, and go with their service or their node', async () => {
+  it('are removed when their service is scaled down or removed, or their node is removed', async () => {
     const world = await aSwarmWith(6);
     must(await world.acts.deployService(world.cluster, { name: 'web', replicas: 2 }));
     await world.clock.step(1_000);
@@ -103,7 +103,7 @@ describe('tasks in a simulated swarm', () => {
     expect(await world.look()).toMatchObject({ tasks: [], services: [] });
   });
 
-  it('show what their service says of data and labels', async () => {
+  it('reflect the data and labels of their service', async () => {
     const world = await aSwarmWith(1, { localData: ['pg'], labels: { 'skep.drain': 'surge' } });
     expect((await world.look()).services).toMatchObject([
       { name: 'web', mode: 'replicated', replicas: 1, localData: ['pg'], labels: { 'skep.drain': 'surge' } },

@@ -36,11 +36,11 @@ async function watch(world: AWorld, ms: number) {
   return { least: Math.min(...counts), most: Math.max(...counts), tasks: await running(world) };
 }
 
-describe('the update of a service', () => {
+describe('a simulated service update', () => {
   it.each([
     ['start-first', 6, 6],
     ['stop-first', 5, 6],
-  ] as const)('moves tasks off a paused node, %s: between %i and %i run', async (updateOrder, least, most) => {
+  ] as const)('moves tasks off a paused node, %s: between %i and %i are running', async (updateOrder, least, most) => {
     const world = await sixTasks({ updateOrder });
     const before = await running(world);
     must(await world.acts.editMember(world.cluster, M3, { availability: 'pause' }));
@@ -52,7 +52,7 @@ describe('the update of a service', () => {
     expect(after.tasks.map((t) => t.id)).toEqual(expect.arrayContaining(kept));
   });
 
-  it('restarts nothing when the constraint is taken out', async () => {
+  it('restarts nothing when the constraint is removed', async () => {
     const world = await sixTasks();
     must(await world.acts.editMember(world.cluster, M3, { availability: 'pause' }));
     await keepOff(world, true);
@@ -64,7 +64,7 @@ describe('the update of a service', () => {
     expect([least, tasks.map((t) => t.id).sort()]).toEqual([6, before]);
   });
 
-  it('goes on for some seconds after the last task', async () => {
+  it('stays in progress for a few seconds after the last task', async () => {
     const world = await sixTasks();
     expect((await service(world)).updating).toBe(false);
     must(await world.acts.editMember(world.cluster, M3, { availability: 'pause' }));
@@ -75,7 +75,7 @@ describe('the update of a service', () => {
     expect((await service(world)).updating).toBe(false);
   });
 
-  it('leaves it to the tasks of an active node to keep what they were made with, until a label changes', async () => {
+  it('lets tasks on an active node keep their old spec until a label changes', async () => {
     const constraints = ['node.labels.tier!=db'];
     const world = await sixTasks({ constraints, updateOrder: 'start-first' });
     must(await world.acts.labelByHand(world.cluster, M3, { tier: 'db' }));
@@ -83,7 +83,7 @@ describe('the update of a service', () => {
     expect(least).toBe(4); // Docker's own watch stops first, whatever the update order says
   });
 
-  it('waits for a task that finds no place', async () => {
+  it('waits for a task that cannot be scheduled', async () => {
     const world = await sixTasks({ updateOrder: 'start-first', maxReplicasPerNode: 2 });
     must(await world.acts.editMember(world.cluster, M3, { availability: 'pause' }));
     await keepOff(world, true);
@@ -91,7 +91,7 @@ describe('the update of a service', () => {
     expect((await service(world)).updating).toBe(true);
   });
 
-  it('by force makes all tasks anew and spreads them', async () => {
+  it('recreates and spreads all tasks when it is forced', async () => {
     const world = await sixTasks();
     must(await world.acts.drainByHand(world.cluster, M3));
     await world.clock.step(2_000);
@@ -111,7 +111,7 @@ describe('the update of a service', () => {
     expect((await service(world)).forceUpdate).toBe(forceUpdate + 1);
   });
 
-  it('is paused at the first task that does not come up, and spares the others, until somebody updates it again', async () => {
+  it('pauses at the first failed task, and leaves the others running until the next update', async () => {
     const world = await sixTasks({ updateOrder: 'stop-first' });
     const deploy = async (more: Partial<NewService> = {}) =>
       must(await world.acts.deployService(world.cluster, { name: 'web', replicas: 6, ...more }));
@@ -129,7 +129,7 @@ describe('the update of a service', () => {
     expect((await watch(world, 10_000)).tasks).toHaveLength(6);
   });
 
-  it('that begins while a task comes up first ends the one that ran', async () => {
+  it('stops the running task first if it begins while another task is starting', async () => {
     const world = await sixTasks({ updateOrder: 'start-first' });
     must(await world.acts.editMember(world.cluster, M3, { availability: 'pause' }));
     await keepOff(world, true);
@@ -138,7 +138,7 @@ describe('the update of a service', () => {
     expect(await watch(world, 3_000)).toMatchObject({ least: 5 });
   });
 
-  it('does not keep tasks on a node that is made active while a constraint stands against it', async () => {
+  it('does not keep tasks on a reactivated node that a constraint excludes', async () => {
     const world = await sixTasks({ updateOrder: 'start-first' });
     must(await world.acts.editMember(world.cluster, M3, { availability: 'pause' }));
     await keepOff(world, true);

@@ -9,7 +9,7 @@ import { must } from '../../conformance/subject.ts';
 import { aRecord, aRef } from '../../support/planner/builders.ts';
 import { startTsThread } from '../../support/ts-thread.ts';
 
-it('two threads that write one world at the same time lose no update', async () => {
+it('two threads that write one world concurrently lose no update', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'skep-worlds-'));
   const { records } = createSimulatedProvider({ owner: 'me', clock: systemClock, worlds: dir });
   const signal = new AbortController().signal;

@@ -13,7 +13,7 @@ import { removeFolder } from '../../support/remove-folder.ts';
 const signal = new AbortController().signal;
 const ref = aRef();
 
-describe('worlds in files', () => {
+describe('world files', () => {
   let dir: string;
   let file: string;
   let lock: string;
@@ -30,7 +30,7 @@ describe('worlds in files', () => {
     return createSimulatedProvider({ owner: 'me', clock, worlds });
   };
 
-  it('hold the record, and go when nothing is left', async () => {
+  it('contain the record, and are deleted when empty', async () => {
     const { records, infrastructure } = aProvider();
     must(await records.swap(ref.cluster, null, aRecord(), signal));
     must(await infrastructure.ensure(ref, { forwardTo: [] }, signal));
@@ -50,7 +50,7 @@ describe('worlds in files', () => {
     expect(readFileSync(file, 'utf8')).toBe(before);
   });
 
-  it('keep the old text when the process ends just before the new one is visible', async () => {
+  it('keep the old content if the process exits just before the new content is visible', async () => {
     const hits: string[] = [];
     const broken = aProvider((name) => {
       hits.push(name);
@@ -64,7 +64,7 @@ describe('worlds in files', () => {
     expect(readdirSync(dir)).toEqual(['demo.json']);
   });
 
-  it('that cannot be read are said not to answer, and are left alone', async () => {
+  it('are reported as unreachable and left unchanged if they are unreadable', async () => {
     const { infrastructure, records } = aProvider();
     for (const text of ['{"format":1,', '{"format":2,"cluster":"demo"}', '[]']) {
       writeFileSync(file, text);
@@ -88,7 +88,7 @@ describe('worlds in files', () => {
     expect(existsSync(lock)).toBe(false);
   });
 
-  it('break a lock that stays the same for 2 s, not one that changes hands', async () => {
+  it('break a lock that is unchanged for 2 s, but not one that changes owner', async () => {
     let done = false;
     const write = aProvider().infrastructure.ensure(ref, { forwardTo: [] }, signal);
     expect(kindOf(await write)).toBe('ok');
@@ -114,7 +114,7 @@ describe('worlds in files', () => {
     expect(existsSync(file)).toBe(false);
   });
 
-  it('are not written by one whose lock was taken over meanwhile', async () => {
+  it('are not written by a process whose lock was taken over', async () => {
     const worlds = createWorldStore({ at: dir, clock });
     must(await aProvider().infrastructure.ensure(ref, { forwardTo: [] }, signal));
     const before = readFileSync(file, 'utf8');

@@ -18,22 +18,22 @@ const unsaved = (answer: string): string =>
     message: `Fatal: unable to save snapshot: unexpected HTTP response (${answer}`,
   });
 
-describe('the end of work on data', () => {
+describe('a finished data operation', () => {
   it.each([
     [
-      'a wrong key, which restic tries for a quarter of an hour',
+      'a wrong key, which restic retries for 15 minutes',
       1,
       `Stat(<config/>) returned error, retrying after 12.887829779s: Stat: The AWS Access Key Id you provided does not exist in our records.\n\u001b[2Ksignal terminated received, cleaning up\n${CANCELED}`,
       'The AWS Access Key Id you provided does not exist in our records.',
     ],
     [
-      'a full disk of the store, which answers only that something went wrong',
+      'a full repository disk, reported only as an internal error',
       1,
       `${retry(500, '46.9s', 'Internal Server Error')}\nSave(<data/2f33aacf71>) failed: unexpected HTTP response (500): 500 Internal Server Error\n${unsaved('500): 500 Internal Server Error')}`,
       'the repository rejected an upload (HTTP 500 Internal Server Error). Check whether its disk is full',
     ],
     [
-      "a full disk of restic's own server",
+      "a full disk on restic's REST server",
       1,
       unsaved('507): 507 Insufficient Storage'),
       expect.stringMatching(/^the repository's disk is full \(HTTP 507/),
@@ -44,39 +44,43 @@ describe('the end of work on data', () => {
       '{"message_type":"exit_error","code":12,"message":"Fatal: wrong password or no key found"}',
       expect.stringMatching(/^wrong password: RESTIC_PASSWORD/),
     ],
-    ['a task that ended', 137, '', expect.stringContaining('task exited')],
-  ])('tells the cause: %s', (_, code, said, problem) => {
+    ['a task that exited', 137, '', expect.stringContaining('task exited')],
+  ])('reports the cause of a failure: %s', (_, code, said, problem) => {
     expect(resultOf(code, '', said)).toEqual({ problem, ...(code === 137 && { isCut: true }) });
   });
 
   // Else a service would start on a restore that is half in its place.
   it.each([
-    ['its machine lost its power', 255, '', 'the node or its Docker engine stopped'],
-    ['its controller ended too soon', 75, 'skep ended', 'skep ended'],
-  ])('is a reason to begin again when %s', (_, code, said, problem) => {
+    ['its machine lost power', 255, '', 'the node or its Docker engine stopped'],
+    ['its controller exited too soon', 75, 'skep ended', 'skep ended'],
+  ])('is retried when %s', (_, code, said, problem) => {
     expect(resultOf(code, '', said)).toEqual({ problem, isCut: true });
   });
 });
 
-describe('work on data that goes on', () => {
+describe('a running data operation', () => {
   it.each([
-    ['its store has been full for a while', retry(507, '22.6s', 'Insufficient Storage'), /disk is full/],
+    ['its repository has been full for a while', retry(507, '22.6s', 'Insufficient Storage'), /disk is full/],
     [
-      'its store does not answer',
+      'its repository does not respond',
       'Save(<lock/1f>) returned error, retrying after 1m3.1s: dial tcp: i/o timeout',
       /^cannot connect to the repository \(dial tcp: i\/o timeout\)/,
     ],
     [
-      'its store of S3 fails',
+      'its S3 repository fails',
       'Save(<data/66>) returned error, retrying after 12.3s: client.PutObject: Internal Error',
       /disk is full/,
     ],
-    ['its store is silent, of which restic says nothing', 'skep-unreachable: 1\n', /^the repository does not respond/],
-  ])('tells that %s', (_, last, why) => {
+    [
+      'its repository is unreachable, although restic prints nothing',
+      'skep-unreachable: 1\n',
+      /^the repository does not respond/,
+    ],
+  ])('reports that %s', (_, last, why) => {
     expect(runningStateOf(last).trouble).toMatch(why);
   });
 
-  it('is given up after ten minutes of silence', () => {
+  it('is abandoned after ten minutes without output', () => {
     const whys = [9, 10].map((minutes) => runningStateOf(`skep-unreachable: ${minutes}\n`).result);
     expect(whys).toEqual([null, { problem: 'the repository has not responded for 10 minutes', isCut: true }]);
   });
@@ -85,7 +89,7 @@ describe('work on data that goes on', () => {
     retry(500, '614.232917ms', 'Internal Server Error'),
     'Save(<data/2f>) operation successful after 9 retries',
     '',
-  ])('tells nothing of what soon goes well: %s', (last) => {
+  ])('does not report a transient error: %s', (last) => {
     expect(runningStateOf(last)).toEqual({ result: null });
   });
 });

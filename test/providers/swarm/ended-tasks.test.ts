@@ -34,7 +34,7 @@ function factsOf(service: ApiService, health: ExitHealthByTask | null) {
   return { done, givenUp, why: error?.why, isOfThis: error?.isOfThis };
 }
 
-describe('tasks that ended on a real engine', () => {
+describe('exited tasks recorded from a real engine', () => {
   const itself = 'the process exits on its own, without an error';
   const sick = `its health check fails: ${SAID}`;
   it.each([
@@ -50,12 +50,12 @@ describe('tasks that ended on a real engine', () => {
     expect(factsOf(serviceOf(name), HEALTH)).toEqual({ done: 0, givenUp: 0, isOfThis: true, ...told });
   });
 
-  it('are asked about where only their nodes know more', () =>
+  it('are inspected on their nodes only if those have more information', () =>
     expect(tasksWithUnknownHealth(services, ended).map(({ ID }) => ID)).toEqual(
       expect.arrayContaining([...HEALTH.keys()]),
     ));
 
-  it('of a service with a health check are no work that is done either when no node can be asked', () => {
+  it('do not count as completed if the service has a health check and no node is reachable', () => {
     expect(factsOf(serviceOf('sick'), null)).toMatchObject({
       givenUp: 1,
       why: expect.stringContaining('on its own or because its health check failed'),
@@ -63,7 +63,7 @@ describe('tasks that ended on a real engine', () => {
     expect(factsOf(serviceOf('migrate'), null)).toMatchObject({ done: 1 });
   });
 
-  it('do not tell the values of variables', () => {
+  it('do not disclose the values of variables', () => {
     const { Spec } = serviceOf('sick');
     const ContainerSpec = { ...Spec.TaskTemplate?.ContainerSpec, Env: ['DB=db:5432'] };
     const task = { ...endOf('sick'), Spec: { ...Spec.TaskTemplate, ContainerSpec } };
@@ -73,9 +73,9 @@ describe('tasks that ended on a real engine', () => {
 
   it.each<[string, { readonly Labels?: Readonly<Record<string, string>>; readonly at?: string }, number]>([
     ['behind a proxy', { Labels: { 'traefik.http.services.web.loadbalancer.server.port': '8080' } }, 0],
-    ['that worked for an hour', { at: '2026-12-22T23:00:00Z' }, 1],
+    ['that ran for an hour', { at: '2026-12-22T23:00:00Z' }, 1],
     ['that ran for weeks', { at: '2027-01-22T22:00:00Z' }, 0],
-  ])('a program %s', (_, { Labels = {}, at = '' }, done) => {
+  ])('count as completed or not, for a process %s', (_, { Labels = {}, at = '' }, done) => {
     const service = serviceOf('migrate');
     const { Status, ...task } = endOf('migrate');
     const own = { ...task, Status: { ...Status, Timestamp: at || Status.Timestamp } };
@@ -85,7 +85,7 @@ describe('tasks that ended on a real engine', () => {
   });
 });
 
-describe('the health of containers that ended', () => {
+describe('the health of an exited container', () => {
   const signal = new AbortController().signal;
   const task = endOf('later');
   const machines = [{ id: 'w1', engine: { nodeId: task.NodeID } }] as unknown as readonly Machine[];
@@ -110,13 +110,13 @@ describe('the health of containers that ended', () => {
     return { left, look: async () => (await look([task], signal)).get(task.ID) };
   }
 
-  it('is asked of the node once', async () => {
+  it('is fetched from the node once', async () => {
     const { left, look } = asked([{ State: { Health } }, 'never']);
     expect([await look(), await look()]).toEqual(Array(2).fill({ status: 'unhealthy', said: SAID }));
     expect(left).toHaveLength(1);
   });
 
-  it('is asked again when the node did not answer, and not when the container is gone', async () => {
+  it('is fetched again if the node was unreachable, but not if the container no longer exists', async () => {
     const { left, look } = asked([new Error('no answer'), new EngineError(404, 'No such container'), 'never']);
     expect([await look(), await look(), await look()]).toEqual([
       undefined,

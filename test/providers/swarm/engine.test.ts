@@ -63,35 +63,35 @@ describe('createEngine', () => {
   });
   const get = (path: string, limitMs = 5_000) => engine.call({ method: 'GET', path, limitMs }, signal);
 
-  it('puts no connection into words for a log that nobody reads', async () => {
+  it('does not serialize a connection for a disabled debug log', async () => {
     for (const path of ['/info', '/nodes']) await get(path);
     expect([connections, written]).toEqual([1, 0]);
   });
 
   it.each([
-    ['an old engine in its own version', { min: 24, max: 41 }, '1.41'],
-    ['an engine that refuses below 1.44 in one that it allows', { min: 44, max: 60 }, '1.52'],
-  ])('speaks to %s', async (_, allowed, spoken) => {
+    ['an old engine', { min: 24, max: 41 }, '1.41'],
+    ['an engine that rejects versions below 1.44', { min: 44, max: 60 }, '1.52'],
+  ])('negotiates an API version with %s', async (_, allowed, spoken) => {
     api = allowed;
     expect(await get('/info')).toEqual({ fine: true });
     expect(asked).toEqual(['GET /_ping', `GET /v${spoken}/info`]);
   });
 
-  it('learns the version anew when the engine was exchanged under it', async () => {
+  it('renegotiates the API version after the engine is replaced', async () => {
     await get('/info');
     api = { min: 44, max: 44 };
     expect(await get('/info')).toEqual({ fine: true });
     expect(asked.at(-1)).toBe('GET /v1.44/info');
   });
 
-  it('learns it anew too when the exchanged engine would still take the old one', async () => {
+  it('also renegotiates if the new engine still accepts the old version', async () => {
     await get('/info');
     api = { min: 24, max: 52 };
     server.closeAllConnections();
     await expect.poll(() => get('/info').then(() => asked.at(-1))).toBe('GET /v1.52/info');
   });
 
-  it('keeps one connection, over which calls go one after the other', async () => {
+  it('sends calls sequentially over one connection', async () => {
     await Promise.all([get('/a'), get('/b'), get('/c')]);
     expect(connections).toBe(1);
   });
@@ -106,18 +106,18 @@ describe('createEngine', () => {
     expect(decodeURIComponent(asked.at(-1) ?? '')).toBe('GET /v1.41/events?filters={"label":["a=b"]}');
   });
 
-  it('rejects with status and words of the engine', async () => {
+  it("rejects with the engine's status and message", async () => {
     const error = await get('/missing').catch((e: unknown) => e);
     expect(error).toBeInstanceOf(EngineError);
     expect(error).toMatchObject({ status: 404, message: 'no such thing' });
   });
 
-  it('does not wait longer than its limit, and works on afterwards', async () => {
+  it('times out at its limit, and keeps working afterwards', async () => {
     await expect(get('/hangs', 50)).rejects.toBeInstanceOf(RequestTimeoutError);
     expect(await get('/info')).toEqual({ fine: true });
   });
 
-  it('rejects as the signal was aborted', async () => {
+  it("rejects with the signal's abort reason", async () => {
     const stop = new AbortController();
     const call = engine.call({ method: 'GET', path: '/hangs' }, stop.signal);
     stop.abort(new Error('shutdown'));

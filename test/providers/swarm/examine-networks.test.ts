@@ -36,13 +36,13 @@ async function examined(
 }
 
 describe('examineNetworks', () => {
-  it('asks each server twice where all is well: the first answers have the addresses', async () => {
+  it('queries each server twice in a healthy network, first for the addresses', async () => {
     const { faults, rounds, findings } = await examined(() => ({}));
     expect([faults, new Set(rounds.values())]).toEqual([[], new Set([2])]);
     expect(findings.get(idOf('m1'))?.ways).toHaveLength(2);
   });
 
-  it('has all ask the server that is in doubt, and then blames it alone', async () => {
+  it('has all servers probe a suspect server, and then blames only that one', async () => {
     const isCut = (id: NodeId): boolean => id === idOf('w2');
     const { faults } = await examined((from, { ways }) => ({
       ways: ways.map(({ to, network }) => ({ to, network, is: isCut(from) || isCut(to) ? 'closed' : 'open' })),
@@ -50,7 +50,7 @@ describe('examineNetworks', () => {
     expect(faults).toMatchObject([{ kind: 'PacketsLost', servers: [idOf('w2')] }]);
   });
 
-  it('forgets what a second look does not show', async () => {
+  it('discards a fault that a second check does not confirm', async () => {
     const lacking =
       (round: number) =>
       (from: NodeId, { names }: NetworkProbeRequest, now: number) =>
@@ -60,7 +60,7 @@ describe('examineNetworks', () => {
     expect((await examined(lacking(2))).faults).toMatchObject([{ kind: 'NameLost', service: { name: 'api' } }]);
   });
 
-  it('blames nobody for a server that does not answer', async () => {
+  it('blames no server when one is unreachable', async () => {
     const { faults, findings } = await examined((from) => (from === idOf('w2') ? null : {}));
     expect([faults, findings.has(idOf('w2'))]).toEqual([[], false]);
   });

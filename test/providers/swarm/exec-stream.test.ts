@@ -26,7 +26,7 @@ function aRaw() {
 }
 
 describe('createFrameSplitter', () => {
-  it('gives every payload in its order, however the bytes come in pieces', () => {
+  it('yields every payload in order, however the bytes are chunked', () => {
     const frames = fc.array(fc.tuple(fc.constantFrom(1, 2), fc.string({ maxLength: 40 })), { maxLength: 8 });
     fc.assert(
       fc.property(frames, fc.array(fc.nat(30), { maxLength: 30 }), (wanted, cuts) => {
@@ -50,7 +50,7 @@ describe('createFrameSplitter', () => {
 });
 
 describe('createExecStream', () => {
-  it('reads stdout alone and writes without frames', async () => {
+  it('reads only stdout, and writes without frames', async () => {
     const { raw, says, sent } = aRaw();
     const stream = createExecStream(raw);
     stream.write('hello');
@@ -63,7 +63,7 @@ describe('createExecStream', () => {
     expect(sent.join('')).toBe('hello');
   });
 
-  it('ends with what the command complained of when it said nothing else', async () => {
+  it("fails with the command's stderr if there was no other output", async () => {
     const { raw, says } = aRaw();
     const stream = createExecStream(raw);
     const failed = new Promise<Error>((resolve) => stream.once('error', resolve));
@@ -73,7 +73,7 @@ describe('createExecStream', () => {
     expect((await failed).message).toBe('Cannot connect to the Docker daemon');
   });
 
-  it('is closed when the connection below it is', async () => {
+  it('closes when the underlying connection closes', async () => {
     const { raw } = aRaw();
     const stream = createExecStream(raw);
     const closed = new Promise<void>((resolve) => stream.once('close', resolve));

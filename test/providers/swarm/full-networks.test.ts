@@ -23,7 +23,7 @@ const running = ['10.98.0.3/29', '10.98.0.4/29', '10.98.0.5/29'].map((address) =
 const errorsOf = (tasks: readonly ApiTask[]) =>
   withFullNetworks(tasks, services, [NETWORK]).map(({ Status }) => Status.Err);
 
-it('a task that waits for an address names the network that has none left', () => {
+it('a task that waits for an IP address is reported with the exhausted network', () => {
   const told = 'the network small_tiny (10.98.0.0/29) has no free IP addresses';
   expect(errorsOf([...running, task('late', 'new')])).toEqual([undefined, undefined, undefined, told]);
   expect(errorsOf([...running.slice(1), task('late', 'new')]), 'one is free').toEqual([
@@ -33,7 +33,7 @@ it('a task that waits for an address names the network that has none left', () =
   ]);
 });
 
-it('a node that found no address for a task has it named too', () => {
+it('a task that its node rejected for lack of an IP address is also reported with the network', () => {
   const [first, ...others] = running as [ApiTask, ...ApiTask[]];
   const Err = 'node is missing network attachments, ip addresses may be exhausted';
   const lacking = { ...first, Status: { ...first.Status, State: 'preparing', Err } };

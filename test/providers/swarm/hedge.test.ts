@@ -10,7 +10,7 @@ type Answer = Result<string, string>;
 const never = new Promise<never>(() => {});
 
 describe('hedge', () => {
-  it('asks the next only when the first does not answer for a while, and takes whoever answers first', async () => {
+  it('tries the next candidate only after a delay, and returns the first response', async () => {
     const clock = createFakeClock();
     const asked: string[] = [];
     const result = hedge<string, string, string>(
@@ -30,13 +30,13 @@ describe('hedge', () => {
     expect(asked).toEqual(['a', 'b']);
   });
 
-  it('asks the next at once when one has failed, and gives all problems when nobody answers well', async () => {
+  it('tries the next candidate immediately after a failure, and returns all problems if all fail', async () => {
     const ask = async (c: string): Promise<Answer> => fail(`no ${c}`);
     expect(await hedge(createFakeClock(), ['a', 'b'], 500, ask, signal)).toEqual(fail(['no a', 'no b']));
     expect(await hedge(createFakeClock(), [], 500, ask, signal)).toEqual(fail([]));
   });
 
-  it('still takes a slow first one after the others have failed', async () => {
+  it('still accepts a slow first candidate after the others have failed', async () => {
     const clock = createFakeClock();
     const slow = clock.sleep(900).then((): Answer => ok('a'));
     const ask = (c: string): Promise<Answer> => (c === 'a' ? slow : Promise.resolve(fail('no')));
@@ -45,7 +45,7 @@ describe('hedge', () => {
     expect(await result).toEqual(ok('a'));
   });
 
-  it('aborts those that are left, and rejects when it is aborted itself', async () => {
+  it('aborts the remaining calls, and rejects when it is aborted itself', async () => {
     let left: AbortSignal | null = null;
     const ask = async (c: string, inner: AbortSignal): Promise<Answer> => {
       left ??= inner;
@@ -58,7 +58,7 @@ describe('hedge', () => {
 });
 
 describe('createGate', () => {
-  it('lets so many run at once, in the order of their coming', async () => {
+  it('limits concurrency, in order of arrival', async () => {
     const clock = createFakeClock();
     const gate = createGate(2);
     const begun: number[] = [];
@@ -80,7 +80,7 @@ describe('createGate', () => {
     expect({ begun, most }).toEqual({ begun: [1, 2, 3, 4, 5], most: 2 });
   });
 
-  it('forgets one that was aborted while it waited, and lets the next in after a failure', async () => {
+  it('drops a caller that was aborted while waiting, and admits the next after a failure', async () => {
     const gate = createGate(1);
     const stop = new AbortController();
     let end = (): void => {};
@@ -104,7 +104,7 @@ describe('createGate', () => {
 });
 
 describe('withLimit', () => {
-  it('tells its function to end, and leaves no sleeper behind when it answers', async () => {
+  it('aborts its function at the limit, and leaves no timer pending when the function returns', async () => {
     const clock = createFakeClock();
     let inner: AbortSignal | null = null;
     const late = withLimit(clock, 1_000, signal, (s) => {

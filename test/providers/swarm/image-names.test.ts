@@ -3,7 +3,7 @@ import { imageNames } from '../../../src/docker/image-names.ts';
 
 const HEX = 'ab'.repeat(32);
 
-describe('what a node calls a copied image', () => {
+describe('the name of a copied image on a node', () => {
   it.each([
     ['nginx', 'nginx:latest'],
     ['docker.io/library/nginx:1', 'nginx:1'],
@@ -13,7 +13,7 @@ describe('what a node calls a copied image', () => {
     expect(imageNames(image)).toEqual({ tag, others: [], pulled: null });
   });
 
-  it('is made from a digest or an id, which Docker does not carry over', () => {
+  it('is derived from a digest or an ID, which Docker does not preserve', () => {
     const tag = `host:5000/app:sha256-${HEX}`;
     const pulled = `host:5000/app@sha256:${HEX}`;
     expect(imageNames(`host:5000/app@sha256:${HEX}`)).toEqual({ tag, others: [], pulled });

@@ -17,7 +17,7 @@ const manager = { version: '26.1.5', isManager: true, peers: ['n1', 'n2', 'n3'] 
 const never = (stop: AbortSignal) =>
   new Promise<EngineView>((_, reject) => stop.addEventListener('abort', () => reject(stop.reason)));
 
-describe('a manager that keeps us waiting for what it knows of its swarm', () => {
+describe('a manager whose swarm query hangs', () => {
   const asked = async (last: EngineView | null, version: () => Promise<unknown>) => {
     const clock = createFakeClock();
     const engine = { stream: version } as unknown as Engine;
@@ -26,13 +26,13 @@ describe('a manager that keeps us waiting for what it knows of its swarm', () =>
   };
   const upgraded = async () => Readable.from(['{"Version": "28.5.2"}']);
 
-  it('and answers all else is told by what it said last, with the version that runs now', async () => {
+  it('and that responds to other requests is reported with its last known state and its current version', async () => {
     const { clock, answer } = await asked(manager, upgraded);
     await clock.step(1_500);
     expect(await answer).toEqual({ ...manager, version: '28.5.2', seemsLeaderless: true });
   });
 
-  it('is asked for its version beside the only kept connection, on which the question hangs', async () => {
+  it('is asked for its version on a second connection, because the pooled one is blocked', async () => {
     const server = createServer(({ url = '' }, answer) => {
       if (url.endsWith('/info')) server.emit('hangs');
       else answer.end('{"Version": "28.5.2"}');
@@ -54,9 +54,9 @@ describe('a manager that keeps us waiting for what it knows of its swarm', () =>
   });
 
   it.each([
-    ['and answers nothing', manager, () => Promise.reject(new Error('no answer'))],
-    ['and is the only one', { ...manager, peers: ['n1' as NodeId] }, upgraded],
-    ['and was never heard of', null, upgraded],
+    ['and that responds to nothing', manager, () => Promise.reject(new Error('no answer'))],
+    ['and that is the only manager', { ...manager, peers: ['n1' as NodeId] }, upgraded],
+    ['and that has no known state', null, upgraded],
   ])('%s is waited for', async (_, last, ping) => {
     const { clock, answer } = await asked(last, ping);
     const first = Promise.race([answer, clock.sleep(60_000).then(() => 'waiting')]);
@@ -65,7 +65,7 @@ describe('a manager that keeps us waiting for what it knows of its swarm', () =>
   });
 });
 
-it('a swarm whose managers all do so has no leader, and is not waited for as long as another', async () => {
+it('a swarm whose managers all hang has no leader, and gets a shorter timeout', async () => {
   const clock = createFakeClock();
   const engine = { call: (_: unknown, stop: AbortSignal) => never(stop) } as unknown as Engine;
   const options = { engineOf: () => engine, addressOf: async () => '', clock, failpoint: noFailpoint };

@@ -26,35 +26,35 @@ const task = { 'com.docker.swarm.task.id': 't1' };
 const nameless = 'ab'.repeat(32);
 const mount = (Type: string, Source: string, RW = true) => ({ Type, Source, RW });
 
-describe('what an engine has that no other has', () => {
+describe('the local data of an engine', () => {
   it.each<[string, Volume, readonly string[]]>([
     ['a volume', aVolume('pg'), ['volume pg']],
-    ['a volume without a name goes with its container', aVolume(nameless), []],
-    ['one that may go', aVolume('cache', { Labels: discard }), ['free cache']],
+    ['an anonymous volume is removed with its container', aVolume(nameless), []],
+    ['one that may be discarded', aVolume('cache', { Labels: discard }), ['free cache']],
     ['one on NFS', aVolume('nfs', { Options: { type: 'nfs', o: 'addr=10.0.0.1', device: ':/srv' } }), ['free nfs']],
     ['one on a Windows share', aVolume('cifs', { Options: { type: 'cifs' } }), ['free cifs']],
     ['one in memory', aVolume('ram', { Options: { type: 'tmpfs' } }), ['free ram']],
     [
-      'one in a folder of its own',
+      'one in a custom directory',
       aVolume('own', { Options: { type: 'none', o: 'bind', device: '/srv' } }),
       ['volume own'],
     ],
     ['one that all machines share', aVolume('ebs', { Driver: 'rexray/ebs', Scope: 'global' }), ['free ebs']],
-    ['one of a driver that keeps it here', aVolume('lv', { Driver: 'lvm', Scope: 'local' }), ['volume lv']],
+    ['one whose driver has local scope', aVolume('lv', { Driver: 'lvm', Scope: 'local' }), ['volume lv']],
   ])('%s', (_, volume, expected) => expect(said(localThings([volume], []))).toEqual(expected));
 
   it.each<[string, Container, readonly string[]]>([
-    ['a container outside the swarm', aContainer('mydb'), ['container mydb']],
-    ['one that ended and has nothing', aContainer('hello', { State: 'exited' }), []],
+    ['a standalone container', aContainer('mydb'), ['container mydb']],
+    ['an exited container without data', aContainer('hello', { State: 'exited' }), []],
     [
-      'one that ended and has a volume',
+      'an exited container with a volume',
       aContainer('mydb', { State: 'exited', Mounts: [mount('volume', nameless)] }),
       ['container mydb'],
     ],
-    ['one that may go', aContainer('exporter', { Labels: discard }), []],
+    ['one that may be discarded', aContainer('exporter', { Labels: discard }), []],
     ['a task', aContainer('web.1', { Labels: task, Mounts: [mount('volume', 'pg')] }), []],
     [
-      'folders that a task wrote to',
+      'directories that a task wrote to',
       aContainer('web.1', {
         Labels: task,
         State: 'exited',
@@ -70,7 +70,7 @@ describe('what an engine has that no other has', () => {
     ],
   ])('%s', (_, container, expected) => expect(said(localThings([], [container]))).toEqual(expected));
 
-  it('is told in one order, each thing once, and what would not fit is counted', () => {
+  it('is reported in a stable order without duplicates, with a count of the entries that do not fit', () => {
     const folder = { Labels: task, Mounts: [mount('bind', '/srv')] };
     const tasks = [aContainer('b', folder), aContainer('a', folder)];
     expect(said(localThings([aVolume('b'), aVolume('a')], tasks))).toEqual(['volume a', 'volume b', 'folder /srv']);

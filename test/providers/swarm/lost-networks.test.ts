@@ -10,8 +10,8 @@ const task = (NodeID: string, second: number, State: string, Err?: string): ApiT
 /** As Docker 29.7.2 says it. */
 const REFUSED = 'cannot create a swarm scoped network when swarm is not active';
 
-describe('a node that takes no part in the networks of its swarm', () => {
-  it('is known by the tasks that it refused', () => {
+describe("a node that has lost the swarm's overlay networks", () => {
+  it('is detected by the tasks that it rejected', () => {
     const ended = [
       task('a', 1, 'rejected', REFUSED),
       task('a', 3, 'rejected', REFUSED),
@@ -20,6 +20,6 @@ describe('a node that takes no part in the networks of its swarm', () => {
     expect(nodesWithoutNetworks([task('a', 2, 'running')], ended)).toEqual(['a']);
   });
 
-  it('is well again once a task started there', () =>
+  it('is healthy again once a task starts on it', () =>
     expect(nodesWithoutNetworks([task('a', 4, 'running')], [task('a', 3, 'rejected', REFUSED)])).toEqual([]));
 });

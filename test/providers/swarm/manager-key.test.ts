@@ -25,7 +25,7 @@ describe('the key file of a manager', () => {
     ['kek-version: 12', `raft-dek: ${withAlgorithm.toString('base64')}`],
   );
 
-  it('is opened by the unlock key, with the keys of the raft state in its head', () => {
+  it('is decrypted with the unlock key, including the Raft keys in its header', () => {
     const plain = unlockKeyFile(locked, unlockKey) ?? '';
     expect(plain).toMatch(/^-----BEGIN PRIVATE KEY-----\nkek-version: 0\nraft-dek: .+\n\n/);
     expect(plain).toContain(`raft-dek: ${record([0x12, DEK])}\n`);
@@ -33,7 +33,7 @@ describe('the key file of a manager', () => {
     expect(createPublicKey(bare).equals(publicKey)).toBe(true);
   });
 
-  it('stays as it is without a lock', () => {
+  it('is unchanged if it is not locked', () => {
     const plain = unlockKeyFile(locked, unlockKey) ?? '';
     expect(unlockKeyFile(plain, unlockKey)).toBe(plain);
   });
@@ -41,7 +41,7 @@ describe('the key file of a manager', () => {
   it.each([
     ['another key', `SWMKEY-1-${Buffer.alloc(32, 8).toString('base64')}`],
     ['half a key', unlockKey.slice(0, 30)],
-  ])('is not opened by %s', (_, other) => {
+  ])('is not decrypted by %s', (_, other) => {
     expect(unlockKeyFile(locked, other)).toBe(null);
   });
 });

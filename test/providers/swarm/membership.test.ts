@@ -36,7 +36,7 @@ describe('join', () => {
     return { join: () => join(aRef(), NEWCOMER, MANAGER, signal), askedFirst };
   }
 
-  it('goes through the leader, and through another manager at each further try: Docker asks the first address only', async () => {
+  it('uses the leader first and another manager for each retry, because Docker tries only the first address', async () => {
     const { join, askedFirst } = aNewcomer();
     for (let tries = 0; tries < 3; tries += 1) expect(await join()).toMatchObject({ ok: true });
     expect(askedFirst()).toEqual(['10.0.0.3:2377', '10.0.0.1:2377', '10.0.0.3:2377']);

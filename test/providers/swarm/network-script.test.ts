@@ -70,8 +70,8 @@ function ask(
   return parseFindings(out, question);
 }
 
-describe('the script that asks a server about its networks', () => {
-  it('tells the own addresses, and only what differs', () => {
+describe('the network check script', () => {
+  it("reports the server's own addresses, and only the differences", () => {
     const { ways, cpuMs, ...rest } = ask();
     expect(cpuMs).toBeGreaterThan(0);
     expect(ways.map(({ is }) => is)).toEqual(['open', 'open']);
@@ -83,7 +83,7 @@ describe('the script that asks a server about its networks', () => {
     });
   });
 
-  it('finds entries that are missing, and one that leads to another server', () => {
+  it('finds missing entries, and an entry that points to the wrong server', () => {
     const question = { ...QUESTION, entries: [...QUESTION.entries, entry(6, '192.0.2.12')] };
     const tables = {
       neigh: neigh(4, 5, 6),
@@ -96,12 +96,12 @@ describe('the script that asks a server about its networks', () => {
     ]);
   });
 
-  it('takes addresses for data that no manager tells for right', () => {
+  it('accepts an entry whose data path address no manager can confirm', () => {
     const question = { ...QUESTION, entries: QUESTION.entries.slice(0, 1) };
     expect(ask({ fdb: fdb([3, '198.51.100.1']) }, question).entries).toEqual([]);
   });
 
-  it('tells a closed way from one that carries only small packets, and says how large they may be', () => {
+  it('distinguishes a blocked path from an MTU mismatch, and reports the largest packet size', () => {
     const sizes = [1450, 1442, 1430, 1410].map((size) => `${size - 28} 10.0.0.4`);
     const { ways } = ask({ lost: ['10.0.0.3', ...sizes].join('\n') });
     expect(ways).toEqual(
@@ -112,7 +112,7 @@ describe('the script that asks a server about its networks', () => {
     );
   });
 
-  it('knows nothing without root, and says so', () => {
+  it('reports that it cannot run without root', () => {
     expect(ask({}, QUESTION, { ...SERVER, id: 'echo 1000' })).toEqual(noFindings('not-root'));
   });
 
@@ -130,12 +130,12 @@ describe('the script that asks a server about its networks', () => {
     expect(parseFindings(server.run(networkScript(nothing)).out, nothing).dataAddress).toBe(expected);
   });
 
-  it('says when Docker has no namespaces yet', () => {
+  it('reports that Docker has no network namespaces yet', () => {
     const { out } = shellHost(SERVER).run(networkScript(QUESTION));
     expect(parseFindings(out, QUESTION)).toMatchObject({ ways: [], isEarly: true });
   });
 
-  it('takes an answer that had no room for all tasks for none', () => {
+  it('ignores a DNS response that is too small for all tasks', () => {
     const question = { ...QUESTION, ways: [], names: [{ network: SHOP, name: 'api', tasks: 300 }] };
     const answering = (flags: string) => {
       const bash = `cat >/dev/null; printf '\\000\\000\\${flags}\\200\\000\\001\\000\\375'`;
@@ -145,7 +145,7 @@ describe('the script that asks a server about its networks', () => {
     expect(answering('203')).toEqual([]);
   });
 
-  it('never takes a word of another server for a command', () => {
+  it('never executes data from another server as a command', () => {
     const hostile = { network: SHOP, name: 'x;touch /run/hacked', tasks: 1 };
     const address = '$(touch /run/hacked)';
     const script = networkScript({
@@ -213,7 +213,7 @@ describe('a network probe that cannot run', () => {
     expect(outcome(['bash', 'nc'], { nslookup })).toEqual(['fault', NO_TCP]);
   });
 
-  it("tells a refusal from a timeout with an nc that reports refusals only with -v, like OpenBSD's", () => {
+  it("distinguishes a refusal from a timeout with an nc that reports refusals only with -v, like OpenBSD's", () => {
     const nc = `case "$*" in *' 10.0.0.4 '*) ! grep -q tcp /run/lost || exit 1 ;; esac
 case "$*" in *-v*) echo 'nc: connect failed: Connection refused' >&2 ;; esac; exit 1`;
     expect(outcome(['bash', 'nslookup'], { nc })).toEqual([NO_DNS]);
@@ -223,7 +223,7 @@ case "$*" in *-v*) echo 'nc: connect failed: Connection refused' >&2 ;; esac; ex
 });
 
 describe('dnsQuestions', () => {
-  it('asks equally long questions, also for the longest name', () => {
+  it('builds queries of equal length, even for the longest name', () => {
     const long = 'x'.repeat(63);
     const bytes = Buffer.from(
       dnsQuestions([

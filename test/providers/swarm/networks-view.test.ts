@@ -27,7 +27,7 @@ const task = (ID: string, State: string): ApiTask => ({
 });
 const IPAM = { Config: [{ Subnet: '10.0.1.0/24' }] };
 
-it('a manager tells where the running tasks are, and how many addresses are taken', () => {
+it('the network view reports where running tasks are, and how many addresses are in use', () => {
   const networks = [
     { Id: 'ingress1', Name: 'ingress', Ingress: true, IPAM },
     { Id: 'shop1', Name: 'shop', Options: { encrypted: '' }, IPAM },

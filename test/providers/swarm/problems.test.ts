@@ -17,11 +17,11 @@ describe('toProblem', () => {
     [500, 'write /var/lib/docker/x: no space left on device', 'no-capacity'],
     [503, 'This node is not a swarm manager.', 'unreachable'],
     [500, 'something else', 'unreachable'],
-  ])('calls %i "%s" %s', (status, message, kind) => {
+  ])('classifies %i "%s" as %s', (status, message, kind) => {
     expect(toProblem(new EngineError(status, message), 'it').kind).toBe(kind);
   });
 
-  it('calls silence and lost connections unreachable', () => {
+  it('classifies timeouts and lost connections as unreachable', () => {
     expect(toProblem(new RequestTimeoutError(3_000), 'it')).toMatchObject({
       kind: 'unreachable',
       detail: 'no answer within 3 s',
@@ -30,7 +30,7 @@ describe('toProblem', () => {
     expect(toProblem(refused, 'it').kind).toBe('unreachable');
   });
 
-  it('says what an engine answered, and not that it is silent', () => {
+  it("reports an engine's error response, not that the engine is unreachable", () => {
     const told = (error: Error) => describeProblem(toProblem(error, 's1'));
     expect(told(new EngineError(500, 'something else'))).toBe('s1 answers: something else');
     expect(told(new Error('connect ECONNREFUSED'))).toBe('s1 does not answer: connect ECONNREFUSED');
@@ -38,7 +38,7 @@ describe('toProblem', () => {
     expect(told(new EngineError(500, live))).toMatch(/^live-restore is enabled on s1, .*: systemctl reload docker$/);
   });
 
-  it('never repeats a token or a key', () => {
+  it('redacts tokens and keys', () => {
     const problem = toProblem(new EngineError(400, 'bad token SWMTKN-1-abc123-def456, key SWMKEY-1-xyz/789'), 'it');
     expect(JSON.stringify(problem)).not.toMatch(/abc123|def456|xyz/);
     expect(oneLine('rpc error: code = Unknown desc = no leader')).toBe('no leader');
@@ -46,7 +46,7 @@ describe('toProblem', () => {
   });
 });
 
-it('a long message keeps its end, where Docker names the cause', () => {
+it('a long message is truncated so that its end remains, where Docker states the cause', () => {
   const image = `registry.example/company/shop/backend:v1@sha256:${'0a'.repeat(32)}`;
   const cause = 'dial tcp: lookup registry.example on 10.0.0.2:53: no such host';
   const line = oneLine(
@@ -59,18 +59,18 @@ it('a long message keeps its end, where Docker names the cause', () => {
 describe('answer', () => {
   const signal = new AbortController().signal;
 
-  it('throws on when this program is wrong', async () => {
+  it('rethrows a programming error', async () => {
     await expect(
       tryEngineCall('it', signal, () => Promise.reject(new TypeError('undefined is not a function'))),
     ).rejects.toThrow();
   });
 
-  it('rejects when the signal is aborted, whatever the engine said', async () => {
+  it("rejects when the signal is aborted, regardless of the engine's response", async () => {
     const failing = (): Promise<never> => Promise.reject(new EngineError(404, 'x'));
     await expect(tryEngineCall('it', AbortSignal.abort(new Error('shutdown')), failing)).rejects.toThrow('shutdown');
   });
 
-  it('lets the caller name what it knows better', async () => {
+  it('lets the caller override the classification', async () => {
     const failing = (): Promise<never> => Promise.reject(new EngineError(500, 'port is already allocated'));
     const result = await tryEngineCall('it', signal, failing, () => ({ kind: 'conflict', what: 'port' }));
     expect(result).toEqual({ ok: false, problem: { kind: 'conflict', what: 'port' } });

@@ -24,7 +24,7 @@ const aTask = (made: number, state: string, over: object = {}) =>
   }) as ApiTask;
 
 describe('the last run of a job', () => {
-  it('goes on while one of its tasks does, and tells nothing of runs before it', () => {
+  it('is running while one of its tasks is, and ignores earlier runs', () => {
     const before = aTask(0, 'failed', { Spec: { ForceUpdate: 6 } });
     expect(runFactsOf(aJob(), [before])).toBeNull();
     expect(runFactsOf(aJob(), [before, aTask(5, 'running')])).toEqual({
@@ -35,7 +35,7 @@ describe('the last run of a job', () => {
     });
   });
 
-  it('has failed with its last task, and not with one that Docker started again', () => {
+  it('has failed if its last task failed, but not if Docker restarted the task', () => {
     const Status = { State: 'failed', Timestamp: at(3), Err: 'task: non-zero exit (3)' };
     const failed = aTask(1, 'failed', { Status });
     expect(runFactsOf(aJob(), [failed])).toMatchObject({ open: 0, ended: 1, why: 'task: non-zero exit (3)' });
@@ -46,23 +46,23 @@ describe('the last run of a job', () => {
     expect(run).toEqual({ madeAt: Date.parse(at(1)), open: 0, ended: 1, endedAt: Date.parse(at(6)) });
   });
 
-  it('is that of each node, where the job is global', () => {
+  it('covers each node for a global job', () => {
     const tasks = ['n1', 'n2'].map((NodeID, i) =>
       aTask(i, i === 0 ? 'complete' : 'running', { Slot: undefined, NodeID }),
     );
     expect(runFactsOf(aJob({ Global: {} }), tasks)).toMatchObject({ open: 1, ended: 1 });
   });
 
-  it('is none for a service that runs all the time', () => {
+  it('is absent for a long-running service', () => {
     expect(runFactsOf(aJob(undefined, {} as never), [aTask(1, 'running')])).toBeNull();
   });
 });
 
-describe('a service that runs at set times', () => {
+describe('a scheduled service', () => {
   it.each([
     [{ Replicated: { Replicas: 1 } }, 'replicated-job'],
     [{ Global: {} }, 'global-job'],
-  ])('is a job, so that no drain stops it half way: %j', (mode, seen) => {
+  ])('counts as a job, so that a drain does not interrupt it: %j', (mode, seen) => {
     expect(parseService(aJob(mode)).mode).toBe(seen);
   });
 });

@@ -45,15 +45,15 @@ function aSlowPull() {
   };
 }
 
-describe('work on data whose image is still being pulled', () => {
-  it('does not begin after it was ended', async () => {
+describe('a data operation whose image is still being pulled', () => {
+  it('does not start after it was canceled', async () => {
     const { data, begin, pulled } = aSlowPull();
     await begin('one');
     await data.end(REF, W1, signal);
     expect(await pulled()).toEqual([]);
   });
 
-  it('gives way to later work', async () => {
+  it('is superseded by a later operation', async () => {
     const { begin, pulled } = aSlowPull();
     await begin('one');
     await begin('two');

@@ -54,20 +54,20 @@ const CONSTRAINED = {
 };
 
 describe('constrain', () => {
-  it('adds its constraint and its mark, at the version seen, and leaves everything else', async () => {
+  it('adds its constraint and its label at the observed version, and changes nothing else', async () => {
     const { constrain, changes } = aService();
     expect(await constrain(true)).toEqual({ ok: true, value: undefined });
     expect(changes).toMatchObject([{ path: '/services/s1/update', query: { version: 41, registryAuthFrom: 'spec' } }]);
     expect(changes[0]?.body).toEqual(CONSTRAINED);
   });
 
-  it('takes both out again', async () => {
+  it('removes both again', async () => {
     const { constrain, changes } = aService(CONSTRAINED);
     await constrain(false);
     expect(changes[0]?.body).toEqual(SPEC);
   });
 
-  it("leaves somebody else's constraint as it is", async () => {
+  it("leaves a user's constraint unchanged", async () => {
     const placed = { ...SPEC.TaskTemplate, Placement: { Constraints: ['node.id!=n1'] } };
     const { constrain, changes } = aService({ ...SPEC, TaskTemplate: placed });
     await constrain(true);
@@ -77,15 +77,15 @@ describe('constrain', () => {
 });
 
 describe('rebalance', () => {
-  it('raises ForceUpdate by one and leaves everything else', async () => {
+  it('increments ForceUpdate and changes nothing else', async () => {
     const { rebalance, changes } = aService();
     expect(await rebalance()).toEqual({ ok: true, value: undefined });
     expect(changes[0]?.body).toEqual({ ...SPEC, TaskTemplate: { ...SPEC.TaskTemplate, ForceUpdate: 3 } });
   });
 });
 
-describe('both', () => {
-  it('answer conflict to another version than the one seen, and ask for nothing', async () => {
+describe('constrain and rebalance', () => {
+  it('return conflict for a stale version, without sending an update', async () => {
     const { constrain, rebalance, changes } = aService();
     const stale = { id: 's1', version: 40 };
     expect(await constrain(true, stale)).toMatchObject({ problem: { kind: 'conflict' } });
@@ -93,7 +93,7 @@ describe('both', () => {
     expect(changes).toEqual([]);
   });
 
-  it('are refused by an engine of an API that skep has not read: it could erase what skep does not know', async () => {
+  it('refuse an engine with a newer API, because unknown fields could be erased', async () => {
     const { constrain, rebalance, changes } = aService(SPEC, undefined, '1.57');
     const detail = expect.stringMatching(/^cannot update service web: .*1\.57.*newer skep$/);
     for (const answer of [await constrain(true), await rebalance()])
@@ -101,7 +101,7 @@ describe('both', () => {
     expect(changes).toEqual([]);
   });
 
-  it('answer gone when there is no such service, and conflict when the engine finds it out of sequence', async () => {
+  it('return gone for a missing service, and conflict when the engine reports an update out of sequence', async () => {
     const { rebalance } = aService();
     expect(await rebalance({ id: 's2', version: 1 })).toMatchObject({ problem: { kind: 'gone' } });
     const late = aService(SPEC, () => {

@@ -27,11 +27,11 @@ describe('parseService', () => {
     ['global', { Global: {} }, null],
     ['replicated-job', { ReplicatedJob: { TotalCompletions: 4 } }, 4],
     ['global-job', { GlobalJob: {} }, null],
-  ] as const)('reads a %s one', (mode, Mode, replicas) => {
+  ] as const)('parses a %s service', (mode, Mode, replicas) => {
     expect(parseService(service({ Mode }))).toMatchObject({ mode, replicas });
   });
 
-  it('names local volumes and writable bind mounts as local data', () => {
+  it('reports local volumes and writable bind mounts as local data', () => {
     expect(
       mounting(
         { Type: 'volume', Source: 'db', Target: '/db' },
@@ -46,7 +46,7 @@ describe('parseService', () => {
     ).toMatchObject({ localData: ['db', 'own', '/scratch', '/srv'], pluginData: ['nfs'] });
   });
 
-  it('tells anonymous, read-only, network and database mounts apart', () => {
+  it('distinguishes anonymous, read-only, network and database mounts', () => {
     const driver = (type: string) => ({ DriverConfig: { Name: 'local', Options: { type } } });
     expect(
       mounting(
@@ -72,11 +72,11 @@ describe('parseService', () => {
     expect(view.databaseData).toEqual(['pg']);
   });
 
-  it("has Docker's defaults where nothing is said", () => {
+  it("applies Docker's defaults to omitted fields", () => {
     expect(parseService(service({}))).toEqual(aService('web', { id: 's', version: 9, replicas: 3 }));
   });
 
-  it('knows which machines its image is made for, and whether it needs devices', () => {
+  it('reads the platforms of its image, and whether it needs devices', () => {
     const Placement = { Platforms: [{ Architecture: 'arm64', OS: 'linux' }] };
     const GenericResources = [{ DiscreteResourceSpec: { Kind: 'gpu', Value: 1 } }];
     const Spec = { TaskTemplate: { Placement, Resources: { Reservations: { GenericResources } } } };
@@ -84,7 +84,7 @@ describe('parseService', () => {
     expect(parseService(service(Spec))).toMatchObject({ platforms, hasDevices: true });
   });
 
-  it('reads what placing and restarting its tasks depends on', () => {
+  it('reads the placement and restart settings', () => {
     const Spec: Partial<ApiService['Spec']> = {
       TaskTemplate: {
         Resources: { Reservations: { NanoCPUs: 5e8, MemoryBytes: 64 } },
@@ -113,7 +113,7 @@ describe('parseService', () => {
     });
   });
 
-  it('has only the labels that skep reads: others may hold passwords, and status files go into git', () => {
+  it('keeps only the labels that skep uses, because others may contain passwords and status files are committed to git', () => {
     const read = {
       'skep.drain': 'surge',
       'com.docker.stack.namespace': 'shop',
@@ -129,7 +129,7 @@ describe('parseService', () => {
     ['rollback_started', true],
     ['paused', false],
     ['completed', false],
-  ])('%s: an update goes on: %s', (State, updating) => {
+  ])('%s: update in progress: %s', (State, updating) => {
     expect(parseService({ ...service({}), UpdateStatus: { State } })).toMatchObject({ updating });
   });
 });

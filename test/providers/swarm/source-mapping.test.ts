@@ -57,7 +57,7 @@ describe('the pause of a frozen backup', () => {
     [{ Test: ['CMD', 'true'] }, 30],
     [{ Test: ['CMD', 'true'], Interval: 5e9 }, 9],
     [{ Test: ['CMD', 'true'], Retries: 1 }, -1],
-  ])('ends before the health check %j fails often enough', (check, seconds) => {
+  ])('ends before the health check %j reaches its failure threshold', (check, seconds) => {
     expect(longestPauseSeconds(check)).toBe(seconds);
   });
 });

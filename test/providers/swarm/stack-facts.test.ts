@@ -37,23 +37,23 @@ function facts(one: ApiService, ended: readonly ApiTask[], wanted: readonly ApiT
   return { done, givenUp, why: error?.why };
 }
 
-describe('what Docker says of the ended tasks of a stack', () => {
+describe("the facts about a stack's exited tasks", () => {
   const onNode = (NodeID: string) => ({ NodeID, Slot: undefined }) as unknown as Partial<ApiTask>;
   const again = task('running', { CreatedAt: '2026-11-21T10:00:01Z' });
   it.each<[string, ApiService, readonly ApiTask[], readonly ApiTask[], object]>([
-    ['a migration that ended well', service(ONCE), [task('complete')], [], { done: 1 }],
-    ['one that Docker starts again only after errors', service(LIMITED), [task('complete')], [], { done: 1 }],
+    ['a migration that succeeded', service(ONCE), [task('complete')], [], { done: 1 }],
+    ['one that Docker restarts only on failure', service(LIMITED), [task('complete')], [], { done: 1 }],
     ['one that failed', service(ONCE), [task('failed', {}, 'exit 1')], [], { givenUp: 1, why: 'exit 1' }],
     [
-      'a second replica that still works',
+      'a second replica that is still running',
       service(ONCE, { Replicated: { Replicas: 2 } }),
       [task('complete', { Slot: 2 })],
       [again],
       { done: 1 },
     ],
-    ['a replica that is not declared any more', service(ONCE), [task('complete', { Slot: 2 })], [], {}],
+    ['a replica that is no longer declared', service(ONCE), [task('complete', { Slot: 2 })], [], {}],
     [
-      'a service whose program ends by itself',
+      'a service whose process exits on its own',
       service(null),
       [task('complete', { Spec: { RestartPolicy: null, ForceUpdate: 3 } })],
       [{ ...again, DesiredState: 'ready', Status: { State: 'ready', Timestamp: AT } }],
@@ -71,7 +71,7 @@ describe('what Docker says of the ended tasks of a stack', () => {
     ['swarm.cronjob.enable', 'true', true],
     ['skep.schedule', '0 3 * * *', true],
     ['swarm.cronjob.enable', 'false', false],
-  ])('another number of replicas is no change by hand where others set it: %s: %s', (label, value, isSame) => {
+  ])('a different replica count is not drift if another component sets it: %s: %s', (label, value, isSame) => {
     const hashWith = (Replicas: number) => {
       const one = service(null, { Replicated: { Replicas } });
       const Labels = { ...one.Spec.Labels, [label]: value };
@@ -80,7 +80,7 @@ describe('what Docker says of the ended tasks of a stack', () => {
     expect(hashWith(1) === hashWith(0)).toBe(isSame);
   });
 
-  it('a job has an error until it has done its work', () => {
+  it('a job reports its error until it completes', () => {
     const job = service(ONCE, { ReplicatedJob: { TotalCompletions: 1 } });
     const failed = task('failed', {}, 'exit 1');
     const next = { ...again, DesiredState: 'complete' };

@@ -16,7 +16,7 @@ const node = (version: string): ApiNode => ({
 const { ManagerStatus: _, ...worker } = node('29.4.3');
 const joining: ApiNode = { ...worker, Spec: { Role: 'worker', Availability: 'pause' } };
 
-describe('the size of what a new manager gets', () => {
+describe('the size of the Raft state that a new manager receives', () => {
   const sizeOf = (
     nodes: readonly ApiNode[],
     configs: () => unknown = () => [{ Spec: { Data: 'x'.repeat(600_000) } }],
@@ -32,7 +32,7 @@ describe('the size of what a new manager gets', () => {
     expect(Math.round(size / 1_000)).toBe(609);
   });
 
-  it('is not asked for while nobody joins, or where it does not matter', async () => {
+  it('is not queried while no manager is joining, or if it is irrelevant', async () => {
     const asked = () => {
       throw new Error('asked');
     };
@@ -40,7 +40,7 @@ describe('the size of what a new manager gets', () => {
     expect(await sizeOf([node('29.7.2'), joining], asked)).toBeUndefined();
   });
 
-  it('counts as large when the swarm cannot tell it', async () => {
+  it('is assumed to be large if the swarm cannot report it', async () => {
     const busy = () => {
       throw new EngineError(500, 'context deadline exceeded');
     };

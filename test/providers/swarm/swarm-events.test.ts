@@ -37,10 +37,10 @@ function aSwarm() {
   return { open, given, clock, follow, living };
 }
 
-describe('the events of a swarm', () => {
+describe('swarm events', () => {
   const all = [machine('w1', false), machine('m1', true), machine('m2', true)];
 
-  it('tell through one manager what somebody changes, and through another when that one goes', async () => {
+  it('are streamed from one manager, and from another when that one fails', async () => {
     const { open, given, follow, living } = aSwarm();
     follow(demo, all);
     follow(demo, all);
@@ -58,7 +58,7 @@ describe('the events of a swarm', () => {
     expect(given).toEqual([demo]);
   });
 
-  it('tell that a manager is gone when they end, but not when something on the way ends them at once', async () => {
+  it('report a lost manager when the stream ends, but not when a proxy closes it immediately', async () => {
     const { open, given, clock, follow, living } = aSwarm();
     follow(demo, all);
     await turn();

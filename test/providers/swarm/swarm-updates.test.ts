@@ -38,7 +38,7 @@ describe('setSwarm', () => {
     return { changes, set: (version: number) => updates.setSwarm(aRef(), 'm1' as MachineId, version, OPTIONS, signal) };
   }
 
-  it('changes these options, in ns, and leaves everything else; no token turns', async () => {
+  it('changes the given options, in nanoseconds, without changing others or rotating tokens', async () => {
     const { set, changes } = aSwarm();
     expect(await set(41)).toEqual({ ok: true, value: undefined });
     expect(changes).toHaveLength(1);
@@ -55,13 +55,13 @@ describe('setSwarm', () => {
     expect(parseOptions(changes[0]?.body as object)).toEqual(OPTIONS);
   });
 
-  it('answers conflict to another version than the one seen, and asks for nothing', async () => {
+  it('returns conflict for a stale version, without sending an update', async () => {
     const { set, changes } = aSwarm();
     expect(await set(40)).toMatchObject({ ok: false, problem: { kind: 'conflict' } });
     expect(changes).toEqual([]);
   });
 
-  it('answers conflict when the engine finds it out of sequence', async () => {
+  it('returns conflict when the engine reports an update out of sequence', async () => {
     const { set } = aSwarm(() => {
       throw new EngineError(500, 'rpc error: code = Unknown desc = update out of sequence');
     });
@@ -70,7 +70,7 @@ describe('setSwarm', () => {
 });
 
 describe('parseOptions', () => {
-  it("takes Docker's own values for what an engine leaves out", () => {
+  it("applies Docker's defaults to omitted fields", () => {
     const own = { taskHistoryLimit: 5, dispatcherHeartbeatMs: 5_000, certExpiryMs: 7_776_000_000 };
     expect(parseOptions(undefined)).toEqual(own);
     expect(parseOptions(SPEC)).toEqual(own);

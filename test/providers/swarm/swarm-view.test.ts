@@ -39,11 +39,11 @@ mPjXy+7zukZDVp7AKQIhAMzPER+VF+zxqX2LY71Uy/taC5WdTHiiuJxil8afrnPp
     ['the root certificate', ROOT, Date.UTC(2026, 11, 21, 15, 32, 44)],
     ['none', '', null],
     ['one that cannot be read', ROOT.replace('MIIB', 'AAAA'), null],
-  ])('says when it ends: %s', (_, pem, end) => {
+  ])('reads the expiry of the root CA: %s', (_, pem, end) => {
     expect(parseSwarm(swarm(pem)).security).toEqual({ rootExpiresAt: end, autolock: false, rootRotations: 0 });
   });
 
-  it('says whether autolock is on', () => {
+  it('reads whether autolock is enabled', () => {
     expect(parseSwarm(swarm('', true)).security?.autolock).toBe(true);
   });
 });
@@ -73,7 +73,7 @@ describe('parseMember', () => {
     expect(changedAt).toBe(Date.UTC(2026, 2, 1, 10, 0, 0, 123));
   });
 
-  it('reads what constraints and reservations are compared with', () => {
+  it('reads the attributes and resources that scheduling uses', () => {
     const Description = {
       Hostname: 'h',
       Platform: { OS: 'linux', Architecture: 'x86_64' },
@@ -87,13 +87,13 @@ describe('parseMember', () => {
     });
   });
 
-  it.each(['0.0.0.0', '127.0.0.1', ''])('takes the raft address of a manager that is listed at "%s"', (Addr) => {
+  it.each(['0.0.0.0', '127.0.0.1', ''])('uses the Raft address of a manager that is listed at "%s"', (Addr) => {
     const ManagerStatus = { Leader: true, Reachability: 'reachable', Addr: '10.0.0.9:2377' };
     const member = parseMember(node({ Status: { State: 'ready', Addr }, ManagerStatus }));
     expect(member).toMatchObject({ address: '10.0.0.9', manager: { leader: true, reachability: 'reachable' } });
   });
 
-  it('calls a state that it does not know unknown', () => {
+  it('maps an unrecognized state to unknown', () => {
     expect(parseMember(node({ Status: { State: 'odd' } })).state).toBe('unknown');
   });
 });

@@ -33,7 +33,7 @@ describe('isCurrent', () => {
 });
 
 describe('parseTask', () => {
-  it("gives Docker's reason in one line, its error before its message", () => {
+  it("returns Docker's reason on one line, preferring the error to the message", () => {
     const Status = { State: 'rejected', Timestamp: '', Message: 'preparing', Err: 'No such image:\n nope:1' };
     expect(parseTask({ ID: 't', ServiceID: 's', DesiredState: 'running', CreatedAt: '', Status })).toMatchObject({
       nodeId: null,
@@ -57,20 +57,20 @@ const task = (ID: string, minute: number, Spec: ApiTaskSpec, over: Partial<ApiTa
   ...over,
 });
 
-describe('viewTasks, of a service with restart attempts', () => {
+describe('viewTasks, for a service with limited restart attempts', () => {
   const THREE: ApiTaskSpec = { RestartPolicy: { MaxAttempts: 3 } };
   const ended = (ID: string, minute: number, Spec: ApiTaskSpec, State: string): ApiTask =>
     task(ID, minute, Spec, { DesiredState: 'shutdown', Status: { State, Timestamp: at(minute + 1) } });
   const restarts = (now: ApiTask, ...before: readonly ApiTask[]) =>
     viewTasks([now], before, []).map((view) => view.restarts);
 
-  it('counts every restart of the replica, however the task before it ended', () => {
+  it('counts every restart of the replica, however the previous task exited', () => {
     const before = ['failed', 'complete', 'shutdown', 'orphaned'].map((state, i) => ended(state, i, THREE, state));
     expect(restarts(task('x', 9, THREE), ...before)).toEqual([4]);
     expect(restarts(task('x', 9, THREE, { Slot: 2 }), ...before)).toEqual([0]);
   });
 
-  it('does not count what was made before the last update', () => {
+  it('does not count tasks created before the last update', () => {
     const former = { ...THREE, ForceUpdate: 1 };
     const before = [
       ended('a', 1, former, 'failed'),
@@ -80,18 +80,18 @@ describe('viewTasks, of a service with restart attempts', () => {
     expect(restarts(task('x', 9, THREE), ...before)).toEqual([1]);
   });
 
-  it('counts within the window alone where there is one, from when the task began to run', () => {
+  it('counts only within the restart window, if any, from when the task started', () => {
     const windowed = { RestartPolicy: { MaxAttempts: 3, Window: 5 * 60e9 } };
     const before = [1, 2, 6, 7].map((minute) => ended(`t${minute}`, minute, windowed, 'shutdown'));
     expect(restarts(task('x', 9, windowed), ...before)).toEqual([3]);
   });
 
-  it('says nothing of a service without them', () => {
+  it('reports nothing for a service without a limit', () => {
     expect(restarts(task('x', 9, {}), ended('a', 1, {}, 'failed'))).toEqual([0]);
   });
 });
 
-describe('viewTasks, of a service whose update failed', () => {
+describe('viewTasks, for a service whose update failed', () => {
   const spec = (ForceUpdate: number, constraint = 'a'): ApiTaskSpec => ({
     ForceUpdate,
     Placement: { Constraints: [constraint] },
@@ -108,7 +108,7 @@ describe('viewTasks, of a service whose update failed', () => {
     ['rollback_paused', [true, undefined]],
     ['updating', [undefined, undefined]],
     ['completed', [undefined, undefined]],
-  ])('%s: says which tasks it has spared', (state, spared) => {
+  ])('%s: reports which tasks were not updated', (state, spared) => {
     const tasks = [task('old', 1, spec(1)), task('new', 2, spec(2, 'b'))];
     expect(viewTasks(tasks, [], [service(state)]).map((view) => view.spared)).toEqual(spared);
   });

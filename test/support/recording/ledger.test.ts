@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createLedger, type Ledger, lateOnes } from './ledger.ts';
 
-describe('two writers, as the ledger counts them', () => {
+describe('concurrent writers in the ledger', () => {
   let ledger: Ledger;
   beforeEach(() => {
     ledger = createLedger();
@@ -13,18 +13,18 @@ describe('two writers, as the ledger counts them', () => {
   };
   const late = (scopeOf?: Parameters<typeof lateOnes>[1]) => lateOnes(ledger.writes, scopeOf).map(({ by }) => by);
 
-  it('are none while one follows the other', () => {
+  it('are not reported if one follows the other', () => {
     for (const by of ['a', 'a', 'b', 'b']) writes(by, 200);
     expect(late()).toEqual([]);
   });
 
-  it('are seen by what an older term does after a newer one, answered or not', () => {
+  it('are detected when an older term writes after a newer one, with or without a response', () => {
     for (const by of ['a', 'b', 'a']) writes(by, 200);
     writes('a', null);
     expect(late()).toEqual(['a', 'a']);
   });
 
-  it('are none where the receiver refuses the older one, or is not yet written to by the newer', () => {
+  it('are not reported if the receiver rejects the older term, or the newer term has not written to it yet', () => {
     writes('b', 200);
     writes('a', 500);
     expect(late()).toEqual([]);
@@ -34,7 +34,7 @@ describe('two writers, as the ledger counts them', () => {
     expect(late()).toEqual(['a']);
   });
 
-  it('are told by the term that a write carries, where it carries one', () => {
+  it('are identified by the term of a write, if it has one', () => {
     ledger.note({ by: 'b', what: 'PutItem status', subject: 'x', connection: 1, term: 2 }).status = 200;
     ledger.note({ by: 'b', what: 'PutItem status', subject: 'x', connection: 2, term: 1 }).status = 200;
     expect(lateOnes(ledger.writes)).toHaveLength(1);

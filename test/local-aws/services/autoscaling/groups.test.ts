@@ -41,7 +41,7 @@ const region = 'eu-west-3';
 const context = { stack: 'shop', stackId: 'arn:shop', region, account: accountOf('ann') };
 
 /** Auto Scaling as stacks, SDKs and the command `aws` ask it, over machines that are only names. */
-describe('Auto Scaling on one machine', () => {
+describe('local Auto Scaling', () => {
   const { signal } = new AbortController();
   const report = (error: unknown): never => {
     throw error;
@@ -211,7 +211,7 @@ describe('Auto Scaling on one machine', () => {
     await groups.look();
   };
 
-  it('launches the version of the template that a group names, one in each zone, and leaves older members as they are', async () => {
+  it('launches the specified launch template version, one instance per zone, and leaves older instances unchanged', async () => {
     expect(await make({ DesiredCapacity: '2' })).toEqual(ok({}));
     template(2, 't3.large');
     expect(await change(launched('2'))).toEqual(ok({}));
@@ -231,14 +231,14 @@ describe('Auto Scaling on one machine', () => {
     });
   });
 
-  it('follows the latest version of a template where a group says so', async () => {
+  it('follows the latest launch template version if the group specifies it', async () => {
     await make({ ...launched('$Latest'), DesiredCapacity: '1' });
     template(2, 't3.large');
     await resize(2);
     expect((await members()).map((each) => each.InstanceType)).toEqual(['t3.small', 't3.large']);
   });
 
-  it('goes back to an older version as that was', async () => {
+  it('reverts to an older version with its original settings', async () => {
     await make({ DesiredCapacity: '1' });
     template(2, 't3.large');
     await change(launched('2'));
@@ -247,7 +247,7 @@ describe('Auto Scaling on one machine', () => {
     expect((await members()).map((each) => each.InstanceType)).toEqual(['t3.small', 't3.small']);
   });
 
-  it('holds a member that goes until its hook is answered, protected or not', async () => {
+  it('holds a terminating instance until its lifecycle hook completes, whether or not it is protected', async () => {
     await make({ DesiredCapacity: '1', NewInstancesProtectedFromScaleIn: 'true' });
     expect(await makeHook()).toEqual(ok({}));
     const InstanceId = await firstId();
@@ -266,7 +266,7 @@ describe('Auto Scaling on one machine', () => {
     });
   });
 
-  it('holds it for the time of the hook, which a heartbeat begins anew', async () => {
+  it('holds it until the hook times out, and restarts the timeout on a heartbeat', async () => {
     await make({ DesiredCapacity: '1' });
     await makeHook({ HeartbeatTimeout: '60' });
     const InstanceId = await firstId();
@@ -282,7 +282,7 @@ describe('Auto Scaling on one machine', () => {
     expect(await states()).toEqual([]);
   });
 
-  it('holds a member that comes, and replaces one that is given up', async () => {
+  it('holds a launching instance, and replaces one that is abandoned', async () => {
     const LifecycleTransition = 'autoscaling:EC2_INSTANCE_LAUNCHING';
     const LifecycleHookSpecificationList = [{ LifecycleHookName: 'ready', LifecycleTransition }];
     const made = make({ DesiredCapacity: '1', LifecycleHookSpecificationList });
@@ -303,7 +303,7 @@ describe('Auto Scaling on one machine', () => {
     expect([await made, await states()]).toEqual([ok({}), ['InService']]);
   });
 
-  it('shrinks by members that are not protected', async () => {
+  it('scales in by terminating unprotected instances', async () => {
     await make({ DesiredCapacity: '2' });
     await makeHook();
     const InstanceIds = [await firstId()];
@@ -314,7 +314,7 @@ describe('Auto Scaling on one machine', () => {
     expect(await states()).toEqual(['InService', 'Terminating:Wait']);
   });
 
-  it('puts a member aside, and back into service', async () => {
+  it('moves an instance to standby, and back into service', async () => {
     await make({ MinSize: '1', MaxSize: '2', DesiredCapacity: '2' });
     const [aside = '', other = ''] = (await members()).map((each) => each.InstanceId);
     const which = { AutoScalingGroupName, InstanceIds: [aside] };
@@ -332,7 +332,7 @@ describe('Auto Scaling on one machine', () => {
     expect([await remove(), machines.size]).toEqual([ok({}), 0]);
   });
 
-  it('refuses numbers outside its limits', async () => {
+  it('rejects a capacity outside its limits', async () => {
     await make({ MinSize: '1', MaxSize: '2' });
     const refused = { name: 'ValidationError' };
     await expect(resize(3)).rejects.toMatchObject(refused);
@@ -345,7 +345,7 @@ describe('Auto Scaling on one machine', () => {
     expect([(await members()).length, (await firstId()) === first]).toEqual([1, false]);
   });
 
-  it('keeps the present number when limits change, as far as they allow', async () => {
+  it('keeps the current capacity when the limits change, as far as they allow', async () => {
     await make();
     await resize(3);
     const before = await firstId();
@@ -360,7 +360,7 @@ describe('Auto Scaling on one machine', () => {
     await expect(client.send(wrong)).rejects.toThrow(/between the specified min size:10 and max size:9/);
   });
 
-  it('replaces a member that died, unless that is suspended', async () => {
+  it('replaces a dead instance, unless that process is suspended', async () => {
     await make({ DesiredCapacity: '2' });
     await makeHook();
     const processes = { AutoScalingGroupName, ScalingProcesses: ['ReplaceUnhealthy'] };
@@ -383,7 +383,7 @@ describe('Auto Scaling on one machine', () => {
     expect(await states()).toEqual(['Terminating:Wait', 'InService', 'InService']);
   });
 
-  it('tells what was launched, when, and why it failed', async () => {
+  it('reports launch activities with their time and failure reason', async () => {
     await make({ DesiredCapacity: '1' });
     const begunAt = clock.now();
     await clock.step(1);
@@ -413,7 +413,7 @@ describe('Auto Scaling on one machine', () => {
     await expect(names('name', 'web')).rejects.toMatchObject({ name: 'ValidationError' });
   });
 
-  it('has pages', async () => {
+  it('paginates results', async () => {
     await make({ DesiredCapacity: '3' });
     const page = (NextToken?: string) =>
       client.send(new DescribeAutoScalingInstancesCommand({ MaxRecords: 2, ...(NextToken && { NextToken }) }));
@@ -423,7 +423,7 @@ describe('Auto Scaling on one machine', () => {
     expect([counts, second.NextToken]).toEqual([[2, 1], undefined]);
   });
 
-  it('gives balancers the members that are in service', async () => {
+  it('registers in-service instances with load balancers', async () => {
     await make({ DesiredCapacity: '1' });
     const TargetGroupARNs = ['arn:one'];
     await client.send(new AttachLoadBalancerTargetGroupsCommand({ AutoScalingGroupName, TargetGroupARNs }));
@@ -433,7 +433,7 @@ describe('Auto Scaling on one machine', () => {
   });
 
   describe('in a stack', () => {
-    it('fails when no launch succeeds, and says why', async () => {
+    it('fails if no launch succeeds, and reports why', async () => {
       trouble = Array(9).fill('no such image');
       const made = make({ DesiredCapacity: '1' });
       await clock.step(10_000);
@@ -441,12 +441,12 @@ describe('Auto Scaling on one machine', () => {
       expect([await remove(), await look(), await remove()]).toEqual([ok({}), undefined, ok({})]);
     });
 
-    it('is refused without a place for its members', async () => {
+    it('is rejected without a subnet or zone for its instances', async () => {
       const made = await make({ VPCZoneIdentifier: [] });
       expect([made.ok, await look()]).toEqual([false, undefined]);
     });
 
-    it('is not blamed for launches that failed before it was changed', async () => {
+    it('ignores launches that failed before the update', async () => {
       await make();
       trouble = Array(200).fill('no room');
       await resize(1);
@@ -457,7 +457,7 @@ describe('Auto Scaling on one machine', () => {
       expect([await changed, await states()]).toEqual([ok({}), ['InService']]);
     });
 
-    it('replaces its members as its update policy says, and stops when a signal fails', async () => {
+    it('replaces its instances according to its update policy, and stops on a failure signal', async () => {
       const policies = { UpdatePolicy: { AutoScalingRollingUpdate: { WaitOnResourceSignals: 'true' } } };
       await make({ DesiredCapacity: '2' });
       template(2, 't3.large');
@@ -471,7 +471,7 @@ describe('Auto Scaling on one machine', () => {
       expect((await members()).map((each) => each.LaunchTemplate?.Version).sort()).toEqual(['2', '3']);
     });
 
-    it('takes as many failed members as its policy says, in all batches together', async () => {
+    it('tolerates as many failed instances as its policy allows, across all batches', async () => {
       const rolling = { WaitOnResourceSignals: 'true', MinSuccessfulInstancesPercent: '60' };
       await make({ DesiredCapacity: '4' });
       template(2, 't3.large');
@@ -480,7 +480,7 @@ describe('Auto Scaling on one machine', () => {
       expect([changed, awaited.length]).toEqual([fail('the second failed'), 2]);
     });
 
-    it('keeps its good members when a new one fails that came beside them', async () => {
+    it('keeps its healthy instances when an additional new one fails', async () => {
       const rolling = { WaitOnResourceSignals: 'true', MinInstancesInService: '2' };
       const policies = { UpdatePolicy: { AutoScalingRollingUpdate: rolling } };
       await make({ DesiredCapacity: '2' });
@@ -492,7 +492,7 @@ describe('Auto Scaling on one machine', () => {
       expect((await members()).map((each) => each.InstanceId)).toEqual(before);
     });
 
-    it('replaces no further members after an update that failed', async () => {
+    it('replaces no further instances after a failed update', async () => {
       const policies = { UpdatePolicy: { AutoScalingRollingUpdate: {} } };
       await make({ DesiredCapacity: '2' });
       template(2, 't3.large');
@@ -506,7 +506,7 @@ describe('Auto Scaling on one machine', () => {
       expect((await members()).map((each) => each.LaunchTemplate?.Version)).toEqual(['1', '2']);
     });
 
-    it('is replaced as a whole where its update policy says so, and has all members meanwhile', async () => {
+    it('is replaced as a whole if its update policy specifies it, and keeps full capacity meanwhile', async () => {
       const UpdatePolicy = { AutoScalingReplacingUpdate: { WillReplace: 'true' } };
       const policies = { UpdatePolicy, CreationPolicy: { ResourceSignal: {} } };
       await make({ DesiredCapacity: '2' });
@@ -521,7 +521,7 @@ describe('Auto Scaling on one machine', () => {
       expect((await members()).map((each) => each.LaunchTemplate?.Version)).toEqual(['2', '2']);
     });
 
-    it('goes with its members and hooks, but not with protected ones', async () => {
+    it('is deleted with its instances and hooks, unless an instance is protected', async () => {
       await make({ DesiredCapacity: '1', NewInstancesProtectedFromScaleIn: 'true' });
       await makeHook();
       const id = await firstId();
@@ -536,7 +536,7 @@ describe('Auto Scaling on one machine', () => {
       expect([await remove(), left.LifecycleHooks, machines.size]).toEqual([ok({}), [], 0]);
     });
 
-    it('does not wait for answers to its own hooks when it goes', async () => {
+    it('does not wait for its own lifecycle hooks during deletion', async () => {
       const LifecycleTransition = 'autoscaling:EC2_INSTANCE_TERMINATING';
       const LifecycleHookSpecificationList = [{ LifecycleHookName: 'drained', LifecycleTransition }];
       await make({ DesiredCapacity: '2', LifecycleHookSpecificationList });
@@ -545,7 +545,7 @@ describe('Auto Scaling on one machine', () => {
       expect([await remove(), machines.size]).toEqual([ok({}), 0]);
     });
 
-    it('says why it cannot go, and goes at the next try', async () => {
+    it('reports why its deletion failed, and is deleted on the next attempt', async () => {
       await make({ DesiredCapacity: '1' });
       trouble = ['the disk is busy'];
       expect(await remove()).toEqual(fail('the disk is busy'));
@@ -562,8 +562,8 @@ describe('Auto Scaling on one machine', () => {
     });
   });
 
-  describe('after the region was closed', () => {
-    it('starts again what stopped meanwhile, and replaces what stops later', async () => {
+  describe('after the region is reopened', () => {
+    it('restarts instances that stopped meanwhile, and replaces those that stop later', async () => {
       await make({ DesiredCapacity: '2' });
       const before = [...machines.keys()];
       await close();
@@ -579,7 +579,7 @@ describe('Auto Scaling on one machine', () => {
     });
   });
 
-  it('starts again what stopped with the host also when it is closed at once', async () => {
+  it('restarts instances that stopped with the host, even if the region is closed immediately', async () => {
     await make({ DesiredCapacity: '2' });
     const before = [...machines.keys()];
     await close();
@@ -591,7 +591,7 @@ describe('Auto Scaling on one machine', () => {
     open();
   });
 
-  it('tells EC2’s clients of its instances, and lets them be terminated there', async () => {
+  it('exposes its instances through the EC2 API, which can terminate them', async () => {
     await make({ DesiredCapacity: '2' });
     put('AWS::EC2::Instance', 'i-single', { ImageId: 'ami-2', SubnetId: 'subnet-a' });
     const headers = { authorization: `Credential=ann/20260101/${region}/ec2/aws4_request` };

@@ -45,15 +45,15 @@ const zones = (group: Group): string =>
     .sort()
     .join('');
 
-describe('a group', () => {
-  it('spreads its members over its zones, when it grows and when it shrinks', () => {
+describe('an Auto Scaling group', () => {
+  it('balances its instances across zones when scaling out and in', () => {
     const grown = live({ ...base, desired: 7 });
     expect(zones(grown)).toBe('aaabbcc');
     expect(zones(live({ ...grown, desired: 4 }))).toMatch(/^aabc|abbc|abcc$/);
     expect(zones(live({ ...grown, desired: 3 }))).toBe('abc');
   });
 
-  it('moves members out of subnets that it has no more, without having fewer meanwhile', () => {
+  it('moves instances out of removed subnets without losing capacity', () => {
     const moved = { ...live({ ...base, desired: 2 }), subnets: [{ id: 'subnet-d', zone: 'd' }] };
     const counts: number[] = [];
     expect(zones(live(moved, 0, (members) => void counts.push(members.length)))).toBe('dd');
@@ -63,7 +63,7 @@ describe('a group', () => {
     expect(zones(live({ ...moved, members }))).toBe('ab');
   });
 
-  it('gives up the members of its oldest launch first, and never protected ones', () => {
+  it('terminates instances with the oldest launch template first, and never protected ones', () => {
     const old = live({ ...base, desired: 3 });
     const both = live({ ...old, desired: 6, launches: [launch('one'), launch('two')] });
     expect(there(live({ ...both, desired: 3 })).map((member) => member.launch)).toEqual(['two', 'two', 'two']);
@@ -74,7 +74,7 @@ describe('a group', () => {
     expect(there(live({ ...kept, desired: 0 })).map((member) => member.launch)).toEqual(['one', 'one', 'one']);
   });
 
-  it('waits longer after each launch that failed', () => {
+  it('backs off after each failed launch', () => {
     let group = reconcileGroup({ ...base, desired: 1 }, 0);
     const begun: number[] = [];
     for (let now = 0; now < 200_000; now += 500) {
@@ -86,13 +86,13 @@ describe('a group', () => {
     expect(begun.slice(0, 8).map((now) => now / 1_000)).toEqual([0, 1.5, 4, 8.5, 17, 33.5, 66, 126.5]);
   });
 
-  it('forgets members an hour after they went', () => {
+  it('forgets instances an hour after their termination', () => {
     const left = live({ ...live({ ...base, desired: 2 }), desired: 1 }, 1_000);
     expect(live(left, 3_600_000).members).toHaveLength(2);
     expect(live(left, 3_601_000).members).toHaveLength(1);
   });
 
-  it('does not wait for a machine that stopped while its hook held it', () => {
+  it('does not wait for an instance that stopped during its lifecycle hook', () => {
     const hook = { name: 'h', transition: TERMINATING, timeoutMs: 30_000, result: 'CONTINUE' } as const;
     const held = live({ ...live({ ...base, desired: 1, hooks: [hook] }), desired: 0 }, 1_000);
     expect(held.members[0]?.state).toBe('Terminating:Wait');
@@ -100,7 +100,7 @@ describe('a group', () => {
     expect(live(stopped, 2_000).members[0]?.state).toBe('Terminated');
   });
 
-  it('has no hooks for a machine that only starts again', () => {
+  it('runs no hooks for an instance that only restarts', () => {
     const hook = { name: 'h', transition: LAUNCHING, timeoutMs: 30_000, result: 'CONTINUE' } as const;
     const made = live(live({ ...base, desired: 1, hooks: [hook] }), 30_000);
     expect(made.members[0]?.state).toBe('InService');
@@ -108,7 +108,7 @@ describe('a group', () => {
     expect([stopped, live(stopped, 40_000)].map(({ members }) => members[0]?.state)).toEqual(['Pending', 'InService']);
   });
 
-  it('holds a member by heartbeats for a hundred times the timeout of its hook', () => {
+  it("lets heartbeats hold an instance for up to 100 times the hook's timeout", () => {
     const hook = { name: 'h', transition: TERMINATING, timeoutMs: 30_000, result: 'CONTINUE' } as const;
     let group = live({ ...base, desired: 1, hooks: [hook] });
     const id = group.members[0]?.id ?? '';
@@ -119,7 +119,7 @@ describe('a group', () => {
     expect(now).toBe(3_020_000);
   });
 
-  it('obeys suspended processes', () => {
+  it('respects suspended processes', () => {
     const grown = live({ ...base, desired: 2 });
     const ill = { ...grown, members: grown.members.map((member) => ({ ...member, isHealthy: false })) };
     const ids = ({ members }: Group) => members.filter(({ endingAt }) => endingAt === null).map(({ id }) => id);
@@ -150,7 +150,7 @@ describe('a rolling update', () => {
     launches: [launch('one'), launch('two')],
   });
 
-  it('replaces members in batches, with more of them where all have to be in service', () => {
+  it('replaces instances in batches, and adds instances if all must stay in service', () => {
     expect(roll({ ...outdated(3), rolling: { ...rolling, batch: 2, leastInService: 1 } }).film).toEqual([
       ...['1 (1 old)', '3 (1 old)', '2 (0 old)', '3 (0 old)'],
     ]);
@@ -160,7 +160,7 @@ describe('a rolling update', () => {
     expect(roll(outdated(2)).film).toEqual(['2 (2 old)']);
   });
 
-  it('waits until the last batch is of use', () => {
+  it('waits until the last batch is ready', () => {
     const begun = live({ ...outdated(2), rolling: { ...rolling, pauseMs: 60_000 } }, 1_000);
     expect(there(begun).map((member) => member.launch)).toEqual(['one', 'two']);
     expect(there(live(begun, 60_999)).map((member) => member.launch)).toEqual(['one', 'two']);
@@ -171,7 +171,7 @@ describe('a rolling update', () => {
     expect(there(live(heard, 1e9)).map((member) => member.launch)).toEqual(['two', 'two']);
   });
 
-  it('ends as it is wanted, and never with fewer members than it may have', () => {
+  it('reaches the desired state, and never drops below the minimum in service', () => {
     const number = fc.nat(5);
     fc.assert(
       fc.property(number, number, number, number, (before, desired, batch, leastInService) => {

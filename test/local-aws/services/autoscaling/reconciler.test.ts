@@ -90,7 +90,7 @@ const subnets = [{ id: '', zone: 'a' }];
 const launches = [{ key: 'one', template: null, properties: {} }];
 const group: Group = { ...createGroup('web', 'k', 0), max: 9, desired: 3, subnets, launches };
 
-it('a machine is asked for once, whatever happens to its group meanwhile', async () => {
+it('an instance is requested once, whatever happens to its group meanwhile', async () => {
   const world = createWorld();
   const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
@@ -99,7 +99,7 @@ it('a machine is asked for once, whatever happens to its group meanwhile', async
   expect(world.begun).toEqual([...world.machines]);
 });
 
-it('a group goes on after the disk was full', async () => {
+it('a group recovers after the disk was full', async () => {
   const world = createWorld();
   const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
@@ -114,7 +114,7 @@ it('a group goes on after the disk was full', async () => {
   );
 });
 
-it('machines that stopped with their engine are started again', async () => {
+it('instances that stopped with their engine are restarted', async () => {
   const world = createWorld();
   const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
@@ -130,7 +130,7 @@ it('machines that stopped with their engine are started again', async () => {
   expect([...world.machines]).toEqual(before);
 });
 
-it('a machine that was started during a look is not taken for dead', async () => {
+it('an instance that was started during an observation is not considered dead', async () => {
   const world = createWorld();
   const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
@@ -147,7 +147,7 @@ it('a machine that was started during a look is not taken for dead', async () =>
   expect([before.length, [...world.machines]]).toEqual([4, before]);
 });
 
-it('a group that grows and shrinks goes on wherever its process died, and no machine is forgotten', async () => {
+it('a scaling group resumes after a crash at any point, and leaks no instance', async () => {
   for (let deadline = 1; ; deadline++) {
     const world = createWorld();
     const first = world.begin(deadline);

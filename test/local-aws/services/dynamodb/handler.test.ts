@@ -20,7 +20,7 @@ const aThing = (key: string, more = {}): StackResource =>
     definition: { properties: { ...properties, ...more }, metadata: {} },
   }) as never;
 
-it('makes a table of a template once, changes it, and keeps one that is protected', async () => {
+it('the DynamoDB handler creates a table once, updates it, and retains a protected one', async () => {
   const store = createTableStore(new Database(':memory:'));
   const table = tableHandlers(store, systemClock)['AWS::DynamoDB::Table'];
   if (!table) throw new Error('nothing makes tables');

@@ -7,7 +7,7 @@ const number = fc.tuple(fc.bigInt({ min: -(10n ** 12n), max: 10n ** 12n }), fc.i
 const written = ([digits, exponent]: readonly [bigint, number]): string => readNumber(`${digits}e${exponent}`) ?? '';
 const scaled = ([digits, exponent]: readonly [bigint, number]): bigint => digits * 10n ** BigInt(exponent + 6);
 
-it('adds and orders numbers without losing a digit', () => {
+it('DynamoDB numbers are added and compared without losing precision', () => {
   fc.assert(
     fc.property(number, number, (a, b) => {
       const [first, second] = [written(a), written(b)];
@@ -33,6 +33,6 @@ it.each([
   ['.', null],
   ['1_0', null],
   ['0x1', null],
-])('reads %j as %j', (text, read) => {
+])('the DynamoDB number %j is parsed as %j', (text, read) => {
   expect(readNumber(text)).toBe(read);
 });

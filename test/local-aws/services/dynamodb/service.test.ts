@@ -8,7 +8,7 @@ import { openStore, type Store } from '../../../../src/local-aws/store.ts';
 import { TABLE } from '../../../support/table/table-requests.ts';
 
 /** What DynamoDB Local answers too is compared in test/stores/drawn-requests.test.ts. */
-describe('tables of a region', () => {
+describe('local DynamoDB tables', () => {
   const ann = { account: '000000000001', region: 'eu-west-3' };
   const bob = { account: '000000000002', region: 'eu-west-3' };
   const { TableName } = TABLE;
@@ -45,7 +45,7 @@ describe('tables of a region', () => {
     rmSync(directory, { recursive: true });
   });
 
-  it('are there after the process ended, each for its own caller', async () => {
+  it('persist across restarts, separately for each caller', async () => {
     await ask('PutItem', { Item: { ...key(1), a: { N: '1.50' } } });
     store.close();
     store = open();
@@ -58,7 +58,7 @@ describe('tables of a region', () => {
     ['SET b.x = n', { b: { M: { x: { N: '1' } } } }],
     ['SET a[1] = n', { a: { L: [{ N: '1' }] } }],
     ['REMOVE a[1]', { a: { L: [{ N: '30' }] } }],
-  ])('give only that part of an attribute as updated after %s', async (UpdateExpression, Attributes) => {
+  ])('return only the updated part of an attribute after %s', async (UpdateExpression, Attributes) => {
     const a = { L: [{ N: '10' }, { N: '20' }, { N: '30' }] };
     await ask('PutItem', { Item: { ...key(1), a, b: { M: { x: { N: '5' }, y: { N: '6' } } } } });
     const update = { Key: key(1), UpdateExpression, ReturnValues: 'UPDATED_NEW' };
@@ -81,21 +81,21 @@ describe('tables of a region', () => {
     ['k is empty or too long', 'PutItem', { Item: { ...key(1), k: { S: '' } } }],
     ['k is empty or too long', 'PutItem', { Item: { ...key(1), k: { S: 'x'.repeat(2_049) } } }],
     ['38 digits', 'PutItem', { Item: { ...key(1), a: { N: '1'.repeat(39) } } }],
-  ])('refuse with: %s', async (reason, action, input) => {
+  ])('reject a request with: %s', async (reason, action, input) => {
     await expect(ask(action, input)).rejects.toMatchObject({
       code: 'ValidationException',
       message: expect.stringContaining(reason),
     });
   });
 
-  it('name what is not supported within a transaction', async () => {
+  it('report unsupported features within a transaction', async () => {
     const TransactItems = [{ Update: { TableName, Key: key(1), AttributeUpdates: {} } }];
     await expect(ask('TransactWriteItems', { TableName: undefined, TransactItems })).rejects.toThrow(
       'TransactItems.0.Update: AttributeUpdates is not supported here',
     );
   });
 
-  it('carry out a transaction once, though its answer was lost and it came again', async () => {
+  it('apply a transaction once, even if it is retried after a lost response', async () => {
     const add = (by: string) => ({
       TableName: undefined,
       ClientRequestToken: 'once',
@@ -118,7 +118,7 @@ describe('tables of a region', () => {
     expect(await ask('GetItem', { Key: key(1), ProjectionExpression: 'a' })).toEqual({ Item: { a: { N: '5' } } });
   });
 
-  it('give at most a megabyte at a time, in the order of numbers', async () => {
+  it('return at most 1 MB per page, in numeric order', async () => {
     for (const n of [10, -2, 9, 0]) await ask('PutItem', { Item: { ...key(n), a: { S: 'x'.repeat(390_000) } } });
     const query = { KeyConditionExpression: 'k = :k', ExpressionAttributeValues: { ':k': { S: 'x' } } };
     const first = await ask('Query', { ...query, ProjectionExpression: 'n' });
@@ -127,7 +127,7 @@ describe('tables of a region', () => {
     expect(rest).toEqual({ Count: 1, ScannedCount: 1 });
   });
 
-  it('lose what has expired, and nothing else', async () => {
+  it('delete only expired items', async () => {
     const inSeconds = (n: number) => ({ a: { N: `${now / 1_000 + n}` } });
     const TimeToLiveSpecification = { AttributeName: 'a', Enabled: true };
     await ask('PutItem', { Item: { ...key(1), ...inSeconds(-1) } });
@@ -140,7 +140,7 @@ describe('tables of a region', () => {
     expect(await ask('Scan', {})).toMatchObject({ Items: [2, 3, 4, 5].map(key) });
   });
 
-  it('get an index later, and are protected', async () => {
+  it('support adding an index, and deletion protection', async () => {
     const Create = { ...TABLE.GlobalSecondaryIndexes[0], IndexName: 'later' };
     const updates = [{ Delete: { IndexName: 'by-g' } }, { Create }];
     await ask('UpdateTable', { GlobalSecondaryIndexUpdates: updates, DeletionProtectionEnabled: true });

@@ -29,12 +29,12 @@ describe('user data', () => {
     return { code, log: readFileSync(join(directory, 'log'), 'utf8') };
   }
 
-  it('that is a script runs as it is, and none is nothing', () => {
+  it('runs unchanged if it is a script, and does nothing if it is empty', () => {
     expect(bootScript('#!/bin/sh\necho')).toEqual({ script: '#!/bin/sh\necho', undone: [] });
     expect(bootScript('')).toEqual({ script: '#!/bin/sh\n', undone: [] });
   });
 
-  it('of several parts runs in the order of cloud-init, and one that fails keeps no other from running', () => {
+  it("runs multiple parts in cloud-init's order, and continues after a part fails", () => {
     const message = [
       'Content-Type: multipart/mixed; boundary="=="\r\nMIME-Version: 1.0\r\n',
       '--==\r\nContent-Type: text/x-shellscript; charset="us-ascii"\r\n\r\n#!/bin/sh\necho first >>LOG\nexit 3',
@@ -47,12 +47,12 @@ describe('user data', () => {
     expect(remarksOn({ userData: message, subnets: [] }, () => undefined)).toBe('');
   });
 
-  it('may be packed, or a template of jinja without anything to fill in', () => {
+  it('may be compressed, or a Jinja template without variables', () => {
     expect(decodeUserData(gzipSync('#!/bin/sh\necho').toString('base64'))).toBe('#!/bin/sh\necho');
     expect(bootScript('## template: jinja\n#!/bin/sh\necho').script).toBe('#!/bin/sh\necho');
   });
 
-  it('writes files, also packed ones and at the end of others', () => {
+  it('writes files, including compressed and appended ones', () => {
     const content = gzipSync('two\n').toString('base64');
     const files = [
       'write_files:',
@@ -62,7 +62,7 @@ describe('user data', () => {
     expect(run(`#cloud-config\n${files.join('\n')}\n`)).toEqual({ code: 0, log: "it's\ntwo\n" });
   });
 
-  it('makes users and groups, mounts disks and installs packages', () => {
+  it('creates users and groups, mounts disks and installs packages', () => {
     const config = `#cloud-config
 groups: [docker, {ops: [ada]}]
 users:
@@ -92,7 +92,7 @@ package_update: true
     ['#include\nhttps://example.com/a', '#include'],
     ['## template: jinja\n#!/bin/sh\necho {{ v1.region }}', '## template: jinja'],
     ['#cloud-config\ncoreos: {units: []}\nruncmd: [echo]', 'coreos'],
-  ])('that does nothing here is named, and no failure: %j', (text, name) => {
+  ])('that has no local effect is reported without failing: %j', (text, name) => {
     expect(remarksOn({ userData: text, subnets: [] }, () => undefined)).toBe(
       `parts of the user data do nothing here: ${name}`,
     );

@@ -33,13 +33,13 @@ function boot(userData: string, meanwhile = ''): void {
   execFileSync('sh', ['-c', `${meanwhile}\n${script}`]);
 }
 
-it('why user data failed is said without the commands that sh -x tells: they have the values of secrets', () => {
+it('a user data failure is reported without the sh -x trace, which contains secrets', () => {
   boot('#!/bin/sh -x\ntoken=$(echo SWMTKN-1)\necho joining\n[ "$token" = other ]\n');
   expect(readFileSync(join(directory, 'log/cloud-init-output.log'), 'utf8')).toContain('+ [ SWMTKN-1 = other ]');
   expect(readFileSync(join(directory, 'said'), 'utf8')).toBe('exit code 1\njoining\n');
 });
 
-it('user data finds the volumes that come with its instance', () => {
+it('user data can see the volumes that are attached at launch', () => {
   writeFileSync(join(directory, 'skep/volumes.txt'), 'f\nk');
   const [first, second] = ['sdf', 'sdk'].map((name) => join(directory, 'dev', name));
   boot(`#!/bin/sh\n[ -e ${first} ] && [ -e ${second} ]\n`, `(sleep 0.3; touch ${first}; sleep 0.3; touch ${second}) &`);

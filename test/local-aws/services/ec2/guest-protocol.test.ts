@@ -21,7 +21,7 @@ const call = (id: number, method: string, path: string, body = ''): string => {
   return JSON.stringify({ call: { id, method, path, headers, body: Buffer.from(body).toString('base64') } });
 };
 
-it('carries calls and signals once, although all that was open is said again to each new process', async () => {
+it('the guest protocol delivers calls and signals once, although pending ones are resent to each new process', async () => {
   const [ready, signal] = ['{"address": "10.0.0.2"}', '{"signal": ["shop/Workers", "{}"]}'];
   const first = call(1, 'POST', '/', 'Action=Do');
   const { stream, heard } = to(['half a li', first, signal, ready, signal, first, call(2, 'GET', '/bucket/key')]);
@@ -48,7 +48,7 @@ it('carries calls and signals once, although all that was open is said again to 
   ]);
 });
 
-it('answers also when the API throws', async () => {
+it('the guest protocol responds even if the API throws', async () => {
   const { stream, heard } = to(['{"address": "10.0.0.2"}', call(1, 'GET', '/')]);
   const answer = (): never => {
     throw new Error('a mistake');

@@ -25,7 +25,7 @@ function engineWith(lines: string) {
   return { engine, asked };
 }
 
-it('the image for instances is built once, however many wait for it, and others are pulled', async () => {
+it('the instance image is built once for any number of callers, and other images are pulled', async () => {
   const { engine, asked } = engineWith('{"stream": "Step 1"}\n');
   const said: string[] = [];
   const commandOf = createImages({ engine, clock: systemClock, closed: signal, say: (text) => void said.push(text) });
@@ -38,7 +38,7 @@ it('the image for instances is built once, however many wait for it, and others 
   expect(other.asked).toEqual(['/images/create my/node:1']);
 });
 
-it('an image that cannot be built is tried again by the next instance, and people can see why', async () => {
+it('a failed image build is reported, and retried for the next instance', async () => {
   const { engine, asked } = engineWith('{"error": "no network"}\n');
   const commandOf = createImages({ engine, clock: systemClock, closed: signal, say: () => {} });
   const command = /type: docker build --tag skep-instance:\w+ \/.*\/manifests\/instances\)$/;
@@ -47,7 +47,7 @@ it('an image that cannot be built is tried again by the next instance, and peopl
   expect(asked).toHaveLength(2);
 });
 
-it('instances that are made side by side get addresses of their own', async () => {
+it('instances that are created concurrently get distinct addresses', async () => {
   const engine = { call: async () => ({ IPAM: { Config: [{ Subnet: '10.1.0.0/24' }] } }) } as unknown as Engine;
   const made = ['10.1.0.10'];
   const withAddress = createAddresses(engine, async () => [...made]);

@@ -12,7 +12,7 @@ import type { StackResource } from '../../../../src/local-aws/template/stack.ts'
 const context = { stack: 'shop', stackId: 'arn:shop', region: 'eu-west-1', account: '123456789012' };
 
 describe('an instance', () => {
-  it('is what its properties, its launch template and its subnet say, in this order', () => {
+  it('takes its settings from its properties, its launch template and its subnet, in that order', () => {
     const resources: Readonly<Record<string, object>> = {
       'lt-1': {
         LaunchTemplateData: {
@@ -67,7 +67,7 @@ describe('an instance', () => {
     expect(specOf(byInterface, context, find)).toMatchObject({ vpc: 'vpc-1', subnet: 'subnet-1' });
   });
 
-  it('has the volumes that it names before it counts as made, and fails where it cannot have one', async () => {
+  it('attaches its volumes before it counts as created, and fails if one cannot be attached', async () => {
     const asked: string[] = [];
     const instances = {
       async start(id: string) {
@@ -91,17 +91,27 @@ describe('an instance', () => {
   });
 
   it.each([
-    ['its subnet is of this region', 'subnet-1', '2', ''],
-    ['its subnet is not', 'subnet-9', '$Latest', "there is no subnet-9 here, so it is in Docker's own network"],
-    ['it wants an earlier launch template', '', '1', 'its launch template has version 2 here, and no longer 1'],
-    ['it wants the first one', '', '$Default', 'its launch template has version 2 here, and no longer 1'],
-  ])('says what is otherwise than on AWS: %s', (_, subnet, Version, remark) => {
+    ['its subnet is in this region', 'subnet-1', '2', ''],
+    [
+      'its subnet is not in this region',
+      'subnet-9',
+      '$Latest',
+      "there is no subnet-9 here, so it is in Docker's own network",
+    ],
+    [
+      'it requests an earlier launch template version',
+      '',
+      '1',
+      'its launch template has version 2 here, and no longer 1',
+    ],
+    ['it requests the first version', '', '$Default', 'its launch template has version 2 here, and no longer 1'],
+  ])('reports differences from AWS: %s', (_, subnet, Version, remark) => {
     const there = new Map(['subnet-1', 'lt-1'].map((ref) => [ref, { version: 2 } as unknown as StackResource]));
     const template = { LaunchTemplateId: 'lt-1', Version };
     expect(remarksOn({ userData: '', subnets: [subnet], template }, (ref) => there.get(ref))).toBe(remark);
   });
 
-  it('tells programs on it what its template says now', async () => {
+  it('serves its current template metadata to its processes', async () => {
     const told: ReturnType<typeof metadataOf>[] = [];
     const instances = {
       async describe(...[id, spec, address]: Parameters<Instances['describe']>) {
@@ -140,7 +150,7 @@ describe('an instance', () => {
   it.each([
     ['PT5M', 300_000],
     ['PT1H30S', 3_630_000],
-  ])('is waited for during %s: %i ms', (text, ms) => {
+  ])('parses the timeout %s as %i ms', (text, ms) => {
     expect(durationMs(text)).toBe(ms);
   });
 });

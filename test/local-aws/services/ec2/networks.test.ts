@@ -33,12 +33,12 @@ async function removeKept(keptMs: number, isRunning = false) {
   return { result, tookMs: now };
 }
 
-it('a VPC goes once Docker has forgotten the containers that were in it', async () => {
+it('a VPC is deleted once Docker has released the containers that were in it', async () => {
   for (const keptMs of [5_000, 60_000])
     expect(await removeKept(keptMs)).toMatchObject({ result: { ok: true, value: {} } });
 });
 
-it('a VPC that somebody still uses stays, and soon says who', async () => {
+it('a VPC that is still in use is not deleted, and soon reports what uses it', async () => {
   const problem = 'these containers are still in the network vpc-1: i-1-network. Remove them first';
   const { result, tookMs } = await removeKept(Number.POSITIVE_INFINITY, true);
   expect(result).toEqual({ ok: false, problem });

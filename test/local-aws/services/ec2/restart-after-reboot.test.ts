@@ -52,23 +52,19 @@ async function startedAmong(times: Readonly<Record<string, Times>>): Promise<rea
 }
 
 it.each<[string, Readonly<Record<string, Times>>, readonly string[]]>([
+  ['all containers', { 'i-1-network': [1, 9], 'i-1': [1, 9], disk: [1, 9] }, ['i-1-network', 'i-1', 'disk']],
   [
-    'all after a restart of the host',
-    { 'i-1-network': [1, 9], 'i-1': [1, 9], disk: [1, 9] },
-    ['i-1-network', 'i-1', 'disk'],
-  ],
-  [
-    'the instance, when a short command started only its network',
+    'the instance, if a short-lived command started only its network',
     { 'i-1-network': [10], 'i-1': [1, 9], disk: [1, 9] },
     ['i-1', 'disk'],
   ],
   [
-    'the disk, when a short command came as far as the instance',
+    'the disk, if a short-lived command got as far as the instance',
     { 'i-1-network': [10], 'i-1': [11], disk: [1, 9] },
     ['disk'],
   ],
-  ['nothing that somebody stopped', { 'i-1-network': [1], 'i-1': [1, 9], disk: [1, 9] }, []],
-  ['nothing that runs, or is not there yet', { 'i-1-network': [1] }, []],
-])('the next process starts %s', async (_what, times, started) => {
+  ['nothing that was stopped manually', { 'i-1-network': [1], 'i-1': [1, 9], disk: [1, 9] }, []],
+  ['nothing that is running or does not exist yet', { 'i-1-network': [1] }, []],
+])('after a reboot, the region starts %s', async (_what, times, started) => {
   expect(await startedAmong(times)).toEqual(started);
 });

@@ -23,7 +23,7 @@ function listen(onSleep: (now: number) => void = () => {}) {
   return createSignals({ monotonic: () => now, now: () => now, sleep } as Clock, async (id) => `log of ${id}`);
 }
 
-it('enough good signals end a wait, whoever is asked for them', async () => {
+it('a wait ends after enough success signals from distinct senders', async () => {
   const signals = listen((now) => void (now === 500 && signals.hear('i-2', to, good('i-2'))));
   signals.hear('i-1', to, good('i-1'));
   signals.hear('i-1', to, good('i-1'));
@@ -34,7 +34,7 @@ it('enough good signals end a wait, whoever is asked for them', async () => {
   );
 });
 
-it('a wait condition takes signals by its name where it has a creation policy, and by its handle otherwise', async () => {
+it('a wait condition receives signals by name if it has a creation policy, and by its handle otherwise', async () => {
   const signals = listen();
   const context = { ...here, stack: 'shop', stackId: 'arn:shop' };
   const condition = (properties: object, policies: object) =>
@@ -50,7 +50,7 @@ it('a wait condition takes signals by its name where it has a creation policy, a
   expect(await make(handled)).toMatchObject({ ok: true });
 });
 
-it('too few of them are a failure that says whose log to read', async () => {
+it('too few signals cause a failure that names the log to read', async () => {
   const signals = listen();
   signals.hear('i-1', to, good('i-1'));
   const waiting = { to: [to], from: () => ['i-1', 'i-2'], count: 2, limitMs: 1_000 };
@@ -63,7 +63,7 @@ it('too few of them are a failure that says whose log to read', async () => {
   );
 });
 
-it('an instance whose user data failed sends none any more, but what it sent before counts', async () => {
+it('an instance whose user data failed is not waited for, but its earlier signals count', async () => {
   const signals = listen();
   const own = signalAddressOf(here, 'i-1');
   const waiting = { to: [to], from: () => ['i-1'], count: 1, limitMs: 1_000 };
@@ -76,14 +76,14 @@ it('an instance whose user data failed sends none any more, but what it sent bef
   expect(await signals.wait(waiting, signal)).toMatchObject({ ok: true });
 });
 
-it('a signal that cannot be read is a failure', async () => {
+it('an unreadable signal is a failure', async () => {
   const signals = listen();
   signals.hear('i-1', to, 'SUCCESS');
   const result = await signals.wait({ to: [to], count: 1, limitMs: 0 }, signal);
   expect(result).toEqual(fail('i-1 failed: it sent a signal that is no JSON (log of i-1)'));
 });
 
-it('some may be bad or silent where a policy says so, and the silent ones have their time', async () => {
+it('a policy may tolerate failed or missing signals, and missing ones are awaited until the timeout', async () => {
   const signals = listen();
   signals.hear('i-1', to, bad('i-1'));
   signals.hear('i-2', to, good('i-2'));

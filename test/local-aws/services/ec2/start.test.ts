@@ -11,7 +11,7 @@ function frame(text: string): Buffer {
   return Buffer.concat([header, Buffer.from(text)]);
 }
 
-it('an instance does not run before its metadata address is taken: requests to it could reach a real one', async () => {
+it('an instance does not start until its metadata address is intercepted, because requests could reach a real service', async () => {
   const closing = new AbortController();
   const output = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
   const started: string[] = [];
@@ -42,7 +42,7 @@ it('an instance does not run before its metadata address is taken: requests to i
   closing.abort();
 });
 
-it('an instance that goes takes along what holds its volumes, but not the volumes', async () => {
+it('terminating an instance removes its volume containers, but not the volumes', async () => {
   const asked: string[] = [];
   const engine = {
     async call({ method, path, query }: EngineCall) {

@@ -49,13 +49,13 @@ describe('a volume', () => {
   const ATTACHMENT = 'AWS::EC2::VolumeAttachment';
   const properties = { Device: '/dev/sdf', InstanceId: 'i-1', VolumeId: 'vol-1' };
 
-  it('is attached once the disk is there', async () => {
+  it('is attached once its disk exists', async () => {
     const { ask, asked } = makersOver(['', 'attached', 'never']);
     expect(await ask('create', ATTACHMENT, properties)).toEqual({ ok: true, value: {} });
     expect(asked.join('\n')).toMatch(/"\/volume\/disk","8","f".*"PidMode":"container:i-1".*"Source":"vol-1"/);
   });
 
-  it('is not attached when its container ends, which says why', async () => {
+  it("fails to attach if its container exits, and reports the container's error", async () => {
     const { ask } = makersOver(['', 'it is on the moon']);
     expect(await ask('create', ATTACHMENT, properties)).toEqual({ ok: false, problem: 'it is on the moon' });
   });
@@ -66,19 +66,19 @@ describe('a volume', () => {
     // Docker has one with this name, and it is somebody else's.
     [{ VolumeId: 'postgres' }, "there is no volume 'postgres' here"],
     [{ InstanceId: 'i-9' }, 'i-9 no longer exists'],
-  ])('is not attached by %j, and Docker makes nothing for it', async (wrong, problem) => {
+  ])('is not attached for %j, and nothing is created in Docker', async (wrong, problem) => {
     const { ask, asked } = makersOver([]);
     expect(await ask('create', ATTACHMENT, { ...properties, ...wrong })).toEqual({ ok: false, problem });
     expect(asked.filter((each) => each.startsWith('POST'))).toEqual([]);
   });
 
-  it('gives its names back before another disk can have them', async () => {
+  it('releases its device names before another disk can use them', async () => {
     const { ask, asked } = makersOver([]);
     expect(await ask('delete', ATTACHMENT)).toEqual({ ok: true, value: {} });
     expect(asked).toEqual(['POST /containers/it/stop', 'DELETE /containers/it']);
   });
 
-  it('says that a snapshot’s content is missing', async () => {
+  it("reports that a snapshot's content is missing", async () => {
     const { ask } = makersOver([]);
     const remark = 'there are no snapshots here, so it is empty';
     expect(await ask('create', 'AWS::EC2::Volume', { SnapshotId: 'snap-1' })).toEqual({ ok: true, value: { remark } });

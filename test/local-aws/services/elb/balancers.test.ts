@@ -58,7 +58,7 @@ const known = (resources: readonly StackResource[]): BalancerContext => ({
 });
 
 describe('load balancers', () => {
-  it('lead to the members of groups and to what the template registers, each at the port of its pool', () => {
+  it('forward to group instances and to registered targets, each on the port of its target group', () => {
     const one = classic({ HealthCheck: { Target: 'HTTP:44554/', Timeout: '8' } });
     const check = { port: 44554, isTls: false, path: '/', codes: [[200, 200]], seconds: 8 };
     expect(configOf(one, known([one]))).toEqual({
@@ -75,7 +75,7 @@ describe('load balancers', () => {
     });
   });
 
-  it('have listeners that are resources of their own, with target groups', () => {
+  it('support listeners as separate resources, with target groups', () => {
     const check = {
       port: null,
       isTls: false,
@@ -97,7 +97,7 @@ describe('load balancers', () => {
       ...{ ListenerArn: listener.returnValues.ref, Priority, Conditions, Actions },
     });
 
-  it('have rules, asked in the order of their numbers; one that asks what nobody looks at fits nothing', () => {
+  it('evaluate rules in priority order, and never match a rule with an unsupported condition', () => {
     const green = resource('ElasticLoadBalancingV2::TargetGroup', 'Green', {
       ...{ Port: '80', Protocol: 'HTTP', Targets: [{ Id: '10.0.0.7' }] },
     });
@@ -144,7 +144,7 @@ describe('load balancers', () => {
     return { running, forwarders };
   }
 
-  it('are containers in their VPC, with a port of this machine for each listener, and are changed and removed with these', async () => {
+  it('run as containers in their VPC with a host port per listener, and follow listener updates and removals', async () => {
     const { running, forwarders } = forwarding();
     const begun: string[] = [];
     const makers = balancerHandlers(
@@ -175,7 +175,7 @@ describe('load balancers', () => {
     expect([...running.keys()]).toEqual([]);
   });
 
-  it('that are internal have no port of this machine', async () => {
+  it('have no host port if they are internal', async () => {
     const { running, forwarders } = forwarding();
     const inner = { ...balancer, definition: { ...balancer.definition, properties: { Scheme: 'internal' } } };
     const makers = balancerHandlers(
@@ -189,7 +189,7 @@ describe('load balancers', () => {
     expect(running.size).toBe(0);
   });
 
-  it('say what they do not do', async () => {
+  it('report unsupported features', async () => {
     const makers = balancerHandlers(
       forwarding().forwarders,
       () => known([balancer]),
@@ -216,7 +216,7 @@ describe('load balancers', () => {
     );
   });
 
-  it('take a port that people guess when their own is taken, and an address that they keep', async () => {
+  it('fall back to a predictable port if theirs is in use, and keep their address', async () => {
     const starts: string[] = [];
     const Containers: Record<string, object> = { one: { IPv4Address: '10.0.0.254/24' } };
     let made = '';
@@ -247,7 +247,7 @@ describe('load balancers', () => {
     expect(own).not.toEqual(others);
   });
 
-  it('are told of with the health of their targets', async () => {
+  it('are described with the health of their targets', async () => {
     const one = classic();
     const all = known([one, balancer, listener]);
     const service = loadBalancing(forwarding(['10.0.0.3:5000']).forwarders, () => all);

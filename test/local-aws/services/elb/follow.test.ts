@@ -16,7 +16,7 @@ const balancer = {
   definition: { properties: { Listeners: [{ LoadBalancerPort: '80', InstancePort: '80', Protocol: 'TCP' }] } },
 } as unknown as StackResource;
 
-it('balancers are told once of each change, again when they did not hear it or began anew, and a last time at the end', async () => {
+it('load balancers are notified once per change, again after a failure or a restart, and once more at shutdown', async () => {
   const heard: string[] = [];
   let isAway = false;
   const engine = {
@@ -66,7 +66,7 @@ it('balancers are told once of each change, again when they did not hear it or b
   expect(heard).toEqual(said('["10.0.0.4:80"]'));
 });
 
-it('the end does not wait for a Docker that hangs', async () => {
+it('shutdown does not wait for an unresponsive Docker', async () => {
   const call = vi.fn(
     (_: EngineCall, signal: AbortSignal) =>
       new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),

@@ -15,7 +15,7 @@ const PROGRAM = fileURLToPath(new URL('../../../../manifests/instances/balancer.
 const TCP = { port: null, isTls: false, path: null, codes: [], seconds: 1 };
 
 /** The program that runs in the container of a balancer, here on loopback. */
-describe('what carries the connections of a balancer', () => {
+describe('the load balancer proxy', () => {
   let directory: string;
   let program: ChildProcess;
   let port: number;
@@ -77,7 +77,7 @@ describe('what carries the connections of a balancer', () => {
     rmSync(directory, { recursive: true });
   });
 
-  it('carries them by turns, and none to one that has ended or is no target any more', async () => {
+  it('balances connections round-robin, and skips stopped or deregistered targets', async () => {
     const [a, b, c] = [await serve('a'), await serve('b'), await serve('c')];
     order([a, b]);
     await eventually('a,a,b,b');
@@ -87,7 +87,7 @@ describe('what carries the connections of a balancer', () => {
     await eventually('b,b,c,c');
   });
 
-  it('carries none to a target whose answer is not what its check wants, unless it is to ask all then', async () => {
+  it('skips a target that fails its health check, unless it is set to fail open', async () => {
     const a = await serve('a');
     const ill = { ...TCP, path: '/ill', codes: [[200, 299]] as const };
     order([a], ill);
@@ -105,7 +105,7 @@ describe('what carries the connections of a balancer', () => {
     expect(await answers()).toBe('a,a,a,a');
   });
 
-  it('ends a connection that its target has ended, so that no client waits for an answer', async () => {
+  it('closes a connection that the target closed, so that the client does not hang', async () => {
     order([await serve('a')]);
     await eventually('a,a,a,a');
     const client = connect({ port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {});
@@ -116,7 +116,7 @@ describe('what carries the connections of a balancer', () => {
     await expect.poll(say).toBeInstanceOf(Error);
   });
 
-  it('asks the rules of a listener for each request, also on a connection that a client keeps', async () => {
+  it('evaluates listener rules for each request, even on a keep-alive connection', async () => {
     const [blue, green, red] = [await serve('blue'), await serve('green'), await serve('red')];
     order([blue, green, red]);
     await expect.poll(async () => new Set((await answers()).split(',')).size).toBe(3);
@@ -149,7 +149,7 @@ describe('what carries the connections of a balancer', () => {
     await once(client.resume(), 'end');
   });
 
-  it('ends TLS with a certificate of its own', async () => {
+  it('terminates TLS with its own certificate', async () => {
     order([await serve('a')], TCP, { isTls: true });
     const askByTls = async (): Promise<string> => {
       const asked = requestByTls({ host: '127.0.0.1', port, rejectUnauthorized: false, agent: false }).end();
@@ -159,7 +159,7 @@ describe('what carries the connections of a balancer', () => {
     await expect.poll(() => askByTls().catch(() => '')).toBe('a');
   });
 
-  it('says which targets are healthy', async () => {
+  it('reports which targets are healthy', async () => {
     const [a, b] = [await serve('a'), await serve('b')];
     order([a, b]);
     let text = '';

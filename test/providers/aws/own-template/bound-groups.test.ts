@@ -32,11 +32,14 @@ function groupsOf(count: number) {
 it.each([
   [3, [null]],
   [101, [null, 'NodeAsg', 'Missing']],
-])('the groups of a stack of %i resources are found, and one that is not there is none', async (count, wanted) => {
-  const { asked, groups } = groupsOf(count);
-  for (let i = 0; i < 2; i++) {
-    const found = await groups(stack, [pool('web', 'NodeAsg'), pool('db', 'Missing')], signal);
-    expect(found.map(({ group }) => group.name)).toEqual(['edge-NodeAsg']);
-  }
-  expect(asked).toEqual(wanted);
-});
+])(
+  'the groups of a stack with %i resources are found, and a missing group is reported as absent',
+  async (count, wanted) => {
+    const { asked, groups } = groupsOf(count);
+    for (let i = 0; i < 2; i++) {
+      const found = await groups(stack, [pool('web', 'NodeAsg'), pool('db', 'Missing')], signal);
+      expect(found.map(({ group }) => group.name)).toEqual(['edge-NodeAsg']);
+    }
+    expect(asked).toEqual(wanted);
+  },
+);

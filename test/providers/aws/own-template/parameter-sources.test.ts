@@ -89,15 +89,15 @@ function expectHidden(...secrets: string[]): void {
   }
 }
 
-describe('parameters that come from a source', () => {
-  it('are given when the stack is made, and told to nobody else', async () => {
+describe('parameters from a file or variable', () => {
+  it('are passed to the stack at creation, and disclosed nowhere else', async () => {
     await settle();
     expect(aws.values.get('Secret')).toBe(FIRST);
     expect(aws.values.get('Second')).toBe(SECOND);
     expectHidden(FIRST, SECOND);
   });
 
-  it('are given again only when their source says something else, each for itself', async () => {
+  it('are each passed again only when their source changes', async () => {
     await settle();
     await settle(ref({ ...SOURCES, QueueSeconds: 60 }));
     expect(aws.last('QueueSeconds')).toMatchObject({ ParameterValue: '60' });
@@ -112,7 +112,7 @@ describe('parameters that come from a source', () => {
     expectHidden(FIRST, SECOND, THIRD);
   });
 
-  it('are given again with another template too only when their source says something else', async () => {
+  it('are passed again only when their source changes, even with a new template', async () => {
     await settle();
     writeFileSync(join(specs, 'Docker.tmpl'), TEMPLATE.replace('172.31.0.0/20', '172.31.16.0/20'));
     variables.DB_PASSWORD = THIRD;
@@ -123,7 +123,7 @@ describe('parameters that come from a source', () => {
     expectHidden(FIRST, SECOND, THIRD);
   });
 
-  it('that CloudFormation shows are put right when somebody changes them, and not told', async () => {
+  it('are corrected after a manual change if CloudFormation shows them, without disclosing the value', async () => {
     const sources = { InstanceType: { fromEnv: 'DB_PASSWORD' }, Secret: { fromEnv: 'DB_PASSWORD' } };
     await settle(ref(sources));
     aws.set('InstanceType', 'of somebody');
@@ -137,7 +137,7 @@ describe('parameters that come from a source', () => {
     expect(one).not.toBe(other);
   });
 
-  it('hold the stack when their source is gone, and say which', async () => {
+  it('hold the stack when their source is missing, and name the source', async () => {
     await settle();
     const before = aws.sent.length;
     variables = {};
@@ -151,7 +151,7 @@ describe('parameters that come from a source', () => {
     expect(aws.sent.slice(before).map(({ name }) => name)).not.toContain('CreateChangeSet');
   });
 
-  it('are not read by who only looks, nor for a cluster that goes: they are as they were', async () => {
+  it('are not read by a read-only command or for a cluster being deleted, and keep their values', async () => {
     await settle();
     variables = {};
     for (const over of [{ term: undefined }, { isGoing: true }] as Partial<ClusterRef>[]) {
@@ -161,7 +161,7 @@ describe('parameters that come from a source', () => {
     }
   });
 
-  it('are no more than a parameter that stays, once the document does not name them', async () => {
+  it('keep their previous value once the spec no longer lists them', async () => {
     await settle();
     await settle(ref({ Second: SOURCES.Second }));
     expect(aws.last('Secret')).toEqual({ ParameterKey: 'Secret', UsePreviousValue: true });
@@ -171,7 +171,7 @@ describe('parameters that come from a source', () => {
   });
 
   it.each([FIRST, `${SECOND.slice(0, 12)}…`, `…${SECOND.slice(7)}`])(
-    'are not repeated with words of AWS that hold them: %s',
+    'are redacted from AWS messages that contain them: %s',
     async (repeated) => {
       aws.refuse(`The password ${repeated} is too weak`);
       const done = await ensure();
@@ -187,7 +187,7 @@ describe('parameters that come from a source', () => {
     },
   );
 
-  it('are not repeated by who does not know them, nor after they were changed', async () => {
+  it('are also redacted by a process that does not know them, and after they change', async () => {
     await settle();
     aws.fail(`The password ${FIRST} is too weak`);
     const { term, ...looking } = ref();
@@ -208,12 +208,12 @@ describe('parameters that come from a source', () => {
     expect(term).toBe(1);
   });
 
-  it('leave the words of AWS alone that hold none of them', async () => {
+  it('do not cause redaction of AWS messages that contain none of them', async () => {
     aws.refuse('Template format error');
     expect(await ensure()).toMatchObject({ problem: { detail: expect.stringContaining('Template format error') } });
   });
 
-  it('make no name of what they are, only of their digest', () => {
+  it('affect names only through their digest', () => {
     const desired = { name: 'edge', template: '', parameters: { Secret: FIRST }, digests: { Secret: 'd1' }, tags: {} };
     const stack = { parameters: { Secret: FIRST }, tags: {} } as unknown as Stack;
     const name = changeName(desired, stack);

@@ -33,18 +33,18 @@ const read = (source: ParameterSource) =>
     variable: (name) => ({ SET: 'so', EMPTY: '', LONG: 'x'.repeat(4_097) })[name],
   });
 
-describe('where the value of a parameter is', () => {
+describe('the source of a parameter', () => {
   it.each([
     ['beside', 'here'],
     ['../above', 'two\nlines'],
     ['../../outside', ' spaces stay '],
     ['../link', ' spaces stay '],
     ['../../longest', 'ä'.repeat(4_096)],
-  ])('may be the file %s, named from the document', async (fromFile, value) => {
+  ])('may be the file %s, relative to the spec', async (fromFile, value) => {
     expect(await read({ fromFile })).toEqual({ ok: true, value });
   });
 
-  it('may be a file named from the root, or a variable', async () => {
+  it('may be a file with an absolute path, or a variable', async () => {
     expect(await read({ fromFile: join(dir, 'outside') })).toEqual({ ok: true, value: ' spaces stay ' });
     expect(await read({ fromEnv: 'SET' })).toEqual({ ok: true, value: 'so' });
   });
@@ -59,7 +59,7 @@ describe('where the value of a parameter is', () => {
     ['binary', /not valid UTF-8/],
     ['pipe', /not a regular file/],
     ['specs', /not a regular file/],
-  ])('is no value in %s', async (file, why) => {
+  ])('is rejected if it is the file %s', async (file, why) => {
     const { problem } = (await read({ fromFile: join(dir, file) })) as { readonly problem: string };
     expect(problem).toMatch(why);
     expect(problem).toContain(file);
@@ -69,7 +69,7 @@ describe('where the value of a parameter is', () => {
     ['NONE', "the variable NONE does not exist in the controller's environment"],
     ['EMPTY', 'the variable EMPTY is empty'],
     ['LONG', 'the variable LONG is longer than 4096 characters'],
-  ])('is none in %s', async (fromEnv, problem) => {
+  ])('is rejected if it is the variable %s', async (fromEnv, problem) => {
     expect(await read({ fromEnv })).toEqual({ ok: false, problem });
   });
 });

@@ -24,7 +24,7 @@ function bootScript(): readonly string[] {
   return filled.split('\n').map((line) => line.trim().replace(/^fetch /, `${fetch} `));
 }
 
-it("the user data for a template of one's own is what starts the agent on the machines of skep, line by line", () => {
+it('the user data for custom templates starts the agent with the same lines as the shipped template', () => {
   execFileSync('sh', ['-n'], { input: lines });
   const boot = bootScript();
   let at = 0;

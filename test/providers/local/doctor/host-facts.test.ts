@@ -35,8 +35,8 @@ const TCP6 = `  sl  local_address                         remote_address        
    1: 00000000000000000000000001000000:0051 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 7 1 0
 `;
 
-describe('the facts of a host', () => {
-  it('are all unknown where nothing can be read', async () => {
+describe('host facts', () => {
+  it('are all unknown if nothing can be read', async () => {
     expect(await facts({})).toEqual({
       modules: { overlay: 'unknown', vxlan: 'unknown', ip_vs: 'unknown' },
       inotify: null,
@@ -49,7 +49,7 @@ describe('the facts of a host', () => {
 
   it.each([
     [
-      'built in, by what it adds',
+      'built in, detected by its features',
       {
         'proc/filesystems': 'nodev\tproc\nnodev\toverlay\n',
         'sys/module/vxlan/version': '0.1\n',
@@ -63,7 +63,7 @@ describe('the facts of a host', () => {
       'present',
     ],
     [
-      'built in, by the list of those',
+      'built in, detected by the list of built-in modules',
       {
         'lib/modules/6.1/modules.builtin':
           'kernel/fs/overlayfs/overlay.ko\nkernel/drivers/net/vxlan/vxlan.ko\nkernel/net/netfilter/ipvs/ip_vs.ko\n',
@@ -79,18 +79,18 @@ describe('the facts of a host', () => {
       'loadable',
     ],
     [
-      'not there: others of like names are',
+      'missing, although modules with similar names exist',
       {
         'proc/modules': 'ip_vs_rr 1 0\nxip_vs 1 0\noverlayx 1 0\n',
         'lib/modules/6.1/modules.dep': 'kernel/net/netfilter/ipvs/ip_vs_rr.ko:\nkernel/xvxlan.ko:\n',
       },
       'unknown',
     ],
-  ] as const)('say of modules: %s', async (_, files, state) => {
+  ] as const)('report kernel modules: %s', async (_, files, state) => {
     expect((await facts(files)).modules).toEqual({ overlay: state, vxlan: state, ip_vs: state });
   });
 
-  it('read limits and memory', async () => {
+  it('include limits and memory', async () => {
     const read = await facts({
       'proc/sys/fs/inotify/max_user_watches': '16384\n',
       'proc/sys/fs/inotify/max_user_instances': '128\n',
@@ -99,7 +99,7 @@ describe('the facts of a host', () => {
     expect(read).toMatchObject({ inotify: { watches: 16_384, instances: 128 }, memoryAvailable: 1_024_000 });
   });
 
-  it('read routes, the default one left out, and ports that are listened on', async () => {
+  it('include routes except the default route, and listening ports', async () => {
     const read = await facts({ 'proc/net/route': ROUTE, 'proc/net/tcp': TCP, 'proc/net/tcp6': TCP6 });
     expect(read.routes).toEqual([
       { device: 'docker0', network: '172.17.0.0/16' },
@@ -113,8 +113,8 @@ describe('the facts of a host', () => {
   });
 });
 
-describe('where an engine keeps its data', () => {
-  it('is also the folder of containerd when that has its images', () => {
+describe('the data directories of an engine', () => {
+  it("include containerd's directory if containerd stores the images", () => {
     const of = (DriverStatus: readonly (readonly string[])[] | null) =>
       dataRootsOf({ DockerRootDir: '/data', DriverStatus });
     expect(of([['driver-type', 'io.containerd.snapshotter.v1']])).toEqual(['/data', '/var/lib/containerd']);
@@ -124,7 +124,7 @@ describe('where an engine keeps its data', () => {
 });
 
 describe.runIf(process.platform === 'linux')('the facts of this machine', () => {
-  it('agree with what can be asked otherwise', async () => {
+  it('agree with other sources', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void server.close());
     await new Promise((resolve) => server.once('listening', resolve));

@@ -60,7 +60,7 @@ describe('a custom resource', () => {
     vi.unstubAllEnvs();
   });
 
-  it('is made by a program beside the template, which prints its answer', async () => {
+  it('is created by an executable next to the template, which prints its response', async () => {
     behave(`echo '{"PhysicalResourceId": "z1", "Data": {"First": "eu-west-3a", "Count": 3, "All": ["a", "b"]}}'`);
     const told = { ref: 'z1', attributes: { First: 'eu-west-3a', Count: '3', All: ['a', 'b'] } };
     expect(await zones.create(aThing({ Region: 'eu-west-3' }), signal, context)).toEqual({ ok: true, value: told });
@@ -76,7 +76,7 @@ describe('a custom resource', () => {
     expect(requests()).toHaveLength(1);
   });
 
-  it('may be answered to its URL; the program speaks to the region and gets no real credentials', async () => {
+  it('accepts a response at its URL, and its executable calls the local region without real credentials', async () => {
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'real');
     vi.stubEnv('AWS_SESSION_TOKEN', 'real');
     behave(`url=$(echo "$request" | sed 's/.*"ResponseURL":"\\([^"]*\\)".*/\\1/')
@@ -92,7 +92,7 @@ END`);
     });
   });
 
-  it('is replaced when its program gives it another id, and the first one is deleted', async () => {
+  it('is replaced if its executable returns a new ID, and the old one is deleted', async () => {
     behave(`echo '{"PhysicalResourceId": "z1"}'`);
     await zones.create(aThing({ Size: '1' }), signal, context);
     behave(`echo '{"PhysicalResourceId": "z2"}'`);
@@ -109,7 +109,7 @@ END`);
     expect(types().slice(3)).toEqual([['Delete', 'z2']]);
   });
 
-  it('is changed back after a change that failed, since it may be half changed', async () => {
+  it('is rolled back after a failed update, because it may be partially updated', async () => {
     behave('echo "{}"');
     await zones.create(aThing({ Size: '1' }), signal, context);
     behave('echo "no room" >&2; exit 3');
@@ -125,7 +125,7 @@ END`);
     ['gave no answer that can be read: hello', 'echo hello'],
     ['no answer within 500 ms', 'sleep 60 & wait'],
     ['ended with SIGKILL', 'kill -9 $$'],
-  ])('fails with what its program says, and is deleted all the same: %s', async (problem, how) => {
+  ])("fails with its executable's message, and can still be deleted: %s", async (problem, how) => {
     behave(how);
     const made = await zones.create(aThing({ ServiceTimeout: '0.5' }), signal, context);
     expect(made).toEqual({ ok: false, problem: expect.stringContaining(problem) });
@@ -134,7 +134,7 @@ END`);
     expect(types().at(-1)).toEqual(['Delete', 'custom-1']);
   });
 
-  it('stays, and says why, when its program is gone before it is deleted', async () => {
+  it('fails to delete, and reports why, if its executable no longer exists', async () => {
     behave('echo "{}"');
     await zones.create(aThing({}), signal, context);
     template = 'file:///nowhere/swarm.yaml';
@@ -144,7 +144,7 @@ END`);
     expect(await zones.delete(aThing({}), signal, context)).toMatchObject({ ok: true });
   });
 
-  it('ends its program when the work on its stack is broken off', async () => {
+  it('stops its executable when the stack operation is aborted', async () => {
     behave('echo $$ > pid; sleep 60');
     const stop = new AbortController();
     const made = zones.create(aThing({}), stop.signal, context);
@@ -162,7 +162,7 @@ END`);
     await expect.poll(isRunning).toBe(false);
   });
 
-  it('is refused before anything is made when its program is missing', () => {
+  it('is rejected before anything is created if its executable is missing', () => {
     const one = { name: 'Zones', type: 'Custom::zones', properties: {} };
     expect(missingPrograms([one, { ...one, type: 'AWS::EC2::VPC' }], template, [])).toEqual([]);
     expect(missingPrograms([one], null, [])).toEqual([expect.stringContaining('give the template as a file')]);
