@@ -87,7 +87,7 @@ function* contentRefusals(
     if (size && size >= SIZE_LIMIT_BYTES[kind])
       yield {
         path: [...path, 'file'],
-        why: `the file for ${kind} ${key} is ${Math.ceil(size / 1024)} KiB; Docker requires less than ${SIZE_LIMIT_BYTES[kind] / 1024} KiB`,
+        why: `the file for ${kind} ${key} is ${Math.ceil(size / 1024)} KiB, but Docker requires less than ${SIZE_LIMIT_BYTES[kind] / 1024} KiB`,
       };
     if (name !== undefined && !/^[a-z\d]([\w.-]{0,62}[a-z\d])?$/i.test(name))
       yield { path: [...path, 'name'], why: `${kind} ${key} has an invalid name: ${name}` };
