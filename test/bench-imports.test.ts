@@ -11,7 +11,7 @@ function sourceOf(compiled: string): string | null {
   return path === undefined ? null : readFileSync(path, 'utf8');
 }
 
-it('benchmarks, which no compiler checks, import only what the program exports', () => {
+it('the benchmarks, which are not type-checked, import only names that skep exports', () => {
   const imports = benchmarks.flatMap((name) => {
     const text = readFileSync(join(ROOT, 'bench', name), 'utf8');
     return [...text.matchAll(/import \{([^}]+)\} from '\.\.\/dist\/([^']+)\.js'/g)].flatMap(

@@ -16,7 +16,7 @@ it.each([
   ['docs/guides/rollouts.md', rolloutsPage],
   ['test/cli/render/upgrade.md', upgradePage],
   ['test/providers/aws/table-items.md', tablePage],
-])('%s is what the program says', async (file, page) => {
+])('%s is up to date', async (file, page) => {
   await expect(await page()).toMatchFileSnapshot(`../${file}`);
 });
 

@@ -30,7 +30,7 @@ function codeOf(page: string): readonly string[] {
 }
 
 describe.each(pages)('%s', (page) => {
-  it('has links that lead somewhere', () => {
+  it('has no broken links', () => {
     const broken = [...textOf(page).matchAll(/\]\(([^)\s]+)\)/g)]
       .map((m) => m[1] ?? '')
       .filter((link) => !/^[a-z]+:/.test(link))
@@ -43,7 +43,7 @@ describe.each(pages)('%s', (page) => {
     expect(broken).toEqual([]);
   });
 
-  it('names only commands and flags that the program has', async () => {
+  it('mentions only existing commands and flags', async () => {
     const commands = await commandsOfProgram();
     const wrong = codeOf(page).flatMap((line) =>
       [...line.matchAll(/(?:^|\s)skep ([a-z]+)([^|&;]*)/g)].flatMap(([, name = '', rest = '']) => {
@@ -57,11 +57,11 @@ describe.each(pages)('%s', (page) => {
     expect(wrong).toEqual([]);
   });
 
-  it('has its commands without a prompt, which people would paste with them', () => {
+  it('shows commands without a shell prompt, so that they can be pasted', () => {
     expect(codeOf(page).filter((line) => /^\s*[$#] skep /.test(line))).toEqual([]);
   });
 
-  it('names only flags of some command where it names a flag alone', async () => {
+  it('mentions only existing flags outside of commands', async () => {
     const all = new Set([...(await commandsOfProgram()).values()].flatMap((flags) => [...flags]));
     const wrong = codeOf(page)
       .flatMap((span) => /^(--[a-z][a-z-]*)/.exec(span)?.[1] ?? [])
@@ -69,7 +69,7 @@ describe.each(pages)('%s', (page) => {
     expect(wrong).toEqual([]);
   });
 
-  it('names only fields that a spec or a status has', () => {
+  it('mentions only existing spec and status fields', () => {
     const known = new Set(specFields().map(({ path }) => path.replaceAll('[]', '')));
     const wrong = codeOf(page)
       .filter((span) => /^(spec|metadata|status)(\.[a-zA-Z]+)+$/.test(span.replaceAll('[]', '')))
@@ -78,7 +78,7 @@ describe.each(pages)('%s', (page) => {
     expect(wrong).toEqual([]);
   });
 
-  it('names only events that there are', () => {
+  it('mentions only existing event codes', () => {
     const codes = [...textOf(page).matchAll(/SKP\d{3}/g)].map((m) => m[0]);
     expect(codes.filter((code) => !Object.hasOwn(EVENTS, code))).toEqual([]);
   });
@@ -87,7 +87,7 @@ describe.each(pages)('%s', (page) => {
 /** Addresses that released versions print, or that their alert rules link to. */
 const RELEASED = textOf('test/released/doc-addresses.txt').trim().split('\n');
 
-it('has each page and heading that the program, its templates and copied alert rules name', () => {
+it('the docs have every page and heading that skep, its templates and released alert rules link to', () => {
   const files = ['src', 'manifests', 'programs'].flatMap((room) =>
     readdirSync(join(ROOT, room), { recursive: true, encoding: 'utf8' }).map((name) => join(room, name)),
   );
@@ -102,13 +102,13 @@ it('has each page and heading that the program, its templates and copied alert r
   expect([...new Set([...named, ...RELEASED])].filter(isMissing)).toEqual([]);
 });
 
-it('docs/README.md leads to every page', () => {
+it('docs/README.md links to every page', () => {
   const index = textOf('docs/README.md');
   const own = pages.filter((page) => /^docs\/(guides|reference|contributing)\/[^/]+$/.test(page));
   expect(own.filter((page) => !index.includes(`(${page.slice('docs/'.length)}`))).toEqual([]);
 });
 
-it('docs/reference/commands.md has every variable that skep reads', () => {
+it('docs/reference/commands.md lists every environment variable that skep reads', () => {
   const files = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' }).filter((name) =>
     name.endsWith('.ts'),
   );
@@ -120,7 +120,7 @@ it('docs/reference/commands.md has every variable that skep reads', () => {
 describe('docs/holds.md', () => {
   const headings = [...textOf('docs/holds.md').matchAll(/^### (.+)$/gm)].map((m) => m[1] ?? '');
 
-  it('has a heading for each hold, where `skep status` sends its reader, and no other', () => {
+  it('has exactly one heading for each hold, at the anchor that `skep status` links to', () => {
     expect(headings).toEqual([...HOLD_REASONS].sort());
     const anchors = anchorsOf('docs/holds.md').map((anchor) => `docs/holds.md#${anchor}`);
     expect(HOLD_REASONS.map(holdPage).filter((page) => !anchors.includes(page))).toEqual([]);
@@ -149,7 +149,7 @@ describe('docs/reference/status.md', () => {
     expect(text).toContain(`\n| ${phase} |`);
   });
 
-  it('leaves the fields to their schema, which describes each', () => {
+  it('can defer to the schema, which describes every field', () => {
     const { properties } = JSON.parse(textOf('manifests/schema/clusterstatus.v1alpha1.json'));
     const fields = Object.entries<{ description?: string }>(properties.status.properties);
     expect(fields.filter(([, { description }]) => !description)).toEqual([]);

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
  * out when the registry it asked does not have it.
  */
 describe('package-lock.json', () => {
-  it('names every optional dependency of every package, for every platform', () => {
+  it('lists every optional dependency of every package, for every platform', () => {
     const lock = JSON.parse(readFileSync(new URL('../package-lock.json', import.meta.url), 'utf8')) as {
       packages: Record<string, { optionalDependencies?: Record<string, string> }>;
     };

@@ -12,7 +12,7 @@ const REQUESTS = Number(process.env.SKEP_TEST_REQUESTS ?? 200);
 const OPERATIONS = 5;
 
 it(
-  `answers ${REQUESTS} requests that are drawn from its document as the document says`,
+  `the API conforms to its OpenAPI document for ${REQUESTS} generated requests`,
   async () => {
     const bench = await createWebBench({ clock: systemClock });
     await bench.show(aStatus('demo'));

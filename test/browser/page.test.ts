@@ -74,7 +74,7 @@ afterAll(async () => {
   await place?.remove();
 });
 
-it('a committed cluster becomes Ready on the open page', async () => {
+it('an open page shows a committed cluster becoming Ready', async () => {
   const page = await open('');
   await page.getByText('No clusters yet').waitFor();
   await place.commit('shop.yaml', spec('shop', 2, '  deletionPolicy: Confirm\n'));
@@ -83,7 +83,7 @@ it('a committed cluster becomes Ready on the open page', async () => {
   expect(complaints).toEqual([]);
 });
 
-it('a killed node is shown where it stands, and so is its successor', async () => {
+it('the page shows a killed node and its replacement in place', async () => {
   const page = await open('clusters/shop');
   const { status } = await place.untilPhase('shop', 'Ready');
   const [node] = status.nodes.filter(({ pool }) => pool === 'web');
@@ -93,7 +93,7 @@ it('a killed node is shown where it stands, and so is its successor', async () =
   await page.getByText('5 of 5 nodes ready').waitFor();
 });
 
-it('a filter finds a node while somebody types, and the address keeps it', async () => {
+it('the filter finds a node as the user types, and is saved in the URL', async () => {
   const { status } = await place.untilPhase('shop', 'Ready');
   const [node = { name: '' }] = status.nodes;
   const page = await open('');
@@ -103,7 +103,7 @@ it('a filter finds a node while somebody types, and the address keeps it', async
   expect(await page.locator('.tiles > li').count()).toBe(1);
 });
 
-it('a rollout shows how far it is and what changed, and its nodes count as ready', async () => {
+it('the page shows the progress and changes of a rollout, and counts its nodes as ready', async () => {
   const changed = '  deletionPolicy: Confirm\n  rollout: {settle: 1s}\n  engine: {config: {debug: true}}\n';
   await place.commit('shop.yaml', spec('shop', 2, changed));
   const page = await open('clusters/shop');
@@ -115,7 +115,7 @@ it('a rollout shows how far it is and what changed, and its nodes count as ready
   expect(complaints).toEqual([]);
 });
 
-it('a held deletion is confirmed by its page, by typing the name', async () => {
+it('a held deletion is confirmed on the page by typing the cluster name', async () => {
   const page = await open('');
   await place.uncommit('shop.yaml');
   await page.locator('.hold').getByRole('button', { name: 'Copy' }).click();
@@ -130,7 +130,7 @@ it('a held deletion is confirmed by its page, by typing the name', async () => {
   expect(complaints).toEqual([]);
 });
 
-it('a page that stays open over midnight dates the times of the day before', async () => {
+it("a page left open past midnight adds dates to the previous day's times", async () => {
   const page = await open('history');
   await page.clock.install();
   await page.reload();
@@ -141,7 +141,7 @@ it('a page that stays open over midnight dates the times of the day before', asy
   await page.context().close();
 });
 
-it('without an answer the page says that it is old, and goes on by itself', async () => {
+it('the page is marked stale while the server is unreachable, and recovers automatically', async () => {
   await place.commit('blog.yaml', spec('blog', 1));
   const page = await open('');
   await page.getByText('Everything is as declared').waitFor();
@@ -152,7 +152,7 @@ it('without an answer the page says that it is old, and goes on by itself', asyn
   await page.getByText('No answer since').waitFor({ state: 'hidden' });
 });
 
-it("behind a proxy with its own Host, a colleague's link asks for the token, leads on, and its button works", async () => {
+it('behind a proxy that rewrites Host, a shared link asks for the token, redirects, and has a working button', async () => {
   const addresses: string[] = [];
   const proxy = createServer((request, response) => {
     addresses.push(request.url ?? '');
@@ -186,7 +186,7 @@ it("behind a proxy with its own Host, a colleague's link asks for the token, lea
   expect(addresses.filter((address) => address.includes(token))).toEqual([]);
 });
 
-it('a phone shows all without scrolling sideways, and buttons are large enough for a finger', async () => {
+it('the page fits a phone without horizontal scrolling, and its buttons are large enough to tap', async () => {
   const viewport = { width: 375, height: 700 };
   for (const path of ['', 'clusters/blog', 'clusters/blog/do/pause', 'history']) {
     const page = await open(path, { viewport, hasTouch: true });
@@ -197,7 +197,7 @@ it('a phone shows all without scrolling sideways, and buttons are large enough f
   }
 });
 
-it('without script the page says the same, and asks again', async () => {
+it('the page has the same content without JavaScript, and refreshes itself', async () => {
   const page = await open('', { javaScriptEnabled: false });
   await page.getByRole('heading', { name: 'blog' }).waitFor();
   expect(await page.content()).toContain('http-equiv="refresh"');
@@ -207,7 +207,7 @@ it.each([
   ['light', ['', 'clusters/blog', 'clusters/bad']],
   ['light', ['?q=blog', 'clusters/blog/do/pause', 'history?all', 'token']],
   ['dark', ['', 'clusters/bad', 'history']],
-] as const)('axe finds nothing in the %s on %j', async (colorScheme, paths) => {
+] as const)('axe finds no accessibility violations in the %s theme on %j', async (colorScheme, paths) => {
   await place.commit('bad.yaml', 'kind: ClusterSpec\nmetadata: {name: bad}\n');
   for (const path of paths) {
     const page = await open(path, { colorScheme, bypassCSP: true });
@@ -217,7 +217,7 @@ it.each([
   }
 });
 
-it('a deletion that comes is counted down, and the main button prevents it', async () => {
+it('the page counts down to a pending deletion, and the primary button prevents it', async () => {
   const { port } = new URL(url);
   await skep.stop();
   await start(port, '--deletion-grace', '40s');

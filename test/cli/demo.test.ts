@@ -41,7 +41,7 @@ async function demoIn(world: DemoEnvironment) {
 }
 
 describe('the demo', () => {
-  it('says on Docker where the node image comes from and what that costs', async () => {
+  it('explains on Docker where the node image comes from and what that costs', async () => {
     const { lines, text, documents } = await demoIn(local);
     expect(lines).toEqual([
       'World: local. Nodes are containers on the local Docker engine, which is reachable and can run them.',
@@ -81,7 +81,7 @@ describe('the demo', () => {
     `);
   });
 
-  it('says without Docker that the world is simulated, and why', async () => {
+  it('explains without Docker that the nodes are simulated, and why', async () => {
     const { lines, documents } = await demoIn({ provider: 'simulated', reason: 'no Docker engine answers' });
     expect(lines.slice(0, 2)).toEqual([
       'World: simulated. No real resources are created.',
@@ -90,7 +90,7 @@ describe('the demo', () => {
     expect(documents).toMatchObject([{ name: 'demo', complaints: [], spec: { spec: { provider: 'simulated' } } }]);
   });
 
-  it('writes nothing and asks nobody where a spec is already', async () => {
+  it('writes nothing and runs no checks when a spec already exists', async () => {
     const { dir } = await createBench();
     await put(dir, 'clusters/a.yaml', 'metadata: {name: a}');
     const probe = () => Promise.reject(new Error('not to be asked'));
@@ -99,7 +99,7 @@ describe('the demo', () => {
     ]);
   });
 
-  it('is not written where the directory lost the files of clusters that live', async () => {
+  it('is not written when the directory has lost the specs of running clusters', async () => {
     const bench = await createBench({
       hostExam: async () => anExam(),
       runController: async () => 0,
@@ -112,13 +112,18 @@ describe('the demo', () => {
     await expect(readFile(join(bench.dir, 'clusters/demo.yaml'))).rejects.toThrow('ENOENT');
   });
 
-  describe('where specs and statuses are both missing', () => {
+  describe('when both specs and statuses are missing', () => {
     const silence = (detail: string) => keeping(fail({ kind: 'unreachable', what: 'the engine', detail }));
     const kept = keeping(ok([{ cluster: 'a' as ClusterName, record: ok(aRecord()) }]));
 
     it.each([
-      ['a record tells of a cluster that lives', kept, '', 'these clusters exist: a.'],
-      ['an engine is silent', silence('connect ECONNREFUSED /run/docker.sock'), '', 'Start Docker and run this again.'],
+      ['a record shows a running cluster', kept, '', 'these clusters exist: a.'],
+      [
+        'an engine does not respond',
+        silence('connect ECONNREFUSED /run/docker.sock'),
+        '',
+        'Start Docker and run this again.',
+      ],
       [
         'the engine that had clusters is gone',
         silence('connect ENOENT /run/docker.sock'),
@@ -127,7 +132,7 @@ describe('the demo', () => {
       ],
       ['there is no engine', silence('connect ENOENT /run/docker.sock'), '', 'Wrote clusters/demo.yaml'],
       [
-        'there is none that this user may use',
+        'this user has no access to an engine',
         silence('connect EACCES /run/docker.sock'),
         '',
         'Wrote clusters/demo.yaml',
@@ -141,7 +146,7 @@ describe('the demo', () => {
     });
   });
 
-  it('run --demo shows the world, then what the controller does', async () => {
+  it("shows the environment and then the controller's progress with run --demo", async () => {
     const bench = await createBench({
       hostExam: async () => anExam(),
       runController: async (options) => (options.logToFile ? 0 : 1),

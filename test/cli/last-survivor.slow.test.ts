@@ -5,24 +5,24 @@ import { aPlace, type Place, said } from './support/kept-place.ts';
 
 /** What may be left of a swarm: one manager, in each state in which it may be found. Its disk holds all that there is. */
 const STATES = {
-  answers: async () => {},
-  'is silent': ({ keeper }, last) => keeper.acts.freeze(keeper.cluster, last),
+  responds: async () => {},
+  'is unreachable': ({ keeper }, last) => keeper.acts.freeze(keeper.cluster, last),
   'does not start': ({ keeper }) => keeper.acts.loseZone(keeper.cluster, 'a'),
   'waits for the unlock key': async ({ keeper }, last) => {
     await keeper.acts.autolock(keeper.cluster, true);
     await keeper.acts.lock(keeper.cluster, last);
   },
-  'was off for longer than its certificate lives': ({ keeper }, last) => keeper.acts.expire(keeper.cluster, last),
+  'was down until its certificate expired': ({ keeper }, last) => keeper.acts.expire(keeper.cluster, last),
 } as const satisfies Record<string, (place: Place, last: MachineId) => Promise<unknown>>;
 type State = keyof typeof STATES;
 
 /** Whoever does as told with the last manager has nothing left. */
 const HARM = /\b(remov|delet|destroy|--force|--start-over)/;
 
-describe('of the last manager', () => {
+describe('advice about the last manager', () => {
   const rows = (Object.keys(STATES) as State[]).flatMap((state) => ([1, 3] as const).map((of) => [state, of] as const));
 
-  it.each(rows)('that %s, of %i, no status and no refusal advises what would end the swarm', async (state, of) => {
+  it.each(rows)('never suggests destroying the swarm when that manager %s (%i declared)', async (state, of) => {
     const place = await aPlace({ managers: of });
     const { keeper } = place;
     const managers = await namesOf(keeper, 'managers');

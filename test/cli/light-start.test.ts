@@ -20,8 +20,8 @@ async function loadedBy(file: string, seen = new Set<string>()): Promise<Set<str
   return seen;
 }
 
-describe('the start of the command line', () => {
-  it('loads nothing heavy', async () => {
+describe('CLI startup', () => {
+  it('loads no heavy modules', async () => {
     const loaded = await loadedBy(fileURLToPath(new URL('../../src/cli/run-cli.ts', import.meta.url)));
     expect(loaded).toContain('commander');
     expect([...loaded].filter((name) => HEAVY.includes(name))).toEqual([]);

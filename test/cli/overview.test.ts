@@ -15,8 +15,8 @@ async function declare(dir: string, ...names: readonly string[]): Promise<void> 
   for (const name of names) await writeFile(join(dir, `clusters/${name}.yaml`), `metadata: {name: ${name}}\n`);
 }
 
-describe('skep without a command, at a terminal', () => {
-  it('shows the first steps where there is no cluster yet', async () => {
+describe('skep without a command, on a terminal', () => {
+  it('shows the first steps when there are no clusters', async () => {
     const bench = await atTerminal();
     expect(await bench.run()).toBe(0);
     expect(bench.stdout.text().replace(bench.dir, '/home/ada')).toMatchInlineSnapshot(`
@@ -28,7 +28,7 @@ describe('skep without a command, at a terminal', () => {
     `);
   });
 
-  it('says how the clusters are, trouble first, and what helps', async () => {
+  it('shows the state of the clusters, problems first, with suggested commands', async () => {
     const bench = await atTerminal();
     await putStatus(bench.dir, aStatus('mail'));
     await putStatus(bench.dir, aStatus('shop', { phase: 'Held' }));
@@ -46,7 +46,7 @@ describe('skep without a command, at a terminal', () => {
     `);
   });
 
-  it('says that nobody keeps them, and how that ends', async () => {
+  it('reports that no controller is running, and how to start one', async () => {
     const bench = await atTerminal();
     await putStatus(bench.dir, aStatus('mail'));
     await declare(bench.dir, 'mail');
@@ -61,7 +61,7 @@ describe('skep without a command, at a terminal', () => {
     `);
   });
 
-  it('says of a pause whose it is, and how it ends', async () => {
+  it('shows who paused a cluster, and how to resume it', async () => {
     const bench = await atTerminal();
     const hold = { reason: 'Paused' as const, what: 'every change', since: '2026-12-21T10:00:00.000Z' };
     const holds = [{ ...hold, why: 'paused by ada: moving disks', release: 'skep resume prod' }];
@@ -78,7 +78,7 @@ describe('skep without a command, at a terminal', () => {
     `);
   });
 
-  it('offers nothing for a cluster that skep has just given back', async () => {
+  it('suggests nothing for a cluster that was just released', async () => {
     const bench = await atTerminal();
     await putStatus(bench.dir, aStatus('prod'));
     await putController(bench.dir);
@@ -91,7 +91,7 @@ describe('skep without a command, at a terminal', () => {
     `);
   });
 
-  it('says first that a cluster will be deleted, and what helps', async () => {
+  it('shows a pending deletion first, and how to prevent it', async () => {
     const bench = await atTerminal();
     const message = 'no file declares it: skep deletes it at 2026-12-21 10:00:30 UTC';
     const lastTransitionTime = '2026-12-21T10:00:00.000Z';
@@ -104,7 +104,7 @@ describe('skep without a command, at a terminal', () => {
     expect(bench.stdout.text()).toContain(`\n└─ ${message}\nskep explain prod  shows the cause`);
   });
 
-  it('says of a lost quorum whether anybody notices', async () => {
+  it('reports whether services are affected by a lost quorum', async () => {
     const bench = await atTerminal();
     const hold = { reason: 'QuorumLost' as const, what: 'every change', since: '2026-12-21T10:00:00.000Z' };
     const holds = [{ ...hold, why: '1 of 3 managers answers', release: 'skep recover prod' }];
@@ -125,7 +125,7 @@ describe('skep without a command, at a terminal', () => {
 });
 
 describe('skep help', () => {
-  it('shows what people use in groups, and names every other command', async () => {
+  it('groups the common commands, and lists all others by name', async () => {
     const bench = await createBench();
     expect(await bench.run('help')).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`

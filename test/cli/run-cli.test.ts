@@ -41,7 +41,7 @@ describe('the command line', () => {
     expect(bench.stderr.text()).toBe('');
   });
 
-  it.each(COMMANDS)('%s says what it does in its own --help', async (command) => {
+  it.each(COMMANDS)('%s has a description in its own --help', async (command) => {
     const bench = await createBench();
     expect(await bench.run(command, '--help')).toBe(0);
     expect(bench.stdout.text()).toContain(`Usage: skep ${command}`);
@@ -59,7 +59,7 @@ describe('the command line', () => {
     [['run', '--resync', '0s']],
     [['wait']],
     [[]],
-  ])('exits 2 on bad input, with the reason on stderr: %j', async (argv) => {
+  ])('exits 2 on invalid input, with the reason on stderr: %j', async (argv) => {
     const bench = await createBench();
     expect(await bench.run(...argv)).toBe(2);
     expect(bench.stdout.text()).toBe('');
@@ -72,15 +72,15 @@ describe('the command line', () => {
     expect(bench.stdout.text()).toBe('0.1.0\n');
   });
 
-  it('escapes what it repeats from its arguments', async () => {
+  it('escapes the arguments that it echoes', async () => {
     const bench = await createBench();
     expect(await bench.run('explain', '\u001b[2Jx')).toBe(2);
     expect(bench.stderr.text()).not.toContain('\u001b');
   });
 });
 
-describe('run', () => {
-  it('hands over flags before variables before defaults', async () => {
+describe('skep run', () => {
+  it('prefers flags to environment variables, and those to defaults', async () => {
     const seen: unknown[] = [];
     const bench = await createBench({
       env: { SKEP_STATUS: 'st', SKEP_RESYNC: '5s', SKEP_MAX_DELETIONS: '4', SKEP_NOTIFY_FILE: 'tell' },
@@ -105,7 +105,7 @@ describe('run', () => {
     ]);
   });
 
-  it('keeps the owner that was given here, but not in a copy of the folder', async () => {
+  it('remembers the given owner, but not in a copy of the directory', async () => {
     const owners: string[] = [];
     const runController: CliContext['runController'] = async ({ owner }) => owners.push(owner) * 0;
     const bench = await createBench({ runController });
@@ -119,14 +119,14 @@ describe('run', () => {
   it.each([
     ['the flag', {}, ['--web', 'off']],
     ['the variable', { SKEP_WEB: 'off' }, []],
-  ])('serves no page when %s says off', async (_, env, argv) => {
+  ])('does not serve the web UI when %s is off', async (_, env, argv) => {
     const seen: unknown[] = [];
     const bench = await createBench({ env, runController: async ({ web }) => Number(seen.push(web)) - 1 });
     expect(await bench.run('run', ...argv)).toBe(0);
     expect(seen).toEqual([null]);
   });
 
-  it('hands over the name of the fleet, and its address with a slash at the end', async () => {
+  it('passes on the fleet name, and its URL with a trailing slash', async () => {
     const seen: unknown[] = [];
     const env = { SKEP_NAME: 'staging', SKEP_URL: 'https://ops.example.com/skep' };
     const bench = await createBench({ env, runController: async ({ fleet }) => Number(seen.push(fleet)) - 1 });
@@ -143,7 +143,7 @@ describe('run', () => {
     ],
     ['SKEP_LOG_LEVEL=loud', 'must be one of debug, info, warn, error, silent'],
     ['SKEP_RESYNC=0s', 'Allowed: a duration longer than 0s, such as 30s, 15m, 1h30m.'],
-  ])('refuses a wrong variable: %s', async (variable, allowed) => {
+  ])('refuses an invalid environment variable: %s', async (variable, allowed) => {
     const [name = '', value] = variable.split('=', 2);
     const bench = await createBench({ env: { [name]: value } });
     expect(await bench.run('run')).toBe(2);
@@ -151,8 +151,8 @@ describe('run', () => {
   });
 });
 
-describe('status', () => {
-  it('prints one file as it is with -o json, and no byte that steers a terminal', async () => {
+describe('skep status', () => {
+  it('prints the status file with -o json, without terminal control characters', async () => {
     const bench = await createBench();
     const file = aStatus('demo', { because: 'a\u009b31m\u001b[2J' });
     await putStatus(bench.dir, file);
@@ -163,7 +163,7 @@ describe('status', () => {
     expect(bench.stdout.text().replaceAll('\n', '')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
   });
 
-  it('prints the same as YAML', async () => {
+  it('prints the same data as YAML', async () => {
     const bench = await createBench();
     const file = aStatus('demo', { because: 'a\u009b31m: "b"\u001b[2J\nsecond' });
     await putStatus(bench.dir, file);
@@ -189,14 +189,14 @@ describe('status', () => {
     `);
   });
 
-  it('names what is known when the cluster is not', async () => {
+  it('lists the known clusters when given an unknown one', async () => {
     const bench = await createBench();
     await putStatus(bench.dir, aStatus());
     expect(await bench.run('status', 'dmeo')).toBe(2);
     expect(bench.stderr.text()).toBe(`no status of dmeo in ${bench.dir}/status (found: demo)\n`);
   });
 
-  it('uses no colour where there is no terminal', async () => {
+  it('uses no color without a terminal', async () => {
     const bench = await createBench();
     await putStatus(bench.dir, aStatus('demo', { phase: 'Degraded' }));
     await bench.run('status');
@@ -205,8 +205,8 @@ describe('status', () => {
   });
 });
 
-describe('explain', () => {
-  it('names notices with what prevents the trouble', async () => {
+describe('skep explain', () => {
+  it('lists notices with their remediations', async () => {
     const bench = await createBench();
     const notices = [{ kind: 'DiskLow' as const, what: 'little is left', cure: 'make room' }];
     await putStatus(bench.dir, aStatus('demo', { notices }));
@@ -216,7 +216,7 @@ describe('explain', () => {
     expect(bench.stdout.text()).toContain('What you can do:\n  * make room\n');
   });
 
-  it('says how it is, why, and what can be done', async () => {
+  it('shows the state, its cause and the available actions', async () => {
     const bench = await createBench();
     const hold = {
       reason: 'LocalDataHeld',

@@ -127,7 +127,7 @@ async function deployed(folder: string, name: string): Promise<LiveSwarm> {
   };
 }
 
-describe('the compose file of a stack that runs', () => {
+describe('the compose file generated from a running stack', () => {
   let folder = '';
   let living: LiveSwarm;
   const find = (swarm: LiveSwarm) => findStacks(swarm, aRef(), runProgram, AbortSignal.timeout(60_000));
@@ -143,7 +143,7 @@ describe('the compose file of a stack that runs', () => {
   });
   afterAll(() => removeFolder(folder));
 
-  it('says all that runs, as a person would, and no secret', async () => {
+  it('describes the whole stack idiomatically, and contains no secrets', async () => {
     const { stacks, left } = await find(living);
     expect(left).toEqual([]);
     expect(stacks).toMatchObject([{ name: 'shop', isStack: true, services: 3, notes: [RUNS_AGAIN], takeover: null }]);
@@ -164,7 +164,7 @@ describe('the compose file of a stack that runs', () => {
     return { ...swarm, services: [...swarm.services, db] };
   }
 
-  it('has no copy of a password of another stack, however harmless the field looks', async () => {
+  it("does not contain another stack's password, even in a harmless-looking field", async () => {
     const { stacks } = await find(withPassword('sunflower', { Env: ['REPLICAS=http://pihole|sunflower'] }));
     const shop = stacks.find(({ name }) => name === 'shop');
     expect(shop?.compose).not.toContain('sunflower');
@@ -184,7 +184,7 @@ describe('the compose file of a stack that runs', () => {
     expect(stacks.find(({ name }) => name === 'shop')?.notes).toContainEqual(expect.stringContaining('WEBPASSWORD'));
   });
 
-  it('leaves out what skep noted on its services, and keeps their wishes', async () => {
+  it("omits the labels and constraints that skep added, and preserves the user's own", async () => {
     const notes = { 'skep.deployed': 'a1', 'skep.fields': '{}', 'skep.home': 'w1', 'skep.drain.from': 'n1' };
     const kept = changed(({ Labels, TaskTemplate, ...spec }) => ({
       ...spec,
@@ -201,7 +201,7 @@ describe('the compose file of a stack that runs', () => {
     expect(after).toEqual(before);
   });
 
-  it('has no tasks for a job of swarm-cronjob, which leaves one behind', async () => {
+  it('declares zero replicas for a swarm-cronjob job, which leaves a task behind', async () => {
     const labels = { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '0 3 * * *' };
     const job = changed((spec) => ({
       ...spec,
@@ -213,7 +213,7 @@ describe('the compose file of a stack that runs', () => {
     expect(stacks[0]?.compose).toMatch(/replicas: 0\n {6}labels:\n(.*\n){2} {8}swarm.cronjob.enable/);
   });
 
-  it('is not written when it cannot say something', async () => {
+  it('is not written when the compose format cannot express a setting', async () => {
     const odd = changed(({ TaskTemplate, ...spec }) => ({
       ...spec,
       TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, Groups: ['video'] } as never },
@@ -224,7 +224,7 @@ describe('the compose file of a stack that runs', () => {
     });
   });
 
-  it('is not written for a name that skep does not take, nor without a docker client', async () => {
+  it('is not written for an invalid stack name, or without a docker client', async () => {
     const [web] = living.services;
     const long = { ...web, Spec: { ...web?.Spec, Name: 'a'.repeat(41), Labels: {} } } as LiveService;
     const { left } = await find({ ...living, services: [long] });
@@ -236,7 +236,7 @@ describe('the compose file of a stack that runs', () => {
     await expect(findStacks(living, aRef(), none, AbortSignal.timeout(60_000))).rejects.toThrow('install docker-cli');
   });
 
-  it('is written with a word of the tasks that start anew, since Docker sorts variables', async () => {
+  it('is written with a warning about tasks that restart because Docker sorts variables', async () => {
     const other = changed(({ TaskTemplate, ...spec }) => ({
       ...spec,
       TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, Env: ['B=1', 'A=1'] } },
@@ -248,7 +248,7 @@ describe('the compose file of a stack that runs', () => {
     ]);
   });
 
-  it('names an image as people do, whose digest and platforms a registry told', async () => {
+  it('omits the image digest and platforms that were resolved from a registry', async () => {
     const told = changed(({ TaskTemplate, ...spec }) => ({
       ...spec,
       TaskTemplate: {
@@ -261,7 +261,7 @@ describe('the compose file of a stack that runs', () => {
     expect(after).toEqual(before);
   });
 
-  it('names an image as its file did, where Docker has shortened that', async () => {
+  it('uses the image name from the original file when Docker has shortened it', async () => {
     const short = changed(({ Labels, TaskTemplate, ...spec }) => ({
       ...spec,
       Labels: { ...Labels, 'com.docker.stack.image': 'docker.io/library/web' },
@@ -275,7 +275,7 @@ describe('the compose file of a stack that runs', () => {
     expect(stacks[0]?.compose).toContain('image: docker.io/library/web\n');
   });
 
-  it('has the digest of an image that somebody gave the living service', async () => {
+  it('includes an image digest that was set manually on the running service', async () => {
     const image = `shop/web:3@sha256:${'0'.repeat(64)}`;
     const other = changed(({ TaskTemplate, ...spec }) => ({
       ...spec,
@@ -316,7 +316,7 @@ spec:
   }
   const ADOPT = ['adopt', 'demo', '--stacks'];
 
-  it('writes the stacks of a cluster that skep keeps, and nothing without a yes', async () => {
+  it('writes the stacks of a managed cluster, and writes nothing without confirmation', async () => {
     const { bench, document, read, at } = await kept();
     expect(await bench.run(...ADOPT)).toBe(1);
     expect(await bench.run(...ADOPT, '--show')).toBe(0);
@@ -343,7 +343,7 @@ spec:
     expect(bench.stdout.text()).toContain('Nothing runs in demo that is missing from its spec.');
   });
 
-  it('writes over no file, and goes on where it was cut off', async () => {
+  it('never overwrites a file, and resumes after an interruption', async () => {
     const { bench, read, at } = await kept();
     mkdirSync(at('stacks/shop'), { recursive: true });
     writeFileSync(at('stacks/shop/compose.yaml'), 'mine');
@@ -357,7 +357,7 @@ spec:
   });
 });
 
-it('the plan for a takeover says which services restart and why, and no value', async () => {
+it('the plan for a takeover reports which services restart and why, without showing values', async () => {
   const { dir, context } = await createBench({ env: process.env });
   const file = (word: string, more: object = {}) => ({
     services: {

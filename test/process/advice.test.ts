@@ -50,7 +50,7 @@ afterAll(async () => {
   await place?.remove();
 });
 
-it('an empty directory leads to a cluster', async () => {
+it('the printed commands lead from an empty directory to a running cluster', async () => {
   const taken = await listen();
   const at = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
   const first = await obey(await type.said('skep status'), SKEP.run(), (line) => type.keep(line, { SKEP_WEB: at }));
@@ -67,7 +67,7 @@ it('an empty directory leads to a cluster', async () => {
   expect(await obey(await page('clusters/demo'), SKEP.events(DEMO), type)).toContain('phase changed');
 });
 
-it('a refusal leads to what was meant', async () => {
+it('the commands printed with a refusal do what the user intended', async () => {
   await obey(await type.said('skep scale demo default=6 --for 2h'), SKEP.scale(DEMO, 'default', '2..10'), type);
   const ranged = await type.said('skep scale demo default=6');
   await obey(ranged, SKEP.scale(DEMO, 'default', 6, '2h'), type);
@@ -96,7 +96,7 @@ it('a refusal leads to what was meant', async () => {
   await copyFile(join(place.state, 'good.yaml'), document());
 });
 
-it('a deletion is stopped, a pause ends, and a deletion that is meant goes on', async () => {
+it('the printed commands stop a deletion, end a pause, and confirm an intended deletion', async () => {
   await copyFile(document(), join(place.state, 'demo.yaml'));
   await place.uncommit('demo.yaml');
   const paused = await obey(await told('skep explain demo', SKEP.pause(DEMO)), SKEP.pause(DEMO), type);
@@ -112,7 +112,7 @@ it('a deletion is stopped, a pause ends, and a deletion that is meant goes on', 
   await place.untilPhase(DEMO, 'Deleted');
 });
 
-it('a lost quorum comes back', async () => {
+it('the printed commands recover a lost quorum', async () => {
   const worlds = createWorldStore({ at: join(place.state, 'worlds'), clock: systemClock });
   const acts = createActs(worlds);
   const shop = 'shop' as ClusterName;
@@ -133,7 +133,7 @@ it('a lost quorum comes back', async () => {
   await obey(back, SKEP.waitUntilReady(shop), type);
 });
 
-it('a folder that moved goes on as its owner, and of two that run one keeps the cluster, also after restarts', async () => {
+it('a moved directory resumes with its owner, and only one of two controllers manages the cluster, even after restarts', async () => {
   await controller.end();
   const moved = await createPlace();
   onTestFinished(() => moved.remove());

@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => removeFolder(place));
 
-it('names the archive with its sha256, which is the same for the same program', async () => {
+it('the agent archive is reproducible, and the build prints its name and sha256', async () => {
   const [archive = '', sum = ''] = said.split('\n');
   expect(archive).toMatch(new RegExp(`/skep-agent-[0-9.]+-linux-${process.arch}\\.tgz$`));
   expect(sum).toBe(
@@ -38,7 +38,7 @@ it('names the archive with its sha256, which is the same for the same program', 
   expect(again.split('\n').slice(1)).toEqual(said.split('\n').slice(1));
 });
 
-it('has its own Node, and nothing that only a controller or a developer needs', async () => {
+it('the agent archive bundles Node.js, and no controller or development dependencies', async () => {
   const { stdout } = await run(join(place, 'skep-agent', 'node'), ['--version'], { env: {} });
   expect(stdout.trim()).toBe(process.version);
   const packages = await readdir(join(place, 'skep-agent', 'node_modules'));
@@ -46,7 +46,7 @@ it('has its own Node, and nothing that only a controller or a developer needs', 
   for (const name of ['LICENSE', 'LICENSE.node']) expect(existsSync(join(place, 'skep-agent', name))).toBe(true);
 });
 
-it('runs from an empty directory where nothing else is installed', async () => {
+it('the agent archive runs with nothing else installed', async () => {
   const bare = { env: { PATH: '' }, cwd: place };
   expect((await run(skep, ['--version'], bare)).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
   expect((await run('./skep', ['agent', '--help'], { ...bare, cwd: join(place, 'skep-agent') })).stdout).toContain(
@@ -54,7 +54,7 @@ it('runs from an empty directory where nothing else is installed', async () => {
   );
 });
 
-it('starts the agent of an instance, and ends when it is told', async () => {
+it('the agent archive starts the agent on an instance, which exits on SIGTERM', async () => {
   const metadata = await startInstanceMetadata({
     instanceId: 'i-0a1b2c3d4e5f60718',
     zone: 'eu-west-3b',

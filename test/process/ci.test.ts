@@ -61,7 +61,7 @@ function run(command: string, env: Readonly<Record<string, string>> = {}): Promi
 const pipeline = (file: string) => parse(readFileSync(join(ROOT, 'manifests/ci', file), 'utf8'));
 const githubRun = (job: string, step: string): string =>
   pipeline('github.yml').jobs[job].steps.find(({ name }: { name?: string }) => name === step).run;
-it('the plan is made and shown also after complaints', () => {
+it('the pipelines create and publish the plan even after validation errors', () => {
   const [plan, comment] = pipeline('github.yml').jobs.plan.steps.slice(-2);
   for (const step of [plan, comment]) expect(step.if).toContain('!cancelled()');
   expect(pipeline('gitlab-ci.yml')['skep plan'].artifacts.when).toBe('always');
@@ -142,7 +142,7 @@ it('wait.sh waits for the commit when the runner lacks the secrets to render a s
 describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
   const lines = LINES[where];
 
-  it('goes from a new document to a waited-for change', async () => {
+  it('validates, plans and waits for a new spec and for a change to it', async () => {
     expect(await run(lines.validate)).toMatchObject({ code: 0, stdout: '1 document in 1 file: good.\n' });
 
     await mkdir(path('status'));
@@ -171,7 +171,7 @@ describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
     expect(gone.stdout).toContain('spec removed');
   });
 
-  it('fails on a broken file, at its line and column', async () => {
+  it('fails on an invalid file, with the line and column', async () => {
     await edit((text) => text.replace('count:', 'cuont:'));
     const { code, stdout } = await run(lines.validate);
     expect(code).toBe(2);
@@ -189,7 +189,7 @@ describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
 describe('on GitHub', () => {
   const github = { GITHUB_ACTIONS: 'true' };
 
-  it('a complaint is an annotation, and nothing of a file is a command to the runner', async () => {
+  it('a validation error becomes an annotation, and file content cannot inject workflow commands', async () => {
     await edit((text) => text.replace('count:', '"%,cuont":'));
     await rename(path('clusters/simulated.yaml'), path('clusters/a,b.yaml'));
     const { code, stdout } = await run(LINES.github.validate, github);
@@ -204,7 +204,7 @@ describe('on GitHub', () => {
     );
   });
 
-  it('the plan stands in the summary, and the output says whether it is pending', async () => {
+  it('the plan is written to the job summary, and the output reports whether changes are pending', async () => {
     await mkdir(path('status'));
     const env = { ...github, GITHUB_STEP_SUMMARY: path('summary'), GITHUB_OUTPUT: path('output'), PLAN: 'p.md' };
     expect((await run(LINES.github.plan, env)).code).toBe(0);
@@ -213,8 +213,8 @@ describe('on GitHub', () => {
   });
 });
 
-describe('the plan', () => {
-  it('fails when a look had failed as the status was written, and when there is no status at all', async () => {
+describe('the plan job', () => {
+  it('fails when the status has a failed observation, or when there is no status', async () => {
     expect((await converge()).code).toBe(0);
     const file = path(`status/${await nameOf()}.json`);
     const status: StatusFile = JSON.parse(await readFile(file, 'utf8'));

@@ -45,13 +45,13 @@ describe('compose files, read without a docker client', () => {
   it.each<[string, readonly string[], string?]>([
     ['shop', ['shop/compose.yaml'], 'shop/shop.env'],
     ['proxy', ['proxy/compose.yaml']],
-  ])('make the services that the client would make: the example %s', async (_, compose, env) => {
+  ])('produce the same services as the client: the example %s', async (_, compose, env) => {
     const [theirs, ours] = await both(examples, compose, env);
     expect(ours).toEqual(theirs);
     expect(ours).toHaveLength(compose[0]?.startsWith('shop') ? 2 : 1);
   });
 
-  it('make the services that the client would make: short forms, anchors, variables and two files', async () => {
+  it('produce the same services as the client: short forms, anchors, variables and two files', async () => {
     writeFileSync(join(folder, 'v.env'), 'COUNT=3\nEMPTY=\n');
     writeFileSync(
       join(folder, 'a.yaml'),
@@ -82,10 +82,10 @@ volumes: {data: {}}
     ]);
   });
 
-  it('name a variable that is missing, and a file that is no YAML', async () => {
+  it('report a missing variable, and invalid YAML', async () => {
     writeFileSync(join(folder, 'c.yaml'), `services: {web: {image: "\${TAG:?say which}"}}`);
     const [theirs, ours] = await both(folder, ['c.yaml']);
-    expect(theirs).toContain('c.yaml:1: TAG needs a value (say which)');
+    expect(theirs).toContain('c.yaml:1: TAG requires a value (say which)');
     expect(ours).toBe(theirs);
     writeFileSync(join(folder, 'd.yaml'), 'services: [');
     expect(await servicesBy(withoutClient(noClient), folder, ['d.yaml'])).toContain('d.yaml');

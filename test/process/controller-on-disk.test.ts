@@ -86,8 +86,8 @@ async function until(isTrue: () => boolean, ms = LIMIT_MS): Promise<void> {
 
 const handles = () => process.getActiveResourcesInfo().filter((kind) => /Timeout|FSEvent|FSReq/.test(kind)).length;
 
-describe('the loop on real files', () => {
-  it('begins a pass within 150 ms of a renamed file and of an intent, writes what it saw, leaves nothing open', async () => {
+describe('the controller loop on a real file system', () => {
+  it('reconciles within 150 ms of a file rename or an intent, writes the status, and leaks no handles', async () => {
     const base = temporaryDirectory();
     await put(join(base, 'clusters/a.yaml'), specText('a'));
     const before = handles();
@@ -118,7 +118,7 @@ describe('the loop on real files', () => {
     expect(handles()).toBeLessThanOrEqual(before);
   });
 
-  it('visits what a former holder left untold: a cluster that only its status file still names', async () => {
+  it('reconciles a cluster that is known only from a status file left by the previous leader', async () => {
     const base = temporaryDirectory();
     const statuses = createStatusFiles(join(base, 'status'));
     await statuses.write('gone' as ClusterName, aStatus('gone', { phase: 'Deleting' }));
@@ -130,7 +130,7 @@ describe('the loop on real files', () => {
     expect(run.passes.map(({ key }) => key)).toEqual(['gone']);
   });
 
-  it('hands over to a standby, with a higher term; a removed lease file ends the first holder', async () => {
+  it('fails over to a standby with a higher term, and stops the leader when the lease file is removed', async () => {
     const base = temporaryDirectory();
     await put(join(base, 'clusters/a.yaml'), specText('a'));
     const one = await controllerOn(base, 'one');

@@ -80,7 +80,7 @@ configs:
     ]);
   });
 
-  it('confirms that nothing is lacking', async () =>
+  it('confirms that nothing is missing', async () =>
     expect(await doctor([db], '', '')).toEqual(['ok: git and the backups cover all services']));
 
   it('reports what it could not check', async () =>

@@ -16,7 +16,7 @@ const compose = fileURLToPath(new URL('../env/compose', import.meta.url));
 const NEVER = new AbortController().signal;
 
 /** The real clients on one file: what V is for them and for skep. */
-describe('a stack with a file of variables', () => {
+describe('a stack with an env file', () => {
   let program = '';
   let folder = '';
   beforeAll(() => {
@@ -37,7 +37,7 @@ describe('a stack with a file of variables', () => {
     return result.value.file.services.web?.environment;
   };
 
-  it.each(ENV_VALUES)('has the value that docker compose gives it: %s', async (_, env, value) => {
+  it.each(ENV_VALUES)('gets the same value as with docker compose: %s', async (_, env, value) => {
     write({ V: `\${V}` }, env);
     const args = [
       '--project-directory',
@@ -52,7 +52,7 @@ describe('a stack with a file of variables', () => {
     expect([theirs, (await valuesOfSkep())?.V]).toEqual([value, value]);
   });
 
-  it('has the values that docker stack gives it in a shell with these variables, and nothing of the controller', async () => {
+  it("gets the same values as docker stack in a shell with these variables, and none from the controller's environment", async () => {
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'of the controller');
     const names = ['DOCKER_REGISTRY', 'DOCKER_TAG', 'LD_CLIENT_ID', 'HOME', 'PATH'];
     const env = [...names.map((name) => `${name}=its ${name}`), 'EMPTY='].join('\n');

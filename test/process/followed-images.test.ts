@@ -55,7 +55,7 @@ describe('images in a private registry', () => {
   });
   afterAll(() => registry?.close());
 
-  it('are followed with the login of the docker client, also after it ran out and was renewed', async () => {
+  it("are tracked with the docker client's credentials, even after those expire and are renewed", async () => {
     const answers = () => fetch(`http://${registry.address}/v2/`).catch(() => null);
     await expect.poll(answers).not.toBeNull();
     const logins = createLogins(runProgram, { DOCKER_CONFIG: registry.login });
@@ -89,7 +89,7 @@ describe('images in a private registry', () => {
   });
 });
 
-describe('a registry that speaks TLS', () => {
+describe('a TLS registry', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-'));
   const [key, cert] = [join(folder, 'key'), join(folder, 'cert')];
   const servers: http.Server[] = [];
@@ -117,7 +117,7 @@ describe('a registry that speaks TLS', () => {
       new AbortController().signal,
     );
 
-  it('needs a certificate that the system trusts, such as that of a company', async () => {
+  it('needs a certificate that the system trusts, such as one from a corporate CA', async () => {
     const digest = `sha256:${'a'.repeat(64)}`;
     const port = await withTls((_, response) => response.setHeader('docker-content-digest', digest).end());
     expect(await ask(port, false)).toMatchObject({ ok: false, why: expect.stringContaining('SELF_SIGNED') });
@@ -126,7 +126,7 @@ describe('a registry that speaks TLS', () => {
     expect(await ask(port, false)).toEqual({ ok: true, digest });
   });
 
-  it('may have its certificate in the folder of Docker for it, and ask for one there', async () => {
+  it("can use a CA and a client certificate from Docker's certs.d directory", async () => {
     const digest = `sha256:${'a'.repeat(64)}`;
     const tls = { key: readFileSync(key), cert: readFileSync(cert), ca: readFileSync(cert) };
     const server = https.createServer({ ...tls, requestCert: true }, (_, response) =>
@@ -147,7 +147,7 @@ describe('a registry that speaks TLS', () => {
     expect(await ask()).toEqual({ ok: true, digest });
   });
 
-  it('cannot have the password sent to a server that does not', async () => {
+  it('cannot direct the password to a token server without TLS', async () => {
     const asked: string[] = [];
     const tokens = await portOf(
       http.createServer((request, response) => {

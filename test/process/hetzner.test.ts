@@ -28,7 +28,7 @@ async function skep(args: readonly string[], env: object = {}): Promise<string> 
   return asked.log().replace(/\s+/g, ' ');
 }
 
-it('skep doctor checks token, zones, sizes and network, and tells the price', async () => {
+it('skep doctor checks the token, zones, sizes and network, and reports the price', async () => {
   const told = await skep(['doctor', `${place.specs}/prod.yaml`]);
   expect(told).toContain('hetzner: 0 machines of this skep');
   expect(told).toContain('machines communicate over a private network');
@@ -36,12 +36,12 @@ it('skep doctor checks token, zones, sizes and network, and tells the price', as
   expect(await skep(['doctor', `${place.specs}/prod.yaml`], { HCLOUD_TOKEN: 'wrong' })).toContain('has no access');
 });
 
-it('skep plan tells what the cluster will cost', async () => {
+it('skep plan reports the cost of the cluster', async () => {
   expect(await skep(['plan'])).toContain('Costs 38.67 EUR a month.');
   expect(cloud.asked.filter((asked) => !asked.startsWith('GET'))).toEqual([]);
 });
 
-it('skep plan tells it also where only a proxy leads out', async () => {
+it('skep plan reports the cost through an HTTP proxy', async () => {
   const HTTP_PROXY = new URL(cloud.endpoint).origin;
   const env = { HCLOUD_ENDPOINT: 'http://hetzner.invalid/v1', HTTP_PROXY };
   expect(await skep(['plan'], env)).toContain('Costs 38.67 EUR a month.');

@@ -65,7 +65,7 @@ async function release(version: string, script = `echo ${version}`, system = SYS
 const installed = () => sh('"$HOME/.local/bin/skep"');
 
 describe('install.sh', () => {
-  it('puts skep on the PATH of the next login, and says how it goes again', async () => {
+  it('adds skep to the PATH for the next login, and explains how to uninstall it', async () => {
     const { code, said } = await sh(`sh ${await release('1.2.3')}/install.sh`);
     expect(code).toBe(0);
     expect(said).toContain('skep 1.2.3 is installed');
@@ -78,7 +78,7 @@ describe('install.sh', () => {
     expect(await readFile(join(home, '.profile'), 'utf8')).toBe('');
   });
 
-  it('changes no profile where the folder is on the PATH already', async () => {
+  it('changes no profile when the directory is already on the PATH', async () => {
     const { said } = await sh(`sh ${installer} ${await release('1.2.3')}`, {
       PATH: `${home}/.local/bin:${place}/bin:/usr/bin:/bin`,
     });
@@ -86,7 +86,7 @@ describe('install.sh', () => {
     expect(await readdir(home)).toEqual(['.local']);
   });
 
-  it('takes an address, and a newer release in place of an older one', async () => {
+  it('installs from a URL, and replaces an older release with a newer one', async () => {
     await sh(`sh ${installer} ${await release('1.2.3')}`);
     const folder = await release('1.3.0');
     const server = createServer(async ({ url = '' }, response) => response.end(await readFile(join(folder, url))));
@@ -100,7 +100,7 @@ describe('install.sh', () => {
 
   it.each([
     [
-      'an archive that was changed on its way',
+      'an archive that was modified in transit',
       /SHA256SUMS/,
       async () => {
         const folder = await release('1.3.0');
@@ -112,8 +112,8 @@ describe('install.sh', () => {
     ['a skep that does not run here', /does not run here/, () => release('1.3.0', 'exit 127')],
     // `test -x` fails on a noexec mount as it does without the executable bit.
     ['a directory where nothing can be executed', /noexec/, () => release('1.3.0', 'echo', SYSTEM, 0o644)],
-    ['a folder that has no release', /no SHA256SUMS/, async () => join(place, 'bin')],
-  ])('leaves what is installed as it is, and says why: %s', async (_, why, made) => {
+    ['a directory without a release', /no SHA256SUMS/, async () => join(place, 'bin')],
+  ])('leaves the installation unchanged, and explains why: %s', async (_, why, made) => {
     await sh(`sh ${installer} ${await release('1.2.3')}`);
     const { code, said } = await sh(`sh ${installer} ${await made()}`);
     expect(code).toBe(1);
@@ -122,7 +122,7 @@ describe('install.sh', () => {
     expect(await readdir(join(home, '.local/share'))).toEqual(['skep']);
   });
 
-  it('asks where from when nothing says it', async () =>
+  it('asks for a source when none is given', async () =>
     expect(await sh(`sh ${installer}`)).toMatchObject({
       code: 1,
       said: expect.stringContaining('no release was specified'),

@@ -41,7 +41,7 @@ async function racer(path: string, holder: string) {
   return { ready, go: () => child.stdin.write('go\n'), ended };
 }
 
-it('the lease in a SQLite file gives each term to exactly one of four processes that race', async () => {
+it('the SQLite lease grants each term to exactly one of four racing processes', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'skep-lease-'));
   onTestFinished(() => removeFolder(directory));
   const path = join(directory, '_lease.sqlite');

@@ -28,14 +28,14 @@ function open(onStart = () => {}): SpecParser {
 }
 
 describe('the parser thread', () => {
-  it('answers as the parser in this process does, for texts and for bytes', async () => {
+  it('returns the same result as the in-process parser, for strings and bytes', async () => {
     const expected = await inProcessParser.parse('demo.yaml', DEMO);
     expect(expected.documents[0]?.spec).not.toBeNull();
     expect(await open().parse('demo.yaml', DEMO)).toEqual(expected);
     expect(await parser?.parse('demo.yaml', Buffer.from(DEMO))).toEqual(expected);
   });
 
-  it('ends a file that takes too long, in time, without holding this thread, and parses the next one', async () => {
+  it('aborts a slow parse on time without blocking the main thread, and parses the next file', async () => {
     let starts = 0;
     const { parse } = open(() => starts++);
     await parse('first.yaml', DEMO);
@@ -58,13 +58,13 @@ describe('the parser thread', () => {
     expect(beats).toBeGreaterThan(10);
   });
 
-  it('counts only the own time of a file, not that of the files before it', async () => {
+  it("does not count time spent in the queue against a file's timeout", async () => {
     const { parse } = open();
     const results = await Promise.all([parse('a', SLOW), parse('b', SLOW), parse('demo.yaml', DEMO)]);
     expect(results.map((result) => result.complaints.length)).toEqual([1, 1, 0]);
   });
 
-  it('takes an answer that came in time though this thread was too busy to look', async () => {
+  it('accepts a result that arrived in time while the main thread was busy', async () => {
     const { parse } = open();
     await parse('first.yaml', DEMO);
     const answer = parse('demo.yaml', DEMO);
@@ -74,7 +74,7 @@ describe('the parser thread', () => {
     expect((await answer).complaints).toEqual([]);
   });
 
-  it('survives a file that takes too much memory', async () => {
+  it('survives a file that needs too much memory', async () => {
     parser = createParser({
       timeoutMs: 30_000,
       startThread: () =>
@@ -87,14 +87,14 @@ describe('the parser thread', () => {
     expect((await parser.parse('demo.yaml', DEMO)).documents[0]?.name).toBe('demo');
   });
 
-  it('says so when the thread cannot start, and when it is closed', async () => {
+  it('reports an error when it cannot start, and when it is closed', async () => {
     parser = createParser({ timeoutMs: LIMIT_MS, startThread: () => new Worker(new URL('file:///nowhere.js')) });
     expect((await parser.parse('demo.yaml', DEMO)).complaints[0]?.message).toMatch(/^the file crashed the parser: /);
     await parser.close();
     expect((await parser.parse('demo.yaml', DEMO)).complaints[0]?.message).toMatch(/closed/);
   });
 
-  it('takes a new thread when the old one died between two files', async () => {
+  it('is restarted when it dies between two files', async () => {
     const threads: Worker[] = [];
     parser = createParser({
       timeoutMs: LIMIT_MS,
@@ -106,7 +106,7 @@ describe('the parser thread', () => {
     expect(threads).toHaveLength(2);
   });
 
-  it('leaves no listeners behind on a thread it keeps', async () => {
+  it('leaks no listeners when it is reused', async () => {
     const threads: Worker[] = [];
     parser = createParser({
       timeoutMs: LIMIT_MS,
@@ -119,7 +119,7 @@ describe('the parser thread', () => {
     expect(listeners()).toEqual(before);
   });
 
-  it('answers the files in hand when it is closed', async () => {
+  it('settles pending requests when it is closed', async () => {
     const { parse, close } = open();
     const results = Promise.all([parse('a', SLOW), parse('b', DEMO)]);
     await close();

@@ -28,7 +28,7 @@ describe('skep provider test', () => {
   }
   const HETZNER = ['provider', 'test', 'hetzner', '--settings', 'small.yaml', '--zone', 'fsn1', '--no-login'];
 
-  it('finds that the program hetzner does all, and leaves nothing', async () => {
+  it('passes the hetzner plugin, and leaves no resources behind', async () => {
     const bench = await aBench('yes');
     const code = await bench.run(...HETZNER);
     expect(bench.stdout.text()).toContain('The program does what skep needs.');
@@ -37,7 +37,7 @@ describe('skep provider test', () => {
     expect([code, left()]).toEqual([0, []]);
   });
 
-  it('removes what it made after ^C', async () => {
+  it('removes the resources that it created after Ctrl-C', async () => {
     const bench = await aBench('yes');
     cloud.fault = (asked) => {
       // The machine is made, and nobody hears of it.
@@ -49,7 +49,7 @@ describe('skep provider test', () => {
     expect(left()).toEqual([]);
   });
 
-  it('makes nothing unless somebody agrees', async () => {
+  it('creates nothing without confirmation', async () => {
     const bench = await aBench(null);
     expect(await bench.run(...HETZNER)).toBe(1);
     expect(bench.stderr.text()).toContain('--yes-i-know hetzner');

@@ -22,13 +22,13 @@ const service = (fails: boolean) => ({
   },
 });
 
-describe('the job that brings stacks from cluster to cluster', () => {
+describe('the job that promotes stacks between clusters', () => {
   let promotion: Promotion;
   beforeEach(async () => {
     promotion = await createPromotion({ dockerHost: 'unix:///nonexistent.sock', document, service });
   });
   afterEach(() => promotion?.close());
 
-  it('takes a good version to all, and stops at the first cluster where the next one fails', () =>
+  it('promotes a good version to all clusters, and stops at the first cluster where a bad version fails', () =>
     expectPromotion(promotion));
 });

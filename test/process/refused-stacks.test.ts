@@ -159,7 +159,7 @@ secrets:
     file: ./none # there is no file
 `.replace('  conf with: {file: ./one}\n', '  named:\n    name: a b # has an invalid name\n    file: ./one\n');
 
-describe('a compose file that Docker would refuse half way', () => {
+describe('a compose file that Docker would reject partway through a deployment', () => {
   let folder = '';
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'skep-'));
@@ -179,7 +179,7 @@ describe('a compose file that Docker would refuse half way', () => {
     return rendered.ok ? '' : rendered.problem;
   }
 
-  it('is wrong, and each mistake is told with its line', async () => {
+  it('is invalid, and each error is reported with its line', async () => {
     const found = (await problemOf(REFUSED)).split('; ').sort();
     const marked = REFUSED.split('\n').flatMap((line, i) => {
       const [, words] = / # (.+)$/.exec(line) ?? [];
@@ -190,7 +190,7 @@ describe('a compose file that Docker would refuse half way', () => {
     expect(found.filter((one) => !marked.some((mark) => isSame(mark, one)))).toEqual([]);
   });
 
-  it('is told with its line also where the format itself is broken, and where an anchor or another file has it', async () => {
+  it('is reported with the line even for a schema error, or when the error comes from an anchor or another file', async () => {
     const text = `x-base: &base\n  image: web\n  ports:\n    - "80:80/http"\nservices:\n  web:\n    <<: *base\n`;
     expect(await problemOf(text)).toContain('shop.yaml:4: services.web.ports.0');
     expect(await problemOf('services:\n  web:\n    image: web\n    platform: linux\n')).toContain('shop.yaml:4: ');

@@ -93,7 +93,7 @@ async function madeByBoth(env: string): Promise<readonly [readonly unknown[], re
   return [theirs.services(), ours.services()];
 }
 
-it('skep makes the services that docker stack deploy makes', async () => {
+it('skep creates the same services as docker stack deploy', async () => {
   const files = { 'shop.yaml': COMPOSE, 'jobs.env': 'A=1 # 2\nGIVEN\n', 'plain.txt': 'p', 'key.txt': 'k' };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const [theirs, ours] = await madeByBoth(`REGISTRY=r.test:5000\nPASSWORD="a#b \\"c\\" $$d"\nGIVEN=given\n`);
@@ -153,7 +153,7 @@ const PIECES = [
   ],
 ];
 
-it('no value changes on its way through docker stack config and skep', async () => {
+it('values pass through docker stack config and skep unchanged', async () => {
   const drawn = sample(array(constantFrom(...PIECES), { minLength: 1, maxLength: 6 }), { seed: 7, numRuns: 1_000 });
   const values = ['12e4567', '\nset -e\nexec web', '\n set -e\nexec web', ...drawn.map((pieces) => pieces.join(''))];
   const environment = Object.fromEntries(values.map((value, n) => [`V${n}`, value]));

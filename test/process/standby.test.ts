@@ -55,7 +55,7 @@ describe('a second skep run on the same directories', () => {
     await place.remove();
   });
 
-  it('stands by, and takes over after a crash; the cluster stays and is kept on', async () => {
+  it('waits on standby, takes over after a crash, and continues to manage the same cluster', async () => {
     const first = start();
     await place.untilPhase('sim', 'Ready');
     const second = start();
@@ -73,7 +73,7 @@ describe('a second skep run on the same directories', () => {
     expect((await place.statusOf('sim'))?.status.controller?.term).toBe(2);
   });
 
-  it('takes over before the lease ends when the first one exits', async () => {
+  it('takes over before the lease expires when the first one exits', async () => {
     const first = start();
     await place.untilPhase('sim', 'Ready');
     const second = start();

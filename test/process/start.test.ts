@@ -10,14 +10,14 @@ import { obey } from '../support/obey.ts';
 const program = fileURLToPath(new URL('../../bin/skep.js', import.meta.url));
 const NO_DOCKER = { DOCKER_HOST: 'unix:///nonexistent.sock' };
 
-describe('npm start where no Docker engine answers', () => {
+describe('npm start without a reachable Docker engine', () => {
   let place: Place;
   beforeEach(async () => {
     place = await createPlace();
   });
   afterEach(() => place.remove());
 
-  it('says that the world is simulated and why; the file is followed when its number changes and when it goes', async () => {
+  it('explains why the nodes are simulated, and reconciles a changed count and a deleted spec', async () => {
     const started = startProgram(program, place, ['run', '--demo', '--deletion-grace', '1s'], NO_DOCKER);
     await place.until('demo', 'Ready with 3 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 3);
     expect(started.log()).toMatch(/World: simulated/);
@@ -37,7 +37,7 @@ describe('npm start where no Docker engine answers', () => {
     expect(started.log()).toContain('skep has exited. No clusters remain.');
   });
 
-  it('is what skep offers in an empty directory, and it ends with how the demo goes', async () => {
+  it('is suggested in an empty directory, and explains on exit how to remove the demo', async () => {
     const type = await openTerminal(place, NO_DOCKER.DOCKER_HOST);
     const started = await obey(await type('skep'), SKEP.runDemo(), (line) => type.keep(line, { SKEP_WEB: 'off' }));
     await place.untilPhase('demo', 'Ready');

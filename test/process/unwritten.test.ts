@@ -14,7 +14,7 @@ const FULL = '/dev/full';
 const NEVER = new AbortController().signal;
 
 /** What a process cannot write must not end it: readers that have gone, and disks that are full. */
-describe('the built program, when what it writes to takes no more', () => {
+describe('skep with unwritable output', () => {
   let place: Place;
   let running: ChildProcess[];
 
@@ -51,14 +51,14 @@ describe('the built program, when what it writes to takes no more', () => {
     });
   }
 
-  it('the controller goes on when the reader of its log has gone', async () => {
+  it('keeps the controller running when its log pipe is closed', async () => {
     const started = start(['run', ...pathsOf('specs', 'status', 'state')], 'pipe', 'pipe');
     started.child.stderr?.destroy();
     started.child.stdout?.destroy();
     await keepsOn(started);
   });
 
-  it.each([[[]], [['--demo']]])('the controller (%s) goes on when its log is on a full disk', async (more) => {
+  it.each([[[]], [['--demo']]])('keeps the controller (%s) running when its log is on a full disk', async (more) => {
     await mkdir(place.state);
     await symlink(FULL, join(place.state, 'skep.log'));
     const full = openSync(FULL, 'w');
@@ -75,7 +75,7 @@ describe('the built program, when what it writes to takes no more', () => {
     return { code: await ended, said };
   }
 
-  it('a command ends quietly when its reader has gone, also one that would go on for ever', async () => {
+  it('exits a command quietly when its pipe is closed, even one that would run indefinitely', async () => {
     start(['run', ...pathsOf('specs', 'status', 'state')], 'pipe', 'pipe');
     const commands = [
       start(['schema'], 'pipe', 'pipe'),
@@ -85,7 +85,7 @@ describe('the built program, when what it writes to takes no more', () => {
     expect(await Promise.all(commands.map(told))).toEqual(commands.map(() => ({ code: 0, said: '' })));
   });
 
-  it('a command says so and exits 1 when its result is on a full disk', async () => {
+  it('exits a command with 1 and an error when its output is on a full disk', async () => {
     const full = openSync(FULL, 'w');
     const command = start(['schema'], full, 'pipe');
     closeSync(full);

@@ -10,7 +10,7 @@ const program = fileURLToPath(new URL('../../bin/skep.js', import.meta.url));
 const NO_DOCKER = { DOCKER_HOST: 'unix:///nonexistent.sock' };
 
 it.each([[['run']], [['run', '--demo']]])(
-  'a controller (%s) that starts without its specs directory makes none, and holds the deletion of its one cluster',
+  'a controller (%s) that starts without its specs directory does not create it, and holds the deletion of its only cluster',
   async (command) => {
     const place = await createPlace();
     onTestFinished(() => place.remove());
@@ -38,7 +38,7 @@ it.each([[['run']], [['run', '--demo']]])(
   },
 );
 
-it('a controller that made its specs directory, since nobody told it of a cluster, deletes none that is heard of later', async () => {
+it('a controller that created its specs directory because it knew of no clusters does not delete one that it discovers later', async () => {
   const place = await createPlace();
   onTestFinished(() => place.remove());
   const start = () => {

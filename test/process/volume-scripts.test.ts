@@ -99,10 +99,10 @@ function aVolume(has: Files = OLD) {
   };
 }
 
-describe('a restore of files', () => {
+describe('a file restore', () => {
   // The last one: it is not killed, and simply runs twice.
   it.each([0, 1, 2, 3, 4, 5, 6, 7])(
-    'keeps what was there when it is killed at renaming %i and begun again',
+    'preserves the previous data when it is killed at rename %i and run again',
     async (at) => {
       const { run, files } = aVolume();
       expect((await run(RESTORE, at)).signal).toBe(at < 7 ? 'SIGKILL' : null);
@@ -111,7 +111,7 @@ describe('a restore of files', () => {
     },
   );
 
-  it.each([1, 6])('keeps what the service wrote after it was killed at renaming %i', async (at) => {
+  it.each([1, 6])('preserves what the service wrote after the restore was killed at rename %i', async (at) => {
     const { run, files, write, has } = aVolume();
     await run(RESTORE, at);
     const missing = ['a', 'd/b', 'only'].filter((path) => !has(path));
@@ -122,27 +122,27 @@ describe('a restore of files', () => {
     expect([count('old'), count('between')]).toEqual([3, missing.length]);
   });
 
-  it('keeps what was there when a move brings its last copy a second time', async () => {
+  it('preserves the previous data when a move restores its final copy twice', async () => {
     const { run, files } = aVolume();
     for (const backup of ['one', 'two']) expect((await run({ ...RESTORE, backup, isOfMove: true })).status).toBe(0);
     expect(files()).toEqual({ a: 'two', ...within('.skep_before_1', OLD), ...within('.skep_before_1_2', NEW) });
   });
 
-  it('brings the backup that is asked for, whichever were brought before', async () => {
+  it('restores the requested backup, regardless of earlier restores', async () => {
     const { run, files } = aVolume();
     for (const backup of ['one', 'two']) await run({ ...RESTORE, backup, isAhead: true });
     await run(RESTORE);
     expect(files()).toEqual({ ...NEW, ...within('.skep_before_1', OLD) });
   });
 
-  it('changes nothing when the backup does not have the volume', async () => {
+  it('changes nothing when the backup does not contain the volume', async () => {
     const { run, files } = aVolume();
     const { status, stderr } = await run({ ...RESTORE, backup: 'other' });
     expect([status, stderr]).toEqual([1, expect.stringContaining('the snapshot contains none of the volumes')]);
     expect(files()).toEqual(OLD);
   });
 
-  it('leaves alone what a move of skep 0.6 left, which may be newer than any backup. Only the next move builds on that', async () => {
+  it('preserves data left by a skep 0.6 move, which may be newer than any backup and is reused only by the next move', async () => {
     const { run, files, has } = aVolume(within('.skep_moved_1', OLD));
     await run({ ...RESTORE, isAhead: true });
     await run(RESTORE);
@@ -152,8 +152,8 @@ describe('a restore of files', () => {
   });
 });
 
-describe('a restore of files that is taken back', () => {
-  it.each([0, 2, 3, 5, 7])('has both when it is killed at renaming %i and begun again', async (at) => {
+describe('undoing a file restore', () => {
+  it.each([0, 2, 3, 5, 7])('preserves both versions when it is killed at rename %i and run again', async (at) => {
     const { run, files } = aVolume();
     await run(RESTORE);
     await run(UNDO, at);
@@ -169,7 +169,7 @@ describe('a restore of files that is taken back', () => {
     expect([failed.status, failed.stdout]).toEqual([1, expect.stringContaining('"isCut":true')]);
   });
 
-  it('takes nothing of a later one that did not come to its end', async () => {
+  it('ignores a later restore that did not complete', async () => {
     const { run, files } = aVolume();
     await run(RESTORE);
     await run({ ...RESTORE, backup: 'two', mark: '_before_3', isAhead: true });
@@ -177,7 +177,7 @@ describe('a restore of files that is taken back', () => {
     expect(files()).toMatchObject(OLD);
   });
 
-  it('says so when somebody has removed what was put aside', async () => {
+  it('reports an error when the replaced data has been removed', async () => {
     const { run, files, remove } = aVolume();
     await run(RESTORE);
     remove('.skep_before_1');
@@ -186,7 +186,7 @@ describe('a restore of files that is taken back', () => {
   });
 });
 
-describe('the end of a move', () => {
+describe('the cleanup after a move', () => {
   it.each([0, 1, 2, 3])(
     'empties the old volume into replaced data when it is killed at rename %i and run again',
     (at) => {

@@ -8,17 +8,17 @@ import { createWebBench, TOKENS } from './support/web-bench.ts';
 
 const NGINX = { who: 'nginx of user 33', isForOthers: true };
 
-describe('who may look', () => {
+describe('read access', () => {
   it.each([
     ['this host', {}, 200],
     ['another host', { from: '10.0.0.7' }, 401],
     ['another host with a token', { from: '10.0.0.7', as: 'eye' }, 200],
-    ['a proxy on this host, which speaks for others', { headers: { 'x-forwarded-for': '10.0.0.7' } }, 401],
+    ['a proxy on this host that forwards for others', { headers: { 'x-forwarded-for': '10.0.0.7' } }, 401],
     ['a proxy on this host that speaks HTTP/1.0, such as nginx before 1.29.7', { httpVersion: '1.0' }, 401],
     ['a proxy on this host that looks like a browser', { through: NGINX }, 401],
-    ['the same for somebody with a token', { through: NGINX, as: 'eye' }, 200],
-    ['a page whose name leads to this host', { headers: { host: 'evil.example:7537' } }, 401],
-    ['this host with a cookie from before', { headers: { cookie: 'skep-7537=unknown' } }, 200],
+    ['the same proxy with a token', { through: NGINX, as: 'eye' }, 200],
+    ['a site whose name resolves to this host', { headers: { host: 'evil.example:7537' } }, 401],
+    ['this host with a stale cookie', { headers: { cookie: 'skep-7537=unknown' } }, 200],
   ] as const)('%s', async (_, wish, status) => {
     const bench = await createWebBench();
     await bench.show(aStatus());
@@ -26,14 +26,14 @@ describe('who may look', () => {
       expect((await bench.ask(path, wish)).status).toBe(status);
   });
 
-  it('says once what a program needs that may ask for others', async () => {
+  it('logs once that a possible proxy needs a token', async () => {
     const said: unknown[] = [];
     const bench = await createWebBench({ sink: { emit: (code, data) => void said.push(code, data?.what) } });
     for (const path of ['/', '/metrics']) expect((await bench.ask(path, { through: NGINX })).status).toBe(401);
     expect(said).toEqual(['SKP506', expect.stringMatching(/^nginx of user 33 .*Authorization: Bearer.*web-token$/)]);
   });
 
-  it('shows a stranger nothing of the host', async () => {
+  it('reveals nothing about the host to an unauthenticated client', async () => {
     const bench = await createWebBench();
     for (const path of ['/', '/clusters/demo', '/token', '/?token=wrong', '/api/clusters', '/metrics']) {
       const answer = await bench.ask(path, { from: '10.0.0.7' });
@@ -42,7 +42,7 @@ describe('who may look', () => {
     }
   });
 
-  it("does not take the proxy's own login, or a neighbour's, for an answer to who asks", async () => {
+  it('does not accept the credentials of the proxy or of another application as authentication', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     const cookie = `skep-7537=${TOKENS.ada}`;
@@ -52,14 +52,14 @@ describe('who may look', () => {
     }
   });
 
-  it('answers everybody that it is there', async () => {
+  it('is not required for the health check', async () => {
     const bench = await createWebBench();
     expect((await bench.ask('/healthz', { from: '10.0.0.7' })).status).toBe(200);
   });
 });
 
 describe('a link with a token', () => {
-  it('becomes a cookie that counts where the page lies, and leaves the address line', async () => {
+  it("sets a cookie scoped to the UI's path, and removes the token from the URL", async () => {
     const bench = await createWebBench();
     const answer = await bench.ask(`/?token=${TOKENS.ada}`, { from: '10.0.0.7' });
     expect([answer.status, answer.headers.get('location')]).toEqual([303, './']);
@@ -70,7 +70,7 @@ describe('a link with a token', () => {
     expect((await bench.ask('/', { from: '10.0.0.7', headers: { cookie } })).status).toBe(200);
   });
 
-  it('leads to any page, with the rest of its address, and sets the cookie where all pages lie', async () => {
+  it('redirects to any page with the rest of its URL, and sets the cookie for all pages', async () => {
     const bench = await createWebBench();
     const ada = `token=${TOKENS.ada}`;
     const deep = await bench.ask(`/clusters/demo?${ada}&q=web%201`, { from: '10.0.0.7' });
@@ -83,7 +83,7 @@ describe('a link with a token', () => {
     expect((await bench.ask(`/api/clusters?${ada}`, { from: '10.0.0.7' })).status).toBe(401);
   });
 
-  it('that is wrong asks for the right one', async () => {
+  it('asks for a valid token when its token is wrong', async () => {
     const bench = await createWebBench();
     const answer = await bench.ask('/?token=nonsense');
     expect(answer.status).toBe(401);
@@ -91,10 +91,10 @@ describe('a link with a token', () => {
   });
 });
 
-describe('the form for a token', () => {
+describe('the token form', () => {
   const STRANGER = { from: '10.0.0.7' } as const;
 
-  it('sends it in the body, which proxies do not log, and leads to the page that was asked for', async () => {
+  it('sends the token in the body, which proxies do not log, and redirects to the requested page', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     const page = await bench.text('/clusters/demo?x=1', STRANGER);
@@ -105,7 +105,7 @@ describe('the form for a token', () => {
     expect(answer.headers.get('set-cookie')).toMatch(/^skep-7537=a+; /);
   });
 
-  it('leads back after a wrong token, and to the button of one who could only look', async () => {
+  it('keeps its target after a wrong token, and returns a read-only user to the action', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     const wrong = await bench.ask('/token', { ...STRANGER, form: { next: 'clusters/demo', token: 'nonsense' } });
@@ -114,7 +114,7 @@ describe('the form for a token', () => {
     expect(await bench.text(`/${link}`)).toContain('name="next" value="clusters/demo/do/pause"');
   });
 
-  it('says who you are, and forgets it', async () => {
+  it('shows who is signed in, and signs out', async () => {
     const bench = await createWebBench();
     const cookie = `skep-7537=${TOKENS.ada}`;
     const page = await bench.text('/token', { ...STRANGER, headers: { cookie } });
@@ -125,7 +125,7 @@ describe('the form for a token', () => {
     expect(out.headers.get('set-cookie')).toMatch(/^skep-7537=; Max-Age=0; /);
   });
 
-  it('can be reached from every page', async () => {
+  it('is linked from every page', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     expect(await bench.text('/')).toContain('href="token?next=">Enter a token to act');
@@ -134,7 +134,7 @@ describe('the form for a token', () => {
   });
 
   it.each(['https://evil.example/', '//evil.example', '/\\\\evil.example', '../../neighbour', 'java\tscript:alert(1)'])(
-    'never leads to another site: %s',
+    'never redirects to another site: %s',
     async (next) => {
       const bench = await createWebBench();
       const answer = await bench.ask('/token', { ...STRANGER, form: { next, token: TOKENS.ada } });
@@ -144,7 +144,7 @@ describe('the form for a token', () => {
   );
 });
 
-it('a token may have any character but a space, also in a link', async () => {
+it('a token may contain any character except a space, even in a link', async () => {
   const bench = await createWebBench();
   const token = 'ab+cd/ef==%41&#gh';
   await writeFile(join(bench.dir, 'web-token'), `act ada ${token}\n`);
@@ -156,8 +156,8 @@ it('a token may have any character but a space, also in a link', async () => {
   }
 });
 
-describe('the file of tokens', () => {
-  it('may be saved by Windows, and names may have several words', async () => {
+describe('the token file', () => {
+  it('may be saved on Windows, and may have names of several words', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     const lines = `# ours\r\n\r\nact Ada  Lovelace ${TOKENS.ada}\r\nview eye ${TOKENS.eye}\r\n`;
@@ -168,7 +168,7 @@ describe('the file of tokens', () => {
     expect(bench.told).toEqual([]);
   });
 
-  it('is complained of once, with its line and without its secret', async () => {
+  it('is reported once when invalid, with the line number and without the secret', async () => {
     const said: unknown[] = [];
     const bench = await createWebBench({ sink: { emit: (code, data) => void said.push(code, data?.what) } });
     const file = join(bench.dir, 'web-token');
@@ -185,7 +185,7 @@ describe('the file of tokens', () => {
   });
 });
 
-it('the first token is made once, for its owner only', async () => {
+it('the first token is generated once, and is readable only by its owner', async () => {
   const { dir } = await createWebBench();
   const file = join(dir, 'own-token');
   const token = await firstToken(file, 'ada');

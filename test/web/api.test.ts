@@ -7,7 +7,7 @@ import { aStatus } from '../cli/support/status-builder.ts';
 import { createWebBench } from './support/web-bench.ts';
 
 describe('the API', () => {
-  it('gives the status files byte for byte, and only once', async () => {
+  it('serves status files byte for byte, and does not resend unchanged ones', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('shop', { because: 'ünï\u202e' }));
     const answer = await bench.ask('/api/clusters/shop');
@@ -17,7 +17,7 @@ describe('the API', () => {
   });
 
   it.each(['/api/clusters/none', '/api/clusters/index', '/api/clusters/..%2Fweb-token', '/api/clusters/_source'])(
-    'has nothing at %s',
+    'returns 404 for %s',
     async (path) => {
       const bench = await createWebBench();
       await bench.show(aStatus());
@@ -27,13 +27,13 @@ describe('the API', () => {
     },
   );
 
-  it('says which methods a path takes', async () => {
+  it('reports the allowed methods of a path', async () => {
     const bench = await createWebBench();
     const answer = await bench.ask('/api/clusters', { json: {}, as: 'ada' });
     expect([answer.status, answer.headers.get('allow')]).toEqual([405, 'GET, HEAD']);
   });
 
-  it('gives events, and says which parameter is wrong', async () => {
+  it('serves events, and names an invalid parameter', async () => {
     const bench = await createWebBench();
     bench.events.push({ id: 4, at: NOW, level: 'warn', code: 'SKP203', cluster: null, text: 'step is held' });
     const { events } = (await (await bench.ask('/api/events?after=3')).json()) as { events: object[] };
@@ -42,7 +42,7 @@ describe('the API', () => {
     expect([wrong.status, await wrong.text()]).toEqual([400, expect.stringContaining('level')]);
   });
 
-  it('takes a request to skep, and the same id again for the same request', async () => {
+  it('accepts an intent, and treats a repeated id as the same intent', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('shop'));
     const json = { kind: 'pause', id: 'night-1', reason: 'disks', until: '2026-11-22T00:00:00Z' };
@@ -54,20 +54,20 @@ describe('the API', () => {
   });
 
   it.each([
-    ['a token that may only look', 'shop', { as: 'eye', json: { kind: 'pause' } }, 403],
+    ['a read-only token', 'shop', { as: 'eye', json: { kind: 'pause' } }, 403],
     ['an unknown cluster', 'none', { as: 'ada', json: { kind: 'pause' } }, 404],
     ['an unknown kind', 'shop', { as: 'ada', json: { kind: 'recover' } }, 400],
     ['a form, which any site can send', 'shop', { as: 'ada', form: { kind: 'pause' } }, 415],
-    ['no type', 'shop', { as: 'ada', json: { kind: 'pause' }, headers: { 'content-type': '' } }, 415],
-    ['a hold that is not there', 'shop', { as: 'ada', json: { kind: 'confirm' } }, 409],
-  ] as const)('refuses a word with %s', async (_, name, options, status) => {
+    ['no content type', 'shop', { as: 'ada', json: { kind: 'pause' }, headers: { 'content-type': '' } }, 415],
+    ['no hold to confirm', 'shop', { as: 'ada', json: { kind: 'confirm' } }, 409],
+  ] as const)('refuses an intent with %s', async (_, name, options, status) => {
     const bench = await createWebBench();
     await bench.show(aStatus('shop'));
     expect((await bench.ask(`/api/clusters/${name}/intents`, options)).status).toBe(status);
     expect(bench.left).toEqual([]);
   });
 
-  it('has every route in its OpenAPI document, and no other', async () => {
+  it('lists exactly its routes in its OpenAPI document', async () => {
     const bench = await createWebBench();
     const { paths } = (await (await bench.ask('/api/openapi.json')).json()) as { paths: Record<string, object> };
     const told = Object.entries(paths).flatMap(([path, methods]) => Object.keys(methods).map((m) => `${m} ${path}`));

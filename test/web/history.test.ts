@@ -22,8 +22,8 @@ async function aPast() {
   return { history, bench };
 }
 
-describe('the history of the fleet', () => {
-  it('says who asked for what and what changed, also of a cluster that is gone, and folds steps away', async () => {
+describe('the fleet history', () => {
+  it('shows who requested what and what changed, even for a deleted cluster, and collapses steps', async () => {
     const { history, bench } = await aPast();
     history.emit('SKP306', { cluster: 'gone', what: 'confirm by ada' });
     history.emit('SKP205', { cluster: 'shop', what: 'generation 2 (commit 1a2b3c4d): workers.web.count: 1 → 2' });
@@ -39,7 +39,7 @@ describe('the history of the fleet', () => {
     expect(await bench.text('/clusters/gone')).toContain('href="history?cluster=gone"');
   });
 
-  it('goes back page by page until nothing is older', async () => {
+  it('paginates back to the oldest entry', async () => {
     const { history, bench } = await aPast();
     for (let i = 1; i <= 250; i++) history.emit('SKP306', { cluster: 'shop', what: `pause by p${i}.` });
     const seen: string[] = [];
@@ -51,7 +51,7 @@ describe('the history of the fleet', () => {
     expect(seen).toEqual(Array.from({ length: 250 }, (_, i) => `p${250 - i}`));
   });
 
-  it('takes texts as texts, and says when it cannot be read', async () => {
+  it('escapes text, and reports when it cannot be read', async () => {
     const { history, bench } = await aPast();
     history.emit('SKP306', { cluster: 'shop', what: 'pause by <b>ada</b>' });
     expect(await bench.text('/history')).toContain('&lt;b&gt;ada&lt;/b&gt;');

@@ -51,7 +51,7 @@ function aController(rows: readonly IndexFile['clusters'][number][] | null = [RO
 }
 
 describe('metrics', () => {
-  it('show the fleet, the queue and what happened', async () => {
+  it('cover the fleet, the queue and events', async () => {
     const { clock, fleet, metrics, read } = aController();
     fleet.rows = [{ ...ROW, staleSince: new Date(clock.now() - 90_000).toISOString() }];
     metrics.emit('SKP303');
@@ -78,7 +78,7 @@ describe('metrics', () => {
     ]);
   });
 
-  it('leave nothing of a cluster that is gone, and nothing of the fleet when another controller leads', async () => {
+  it('omit a deleted cluster, and omit the fleet when another controller is the leader', async () => {
     const { fleet, leads, read } = aController();
     expect((await read()).filter((line) => line.includes('shop'))).toHaveLength(9);
     fleet.rows = [{ ...ROW, phase: 'Deleted' }];
@@ -88,14 +88,14 @@ describe('metrics', () => {
     expect(await read()).toEqual(['skep_build_info{version="1.2.3"} 1']);
   });
 
-  it('of two fleets differ by a label, and say where their page is', async () => {
+  it('distinguish two fleets by a label, and include the URL of the web UI', async () => {
     const { read } = aController([ROW], { name: 'production', url: 'https://ops.example.com/skep/' });
     const lines = await read();
     expect(lines.filter((line) => !line.includes('fleet="production"'))).toEqual([]);
     expect(lines).toContain('skep_page_info{url="https://ops.example.com/skep/",fleet="production"} 1');
   });
 
-  it('are given to this host, and elsewhere to who has a token', async () => {
+  it('are served to this host, and to other hosts only with a token', async () => {
     const { metrics } = aController();
     const bench = await createWebBench({ metrics });
     const answer = await bench.ask('/metrics');
@@ -133,7 +133,7 @@ describe('manifests/monitoring', () => {
     );
   });
 
-  it.each(rules)('$alert leads to a heading that exists', ({ annotations: { help } }) => {
+  it.each(rules)('$alert links to an existing heading', ({ annotations: { help } }) => {
     const links = HOLD_REASONS.map((reason) => help.replace('{{ $labels.reason | toLower }}', reason.toLowerCase()));
     for (const link of links) {
       const [page = '', anchor = ''] = link.split('#');
@@ -159,7 +159,7 @@ describe('manifests/monitoring', () => {
     expect(stderr).toBe('');
   });
 
-  it('lets people choose the data source of the dashboard', () => {
+  it("lets users choose the dashboard's data source", () => {
     const variables = dashboard.templating.list as { type: string; name: string }[];
     expect(variables[0]).toMatchObject({ type: 'datasource', name: 'datasource' });
     const sources = [...queries, ...dashboard.panels, ...variables.slice(1)].map(({ datasource }) => datasource);

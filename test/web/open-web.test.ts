@@ -5,7 +5,7 @@ import { openWeb, type Web } from '../../src/web/open-web.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { createWebBench, TOKENS, type WebBench } from './support/web-bench.ts';
 
-describe('the web', () => {
+describe('the web server', () => {
   const open: Web[] = [];
   async function serve({ needs }: WebBench, port = 0): Promise<Web | null> {
     const web = await openWeb({ host: '127.0.0.1', port }, needs, 'ada');
@@ -16,12 +16,12 @@ describe('the web', () => {
     for (const web of open.splice(0)) await web.close();
   });
 
-  it('answers that it is there', async () => {
+  it('responds to the health check', async () => {
     const web = await serve(await createWebBench());
     expect(await (await fetch(`${web?.url}healthz`)).text()).toBe('ok\n');
   });
 
-  it('takes a body of any length, also in chunks, and refuses what it has no use for', async () => {
+  it('handles a body of any length, including a chunked one, and refuses one that it does not need', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     const web = await serve(bench);
@@ -43,7 +43,7 @@ describe('the web', () => {
     expect(bench.told).toEqual(['SKP502']);
   });
 
-  it('is a warning when its port is taken', async () => {
+  it('emits a warning when its port is in use', async () => {
     const bench = await createWebBench();
     const first = await serve(bench);
     expect(await serve(bench, Number(new URL(first?.url ?? '').port))).toBeNull();

@@ -23,8 +23,8 @@ async function formOf(page: string): Promise<Record<string, string>> {
   return Object.fromEntries(fields.map(([, name = '', value = '']) => [name, value]));
 }
 
-describe('the page of the fleet', () => {
-  it('shows trouble first, with its way out, and those that are well together', async () => {
+describe('the fleet page', () => {
+  it('shows problems first with their remediation, and groups healthy clusters', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('blog'), held());
     const page = await bench.text('/');
@@ -34,7 +34,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/', { as: 'ada' })).toContain('href="clusters/shop/do/confirm"');
   });
 
-  it('has the name of the fleet in its head, its tab and its icon, also for strangers', async () => {
+  it('shows the fleet name in its header, title and icon, even without authentication', async () => {
     const bench = await createWebBench({ fleet: { name: 'production' } });
     await bench.show(aStatus('blog'), held());
     expect(await bench.text('/')).toContain('<title>! 1 · production</title>');
@@ -49,7 +49,7 @@ describe('the page of the fleet', () => {
     expect(await other.text('/web/icon.svg')).not.toBe(icon);
   });
 
-  it('says in words that a quorum is lost, and shows it before single nodes', async () => {
+  it('reports a lost quorum in words, before individual nodes', async () => {
     const bench = await createWebBench();
     const lost = { ...HELD, reason: 'QuorumLost', what: 'every change of the swarm' } as const;
     await bench.show(aStatus('blog', { phase: 'Degraded' }), aStatus('shop', { phase: 'Held', holds: [lost] }));
@@ -60,7 +60,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/clusters/shop')).toContain('Quorum lost');
   });
 
-  it('says first whether anybody notices the loss of a quorum', async () => {
+  it('reports first whether services are affected by a lost quorum', async () => {
     const bench = await createWebBench();
     const lost = { ...HELD, reason: 'QuorumLost' } as const;
     const managers = { members: 3, reachable: 1, quorum: 2, margin: -1, leader: null };
@@ -82,7 +82,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/')).not.toContain('Nothing can be changed');
   });
 
-  it('says first which services people miss, also where all nodes are as declared', async () => {
+  it('reports first which services are down, even when all nodes are as declared', async () => {
     const bench = await createWebBench();
     const api = { name: 'api', running: 0, declared: 3 };
     await bench.show(
@@ -93,7 +93,7 @@ describe('the page of the fleet', () => {
     expect(page).not.toContain('Everything is as declared');
   });
 
-  it('is the page of the cluster where there is only one, with what is wrong beside it', async () => {
+  it('shows the cluster page when there is only one cluster, along with other problems', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('blog'));
     await put(bench.dir, 'status/_source.json', {
@@ -108,7 +108,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/')).not.toContain('<h2>Nodes</h2>');
   });
 
-  it('shows of a cluster that is well what skep did last, what comes next and the last backup', async () => {
+  it('shows the last action, next action and last backup of a healthy cluster', async () => {
     const bench = await createWebBench();
     const at = (ms: number) => new Date(NOW + ms).toISOString();
     const restore = { at: at(-86_400_000), of: 'rows', count: 50_002 } as const;
@@ -124,7 +124,7 @@ describe('the page of the fleet', () => {
     expect(text).toMatch(/Last backupdb, 5 MB.* UTCRestore test: 50,002 rows.* UTC/);
   });
 
-  it('gives a pause that somebody asked for one line, with its end', async () => {
+  it('shows a requested pause on one line, with its expiry', async () => {
     const bench = await createWebBench();
     const paused = { ...HELD, reason: 'Paused', what: 'change shop', ask: 'resume' } as const;
     await bench.show(aStatus('blog'), aStatus('shop', { phase: 'Paused', because: 'paused by ada', holds: [paused] }));
@@ -137,7 +137,7 @@ describe('the page of the fleet', () => {
     expect(own).not.toContain('Held:');
   });
 
-  it('without a leader offers no second try, and says which nodes are shown as they were', async () => {
+  it('offers no retry without a leader, and marks the nodes whose state is stale', async () => {
     const bench = await createWebBench();
     const lost = { ...HELD, reason: 'QuorumLost', ask: undefined } as const;
     const trouble = { managers: null, staleSince: since, lastProblem: 'the swarm has no leader' };
@@ -148,7 +148,7 @@ describe('the page of the fleet', () => {
     expect(page).not.toContain('do/retry');
   });
 
-  it('says of a pool with a range how many nodes it has, and why', async () => {
+  it('shows how many nodes an autoscaled pool has, and why', async () => {
     const bench = await createWebBench();
     const [managers, web] = aStatus().status.pools;
     if (!managers || !web) throw new Error('pools');
@@ -156,7 +156,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/clusters/shop')).toContain('2 of 2–5 nodes');
   });
 
-  it('says once what is wrong with a file', async () => {
+  it('reports a validation error once', async () => {
     const bench = await createWebBench();
     const complaint = 'shop.yaml:5:3: unknown key';
     const hold = { ...HELD, reason: 'SpecInvalid', why: `its file has errors (1), first at ${complaint}` } as const;
@@ -171,7 +171,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/?q=blo')).not.toContain('no operator confirmed');
   });
 
-  it('says all that is wrong with a file with its cluster, and not for the whole fleet too', async () => {
+  it("shows all of a file's validation errors with its cluster, and does not repeat them for the fleet", async () => {
     const bench = await createWebBench();
     const complaints = ['bad.yaml:1:1: apiVersion is missing', 'bad.yaml:1:1: spec is missing'];
     const hold = { ...HELD, reason: 'SpecInvalid', why: `its file has errors (2), first at ${complaints[0]}` } as const;
@@ -191,14 +191,14 @@ describe('the page of the fleet', () => {
     expect(page.indexOf('cluster-bad')).toBeLessThan(page.indexOf('cluster-blog'));
   });
 
-  it('finds a deleted cluster that somebody looks for', async () => {
+  it('finds a deleted cluster through the filter', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('blog'), aStatus('prod', { phase: 'Deleted' }));
     expect(await bench.text('/')).not.toContain('prod');
     expect(await bench.text('/?q=pro')).toContain('href="clusters/prod"');
   });
 
-  it('has nothing to know of what carried a cluster that is deleted', async () => {
+  it('does not report absent infrastructure for a deleted cluster', async () => {
     const bench = await createWebBench();
     const infrastructure = { state: 'absent' as const, differences: [] };
     await bench.show(
@@ -209,7 +209,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/clusters/shop')).toContain('nfrastructure: absent');
   });
 
-  it('says of a rollout that goes well how far it is, and keeps the sentence of the moment in its details', async () => {
+  it('shows the progress of a healthy rollout, with the current step in its details', async () => {
     const bench = await createWebBench();
     const pools = [{ name: 'web', role: 'worker', declared: 11, machines: 11, ready: 11, outdated: 4 } as const];
     await bench.show(aStatus('shop', { phase: 'Updating', because: 'the swarm forgets w7', pools }));
@@ -219,7 +219,7 @@ describe('the page of the fleet', () => {
     expect(details).toContain('forgets w7');
   });
 
-  it('folds clusters on their way when there are many', async () => {
+  it('collapses progressing clusters when there are many', async () => {
     const bench = await createWebBench();
     const names = Array.from({ length: 61 }, (_, i) => `c${i}`);
     await bench.show(...names.map((name) => aStatus(name, { phase: 'Updating' })));
@@ -229,7 +229,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/?phase=Updating')).toContain('clusters/c60');
   });
 
-  it('leads from a count to just those clusters', async () => {
+  it('links each count to the clusters that it counts', async () => {
     const bench = await createWebBench();
     const waits = 'waits: web-1 joins; not Ready since 05:16';
     await bench.show(aStatus('blog'), aStatus('wiki'), aStatus('shop', { phase: 'Updating', because: waits }));
@@ -241,7 +241,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/?phase=Held')).toContain('No cluster has the status Held.');
   });
 
-  it('shows who asked for something, whatever steps came after, and times in the zone of the reader', async () => {
+  it("shows who made a request regardless of later steps, and shows times in the reader's time zone", async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('shop', { because: 'waits until 2026-11-21 14:02:11 UTC' }));
     const event = (id: number, code: string, text: string) =>
@@ -253,7 +253,7 @@ describe('the page of the fleet', () => {
     expect(page).toContain('until <time datetime="2026-11-21T14:02:11.000Z">');
   });
 
-  it('leads back from a mistyped address', async () => {
+  it('links back from a mistyped URL', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     expect(await bench.text('/fleet')).toContain('<a href="./">All clusters</a>');
@@ -264,7 +264,7 @@ describe('the page of the fleet', () => {
     expect(await (await bench.ask('/api/nothing')).json()).toEqual({ error: expect.stringContaining('/api/nothing') });
   });
 
-  it('says when no controller runs', async () => {
+  it('reports when no controller is running', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     await bench.clock.step(20_000);
@@ -272,7 +272,7 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/clusters/demo')).toContain('No controller is running');
   });
 
-  it('says what the cluster costs, where that is known', async () => {
+  it('shows the cost of a cluster, if known', async () => {
     const bench = await createWebBench();
     const cost = { perMonth: 38.67, currency: 'EUR' };
     await bench.show(aStatus('blog', { provider: 'cloud', cost }), aStatus('shop', { provider: 'cloud' }));
@@ -280,14 +280,14 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/clusters/shop')).not.toContain('a month');
   });
 
-  it('shows a cluster also when its history cannot be read', async () => {
+  it('shows a cluster even when its history cannot be read', async () => {
     const bench = await createWebBench({ events: () => Promise.reject(new Error('SQLITE_BUSY')) });
     await bench.show(aStatus());
     expect(await bench.text('/clusters/demo')).toContain('3 of 3 nodes ready');
     expect((await bench.ask('/api/events')).status).toBe(503);
   });
 
-  it('is not sent again while nothing changes', async () => {
+  it('is not resent while nothing changes', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     const headers = { 'if-none-match': (await bench.ask('/')).headers.get('etag') ?? '' };
@@ -297,11 +297,11 @@ describe('the page of the fleet', () => {
   });
 });
 
-describe('a request to skep', () => {
+describe('an action in the web UI', () => {
   const AS_ADA = { as: 'ada' } as const;
   const PATH = '/clusters/shop/do/confirm';
 
-  it('is left as its command would leave it', async () => {
+  it('queues the same intent as the equivalent command', async () => {
     const bench = await createWebBench();
     await bench.show(held());
     const form = await formOf(await bench.text(PATH, AS_ADA));
@@ -313,7 +313,7 @@ describe('a request to skep', () => {
     expect(await bench.text(`${next.pathname}${next.search}`)).toContain('Request sent');
   });
 
-  it('is refused when what is held has changed meanwhile, with the new text', async () => {
+  it('is refused, showing the new text, when the hold has changed in the meantime', async () => {
     const bench = await createWebBench();
     await bench.show(held());
     const form = await formOf(await bench.text(PATH, AS_ADA));
@@ -324,7 +324,7 @@ describe('a request to skep', () => {
     expect(bench.left).toEqual([]);
   });
 
-  it('that is refused keeps the reason that was typed', async () => {
+  it('preserves the typed reason when it is refused', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('shop'));
     const path = '/clusters/shop/do/pause';
@@ -334,7 +334,7 @@ describe('a request to skep', () => {
     expect(await answer.text()).toContain('value="new disks"');
   });
 
-  it('deletes only what somebody has named', async () => {
+  it('deletes a cluster only when its name is typed', async () => {
     const bench = await createWebBench();
     await bench.show(held());
     const form = await formOf(await bench.text(PATH, AS_ADA));
@@ -342,7 +342,7 @@ describe('a request to skep', () => {
     expect(bench.left).toEqual([]);
   });
 
-  it('that takes a cluster from another skep says so', async () => {
+  it('warns when it takes over a cluster from another controller', async () => {
     const bench = await createWebBench();
     const taken = { reason: 'NewerWriter', what: 'every change', why: 'another skep keeps it', ask: 'resume' } as const;
     await bench.show(aStatus('shop', { phase: 'Held', holds: [{ ...taken, release: 'skep resume shop', since }] }));
@@ -351,7 +351,7 @@ describe('a request to skep', () => {
     expect(page).not.toContain('heals nodes');
   });
 
-  it('needs a token that may act', async () => {
+  it('requires a token with the act permission', async () => {
     const bench = await createWebBench();
     await bench.show(held());
     const BOB = { as: 'proxy', headers: { 'x-forwarded-user': 'bob' } } as const;
@@ -363,7 +363,7 @@ describe('a request to skep', () => {
     expect(bench.left).toMatchObject([{ intent: { by: 'bob' } }]);
   });
 
-  it('works behind every proxy, whatever that makes of the Host', async () => {
+  it('works behind any proxy, however it rewrites the Host header', async () => {
     const bench = await createWebBench();
     await bench.show(held());
     const form = { ...(await formOf(await bench.text(PATH, AS_ADA))), typed: 'shop' };
@@ -371,7 +371,7 @@ describe('a request to skep', () => {
     expect((await bench.ask(PATH, { ...AS_ADA, form, headers })).status).toBe(303);
   });
 
-  it('is refused when another site or somebody else made the form', async () => {
+  it('is refused when the form comes from another site or another user', async () => {
     const bench = await createWebBench();
     await bench.show(held());
     const { key: _, ...known } = await formOf(await bench.text(PATH, AS_ADA));
@@ -383,7 +383,7 @@ describe('a request to skep', () => {
     expect(bench.left).toEqual([]);
   });
 
-  it('that cannot be written is answered with the command that says the same', async () => {
+  it('shows the equivalent command when its intent cannot be written', async () => {
     const bench = await createWebBench({ leave: () => Promise.reject(new Error('ENOSPC: no space left')) });
     await bench.show(held());
     const form = { ...(await formOf(await bench.text(PATH, AS_ADA))), typed: 'shop' };
@@ -419,7 +419,7 @@ function sayingEverywhere(file: StatusFile, text: string): StatusFile {
   return walk(file, '') as StatusFile;
 }
 
-it('text of users stays text wherever it stands', async () => {
+it('user-supplied text is escaped on every page', async () => {
   const bench = await createWebBench();
   const hostile = `"'><script>alert(1)</script><img src=x onerror=alert(1)>\u202e\u0007`;
   const full = aStatus('shop', {

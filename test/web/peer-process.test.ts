@@ -60,19 +60,19 @@ const connection = (address = '127.0.0.1') => ({
   ...{ remoteAddress: address, remotePort: 50_000, localAddress: address, localPort: 7_537 },
 });
 
-describe('the program at the other end', () => {
+describe('the peer process of a connection', () => {
   const curl = { name: 'curl', sockets: [ASKS] };
   it.each<[string, readonly Program[], number, boolean]>([
     ['curl', [curl], 1_000, false],
     ['curl beside a proxy of the same user', [curl, { name: 'nginx', sockets: [OPEN] }], 1_000, false],
     ['a browser that listens for its debugger', [{ name: 'chromium', sockets: [ASKS, LISTENS_HERE] }], 1_000, false],
     ['Prometheus', [{ name: 'prometheus', sockets: [ASKS, OPEN] }], 103, false],
-    ['what somebody asks by ssh -L', [{ name: 'sshd', sockets: [ASKS, TO_OTHERS] }], 1_000, false],
-    ['a proxy without a name that skep knows', [{ name: 'node', sockets: [ASKS, OPEN] }], 1_000, true],
-    ['one with a process for each request', [{ name: 'node', sockets: [ASKS, TO_OTHERS] }], 0, true],
+    ['a request through ssh -L', [{ name: 'sshd', sockets: [ASKS, TO_OTHERS] }], 1_000, false],
+    ['a proxy with an unknown name', [{ name: 'node', sockets: [ASKS, OPEN] }], 1_000, true],
+    ['a proxy that forks for each request', [{ name: 'node', sockets: [ASKS, TO_OTHERS] }], 0, true],
     ['nginx behind another proxy', [{ name: 'nginx', sockets: [ASKS, LISTENS_HERE] }], 0, true],
-    ['ssh -R, which brings requests from elsewhere', [{ name: 'ssh', sockets: [ASKS] }], 1_000, true],
-    ['a program that is out of sight', [], 0, true],
+    ['ssh -R, which forwards remote requests', [{ name: 'ssh', sockets: [ASKS] }], 1_000, true],
+    ['a process that skep cannot see', [], 0, true],
   ])('%s', async (_, programs, uid, isForOthers) => {
     const find = createFindPeerProcess(await aHost(programs, uid));
     expect(await find(connection())).toMatchObject({ isForOthers });
@@ -81,11 +81,11 @@ describe('the program at the other end', () => {
   it.each<[string, readonly Program[], number, boolean]>([
     ['a person', [{ name: 'bash' }, { name: 'curl' }, { name: 'ssh' }], 1_000, false],
     ['root, beside nginx whose workers have a user of their own', [{ name: 'curl' }, { name: 'nginx' }], 0, false],
-    ['root, for whom haproxy runs', [{ name: 'haproxy' }, { name: 'curl' }], 0, true],
+    ['root, while haproxy runs as root', [{ name: 'haproxy' }, { name: 'curl' }], 0, true],
     ['prometheus', [{ name: 'prometheus' }, { name: 'prometheus-node' }], 103, false],
     ['www-data', [{ name: 'nginx' }, { name: 'php-fpm' }], 33, true],
     ['nobody', [{ name: 'mine' }], 65_534, true],
-  ])('when skep may not look into it, is known by its user: %s', async (_, programs, uid, isForOthers) => {
+  ])('is identified by its user when skep cannot inspect it: %s', async (_, programs, uid, isForOthers) => {
     const workers = { name: 'nginx', uid: 33, parent: 101 };
     const find = createFindPeerProcess(await aHost([...programs, workers], uid));
     expect(await find(connection())).toMatchObject({ isForOthers });
@@ -100,13 +100,13 @@ describe('the program at the other end', () => {
     expect(await find(connection(address))).toEqual({ who: 'curl of user 1000', isForOthers: false });
   });
 
-  it('may be anything where there is no /proc', async () => {
+  it('is unknown without /proc', async () => {
     expect(await createFindPeerProcess('/nowhere')(connection())).toMatchObject({ isForOthers: true });
   });
 });
 
 it.runIf(process.platform === 'linux')(
-  'a script of this host may look, and a server that asks for it may not',
+  'a local script has read access, but a local server that could be a proxy does not',
   async () => {
     const { needs } = await createWebBench();
     const web = await openWeb({ host: '127.0.0.1', port: 0 }, needs, 'ada');

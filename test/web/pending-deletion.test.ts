@@ -32,7 +32,7 @@ const formOf = (page: string): Record<string, string> =>
   );
 
 describe('a cluster that is about to be deleted', () => {
-  it('comes first, in red, with a pause as the main button, and marks the tab', async () => {
+  it('is listed first, in red, with pause as the primary button, and marks the tab', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('blog', { phase: 'Degraded' }), coming());
     const fleet = await bench.text('/', AS_ADA);
@@ -48,7 +48,7 @@ describe('a cluster that is about to be deleted', () => {
     expect(await bench.text('/clusters/shop')).not.toContain('do/pause');
   });
 
-  it('is deleted sooner only when somebody types its name', async () => {
+  it('is deleted early only when its name is typed', async () => {
     const bench = await createWebBench();
     await bench.show(coming());
     const PATH = '/clusters/shop/do/confirm';
@@ -57,7 +57,7 @@ describe('a cluster that is about to be deleted', () => {
     expect((await bench.ask(PATH, { ...AS_ADA, form: { ...form, typed: 'shop' } })).status).toBe(303);
   });
 
-  it('is paused by a form from before its document went', async () => {
+  it('can be paused from a form that was opened before its spec was removed', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus('shop'));
     const form = formOf(await bench.text('/clusters/shop/do/pause', AS_ADA));
@@ -66,7 +66,7 @@ describe('a cluster that is about to be deleted', () => {
     expect(bench.left).toMatchObject([{ intent: { kind: 'pause' } }]);
   });
 
-  it('is what a resume begins, and the form says so in red', async () => {
+  it('is deleted after a resume, and the form warns of that in red', async () => {
     const bench = await createWebBench();
     await bench.show(paused('ada', true));
     expect(await bench.text('/clusters/shop', AS_ADA)).toContain(
@@ -81,7 +81,7 @@ describe('a cluster that is about to be deleted', () => {
 });
 
 describe('a pause', () => {
-  it('is not replaced by a form from before it, which shows it instead', async () => {
+  it('is not overwritten by an older form, which shows the pause instead', async () => {
     const bench = await createWebBench();
     const PATH = '/clusters/shop/do/pause';
     await bench.show(aStatus('shop'));
@@ -95,7 +95,7 @@ describe('a pause', () => {
     expect(bench.left).toEqual([]);
   });
 
-  it('that ended before it began is no request', async () => {
+  it('is refused when its expiry is in the past', async () => {
     const bench = await createWebBench();
     await bench.show(paused('ada'));
     const until = new Date(NOW - 1).toISOString();

@@ -30,7 +30,7 @@ async function aFleet(): Promise<WebBench> {
 const listed = (page: string): readonly string[] =>
   ['blog', 'shop'].filter((name) => page.includes(`href="clusters/${name}"`));
 
-describe('the filter of the fleet', () => {
+describe('the fleet filter', () => {
   it.each([
     ['shop-web-a1', ['shop']],
     ['env=staging', ['blog']],
@@ -48,7 +48,7 @@ describe('the filter of the fleet', () => {
     expect(listed(await bench.text(`/?q=${encodeURIComponent(filter)}`))).toEqual(names);
   });
 
-  it('says what it found, with a link to the nodes that have it', async () => {
+  it('shows what matched, with a link to the matching nodes', async () => {
     const bench = await aFleet();
     const page = await bench.text('/?q=postgres');
     expect(page).toContain('image <a href="clusters/shop?q=image%3Apostgres%3A16">postgres:16</a>');
@@ -57,7 +57,7 @@ describe('the filter of the fleet', () => {
     expect(nodes).not.toContain('id="node-shop-web-a1a1"');
   });
 
-  it('sees what has changed since, and forgets clusters that are gone', async () => {
+  it('picks up changes, and drops deleted clusters', async () => {
     const bench = await aFleet();
     expect(listed(await bench.text('/?q=redis'))).toEqual([]);
     await bench.show(aStatus('blog', { services: [{ name: 'cache', image: 'redis:7', running: 1, declared: 1 }] }));
@@ -65,7 +65,7 @@ describe('the filter of the fleet', () => {
     expect(listed(await bench.text('/?q=postgres'))).toEqual([]);
   });
 
-  it('stays in the address when a phase is chosen, and the phase when the filter changes', async () => {
+  it('stays in the URL when a phase is selected, and preserves the phase when it changes', async () => {
     const bench = await aFleet();
     const page = await bench.text('/?q=postgres&phase=Ready');
     expect(page).toContain('<input type="hidden" name="phase" value="Ready"/>');
@@ -73,8 +73,8 @@ describe('the filter of the fleet', () => {
   });
 });
 
-describe('the page of a cluster', () => {
-  it('shows what runs on each node, its engine, address and room', async () => {
+describe('the cluster page', () => {
+  it("shows each node's tasks, engine, address and capacity", async () => {
     const bench = await aFleet();
     const page = await bench.text('/clusters/shop');
     expect(page).toContain('2 tasks: shop_web (2)');
@@ -85,7 +85,7 @@ describe('the page of a cluster', () => {
     expect(page).toContain('href="./?q=label%3Aenv%3Dproduction"');
   });
 
-  it('filters its nodes, also by their address, and says when none has it', async () => {
+  it('filters its nodes, also by address, and reports when none matches', async () => {
     const bench = await aFleet();
     expect(await bench.text('/clusters/shop?q=10.0.0.7')).toContain('1 node with “10.0.0.7”');
     expect(await bench.text('/clusters/shop?q=%3Cb%3E')).toContain('No node matches “&lt;b&gt;”');

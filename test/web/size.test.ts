@@ -17,7 +17,7 @@ const ROWS = Array.from({ length: 1_000 }, (_, i): IndexFile['clusters'][number]
   because: `waits: customer-${i}-web-k5ta boots; not Ready since 2026-11-21 14:02:11 UTC; looks again in a moment.`,
 }));
 
-describe('the page of a thousand clusters that are all being changed', () => {
+describe('the web UI with a thousand progressing clusters', () => {
   it.each(['/', '/?all', '/?phase=Updating', '/?q=customer'])('%s stays small', async (path) => {
     const bench = await createWebBench();
     await put(bench.dir, 'status/index.json', { apiVersion: 'skep/v1alpha1', kind: 'FleetIndex', clusters: ROWS });

@@ -94,13 +94,13 @@ async function aSwarmOfPeople(
 }
 
 describe('skep adopt', () => {
-  it('names files for ssh so that they are found wherever skep is started', async () => {
+  it('writes SSH file paths that resolve from any working directory', async () => {
     const { bench } = await aSwarmOfPeople();
     expect(await bench.run(...ADOPT, '-F', 'ssh.conf', '-i', '/etc/ssh/key', '--show')).toBe(0);
     expect(bench.stdout.text()).toContain('ssh: {identityFile: /etc/ssh/key, config: ../ssh.conf}');
   });
 
-  it('says when one machine is the only way in, and takes several', async () => {
+  it('warns about a single jump host, and accepts several', async () => {
     const { bench } = await aSwarmOfPeople();
     expect(await bench.run(...ADOPT, '-J', 'ops@b1', '--show')).toBe(0);
     expect(bench.stderr.text()).toContain('ops@b1 is the only jump host for these servers');
@@ -110,7 +110,7 @@ describe('skep adopt', () => {
     expect(other.stderr.text()).not.toContain('only jump host');
   });
 
-  it('is what npm start advises where the engine is in a swarm', async () => {
+  it('is suggested by npm start when the engine is in a swarm', async () => {
     const { bench } = await aSwarmOfPeople();
     const exam = anExam({ answers: true, facts: anEngine({ swarm: { nodes: 3 } }) });
     const world = await chooseDemoEnvironment(pathsOf({}, bench.context), {
@@ -123,7 +123,7 @@ describe('skep adopt', () => {
     expect(bench.stdout.text()).toContain('- {name: w1, ssh: ops@w1, pool: workers}');
   });
 
-  it('shows the document, and changes nothing without a yes', async () => {
+  it('shows the spec, and changes nothing without confirmation', async () => {
     const { bench, changes, file } = await aSwarmOfPeople();
     expect(await bench.run(...ADOPT, '--show')).toBe(0);
     expect(bench.stdout.text()).toContain('- {name: w1, ssh: ops@w1, pool: workers}');
@@ -132,7 +132,7 @@ describe('skep adopt', () => {
     expect([changes, existsSync(file)]).toEqual([[], false]);
   });
 
-  it('labels first, then the record, then the file: a controller sees nothing by half', async () => {
+  it('writes the labels, then the record, then the spec file, so that a controller never sees a partial adoption', async () => {
     const { bench, changes, file } = await aSwarmOfPeople();
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect(changes).toEqual(['label node-m1', 'label node-w1', 'label node-w2', 'record 1']);
@@ -140,7 +140,7 @@ describe('skep adopt', () => {
     expect(bench.stderr.text()).toContain('No controller is running here, so nothing happens yet. Start one: skep run');
   });
 
-  it('takes the document that it showed before, and none that differs', async () => {
+  it('accepts the spec that it showed earlier, and refuses a different one', async () => {
     const { bench, changes, file } = await aSwarmOfPeople();
     expect(await bench.run(...ADOPT, '--show')).toBe(0);
     const text = `# ours\n${bench.stdout.text()}`;
@@ -153,7 +153,7 @@ describe('skep adopt', () => {
     expect([changes.at(-1), readFileSync(file, 'utf8')]).toEqual(['record 1', text]);
   });
 
-  it('can be rehearsed: the plan of the document that it showed has no change', async () => {
+  it('supports a dry run: the plan for the spec that it showed has no changes', async () => {
     const { bench, changes } = await aSwarmOfPeople();
     expect(await bench.run(...ADOPT, '--show')).toBe(0);
     const text = bench.stdout.text();
@@ -165,7 +165,7 @@ describe('skep adopt', () => {
     expect([plan.includes('0 → 3'), changes]).toEqual([false, []]);
   });
 
-  it('leaves a swarm alone that somebody else keeps', async () => {
+  it('does not adopt a swarm that another owner manages', async () => {
     const { bench, changes } = await aSwarmOfPeople({ keptBy: { owner: 'you', cluster: 'prod' } });
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
     expect(bench.stderr.text()).toContain('Another skep (owner you) already manages this swarm as prod.');
@@ -175,14 +175,14 @@ describe('skep adopt', () => {
     expect(own.bench.stderr.text()).toBe('skep already manages this swarm as prod: skep status prod\n');
   });
 
-  it('refuses a swarm of which it cannot tell every node', async () => {
+  it('refuses a swarm if it cannot identify every node', async () => {
     const { bench, changes } = await aSwarmOfPeople({}, {}, 'other');
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
     expect(bench.stderr.text()).toContain('No entry in spec.hosts.machines matches w1, w2. Nothing was changed.');
     expect(changes).toEqual([]);
   });
 
-  it('refuses a swarm that no document describes, and says what skep would change', async () => {
+  it('refuses a swarm that no spec can describe, and reports what skep would change', async () => {
     // 1.5 ms more than a duration can say.
     const { bench, changes } = await aSwarmOfPeople({}, { dispatcherHeartbeatMs: 5_001.5 });
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
@@ -192,7 +192,7 @@ describe('skep adopt', () => {
 });
 
 describe('skep release', () => {
-  it("takes away what is skep's, and goes on where it was cut off", async () => {
+  it("removes skep's metadata, and resumes after an interruption", async () => {
     const { bench, changes, file, trouble, labels } = await aSwarmOfPeople();
     await bench.run(...ADOPT, '--yes-i-know', 'demo');
     trouble.at = changes.length + 3;
@@ -203,7 +203,7 @@ describe('skep release', () => {
     expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(2);
   });
 
-  it('goes on when a controller writes the record in between', async () => {
+  it('continues when a controller writes the record concurrently', async () => {
     const { bench, changes, trouble } = await aSwarmOfPeople();
     await bench.run(...ADOPT, '--yes-i-know', 'demo');
     trouble.writes = 2;
@@ -211,7 +211,7 @@ describe('skep release', () => {
     expect(changes.at(-1)).toBe('no record');
   });
 
-  it('needs no document: a status without one leads here', async () => {
+  it('works without a spec, and is suggested by the status of a cluster that has none', async () => {
     const { bench, file, changes } = await aSwarmOfPeople();
     await bench.run(...ADOPT, '--yes-i-know', 'demo');
     rmSync(file);
@@ -219,7 +219,7 @@ describe('skep release', () => {
     expect(changes.at(-1)).toBe('no record');
   });
 
-  it('goes on though a server is silent, and says what stays there', async () => {
+  it('continues when a server is unreachable, and reports what remains on it', async () => {
     const { bench, silent } = await aSwarmOfPeople();
     await bench.run(...ADOPT, '--yes-i-know', 'demo');
     silent.push('w2');
@@ -229,7 +229,7 @@ describe('skep release', () => {
     );
   });
 
-  it('names the notes that stay on servers which skep restarted', async () => {
+  it('lists the state files that remain on servers that skep rebooted', async () => {
     const { bench, note } = await aSwarmOfPeople();
     await bench.run(...ADOPT, '--yes-i-know', 'demo');
     note({ restarts: [{ machine: 'w1' as MachineId, why: 'its kernel', state: 'over', at: 0 }] });
@@ -237,7 +237,7 @@ describe('skep release', () => {
     expect(bench.stdout.text()).toContain('still have reboot state in /var/lib/skep');
   });
 
-  it('says how apt upgrades Docker again, if skep kept its version', async () => {
+  it('explains how to let apt upgrade Docker again if skep pinned its version', async () => {
     const { bench, file } = await aSwarmOfPeople();
     await bench.run(...ADOPT, '--yes-i-know', 'demo');
     writeFileSync(file, readFileSync(file, 'utf8').replace('  health:', '  engine: {version: "28.5"}\n  health:'));
@@ -249,7 +249,7 @@ describe('skep release', () => {
   });
 });
 
-it('skep doctor asks each server of a document', async () => {
+it('skep doctor checks every server in a spec', async () => {
   const exams = [
     { machine: 'm1', level: 'ok', saw: 'Docker 28.5.2, a manager', cure: null },
     { machine: 'w1', level: 'trouble', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },

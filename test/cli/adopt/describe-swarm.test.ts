@@ -28,7 +28,7 @@ const poolsOf = (found: Survey) =>
     nodeLabels,
   }));
 
-it('workers with the same labels are a pool, which is called after them', () => {
+it('workers with the same labels form a pool named after those labels', () => {
   expect(poolsOf(survey({ a: { tier: 'web' }, b: { tier: 'web' }, c: { tier: 'db', disk: 'ssd' }, d: {} }))).toEqual([
     { name: 'web', count: 2, nodeLabels: { tier: 'web' } },
     { name: 'db-ssd', count: 1, nodeLabels: { tier: 'db', disk: 'ssd' } },
@@ -36,7 +36,7 @@ it('workers with the same labels are a pool, which is called after them', () => 
   ]);
 });
 
-it('a pool is called after words, whatever else labels hold', () => {
+it('pool names are derived from the words in labels, whatever other characters they contain', () => {
   const names = (labels: Readonly<Record<string, string>>) => poolsOf(survey({ a: labels })).map(({ name }) => name);
   expect(names({ 'com.Example.Rack': 'R7', tier: 'Web' })).toEqual(['r7-web']);
   expect(names({ 'com.example.gpu': '', ssd: 'true' })).toEqual(['gpu-ssd']);
@@ -44,19 +44,19 @@ it('a pool is called after words, whatever else labels hold', () => {
   expect(names({ place: 'Köln, Haus 3, links hinten' })).toEqual(['workers']);
 });
 
-it('a label that names its node makes no pool', () => {
+it('a label that is unique to its node does not create a pool', () => {
   const nodes = Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((name, i) => [name, { slot: String(i) }]));
   expect(poolsOf(survey(nodes))).toEqual([{ name: 'workers', count: 5, nodeLabels: {} }]);
 });
 
-it("managers that take no tasks are declared so, and Docker's own options of a swarm too", () => {
+it("the spec declares managers that run no tasks, and the swarm's Docker options", () => {
   const { spec } = documentOf(describeSwarm('prod', survey({ a: {} }, { availability: 'drain' })));
   expect(spec.managers.availability).toBe('Drain');
   expect(spec.swarm).toMatchObject({ addressPools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 });
   expect(spec).toMatchObject({ deletionPolicy: 'Retain', health: { replace: false } });
 });
 
-it('what no document can say is refused with what mends it', () => {
+it('a swarm that no spec can express is refused, with a remediation', () => {
   const two = survey({ a: {} }, {}, 2);
   expect(adoptionBlockersOf(two)).toEqual([
     'the swarm has 2 managers, but skep supports 1, 3, 5 or 7: on a manager, run docker node demote m2, or docker node promote a',

@@ -45,27 +45,27 @@ async function aDocument(shown: Readonly<Record<string, string | null>> = { m1: 
 }
 
 describe('skep trust', () => {
-  it('shows fingerprints, and writes nothing without a yes', async () => {
+  it('shows fingerprints, and writes nothing without confirmation', async () => {
     const { bench, text } = await aDocument();
     expect(await bench.run('trust', 'prod')).toBe(1);
     expect(bench.stdout.text()).toContain(`to the spec: ${fingerprint(NEW)}`);
     expect(text()).toBe(DOCUMENT);
   });
 
-  it('writes the keys that are other ones, and leaves the rest of the file as it is', async () => {
+  it('writes the host keys that differ, and leaves the rest of the file unchanged', async () => {
     const { bench, text } = await aDocument();
     expect(await bench.run('trust', 'prod', '--yes-i-know', 'prod')).toBe(0);
     expect(text()).toBe(`${DOCUMENT}        hostKey: ${NEW}\n`);
   });
 
-  it('names the key that was there before, of one that was reinstalled', async () => {
+  it('shows the previous host key of a reinstalled server', async () => {
     const { bench, asked, text } = await aDocument({ m1: NEW });
     expect(await bench.run('trust', 'prod', 'm1', '--yes-i-know', 'prod')).toBe(0);
     expect(bench.stdout.text()).toContain(`${fingerprint(NEW)}, instead of ${fingerprint(OLD)}`);
     expect([asked, text()]).toEqual([['m1'], expect.stringMatching(/B"?\} # in the cellar/)]);
   });
 
-  it('says which do not answer', async () => {
+  it('lists the unreachable servers', async () => {
     const { bench, text } = await aDocument({ m1: OLD });
     expect(await bench.run('trust', 'prod')).toBe(1);
     expect(bench.stderr.text()).toContain('w1: No route to host');
@@ -75,7 +75,7 @@ describe('skep trust', () => {
     expect(text()).toBe(DOCUMENT);
   });
 
-  it('a fingerprint is the one that ssh-keygen -l says', () =>
+  it('computes the same fingerprint as ssh-keygen -l', () =>
     expect(
       fingerprint('ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl github.com'),
     ).toBe('ED25519 SHA256:+DiY3wvvV6TuJJhbpZisF/zLDA0zPMSvHdkr4UvCOqU'));

@@ -38,20 +38,20 @@ beforeEach(async () => {
 afterEach(() => removeFolder(dir));
 
 describe('a backup file', () => {
-  it('gives back what was put in, as often as it is asked for', async () => {
+  it('decrypts to the original data on every read', async () => {
     await write();
     const sealed = await openEncryptedBackup(path, key);
     expect(sealed.about).toEqual(about);
     for (let i = 0; i < 2; i++) expect((await buffer(sealed.state())).equals(content)).toBe(true);
   });
 
-  it('of an earlier skep may begin with what a login shell printed, which is left out', async () => {
+  it('skips the login shell output that an earlier skep version stored at its start', async () => {
     const tar = aSwarmArchive();
     await write(Readable.from([Buffer.from('Welcome to w1\nswa'), Buffer.from('rm is here\n'), tar]));
     expect((await buffer((await openEncryptedBackup(path, key)).state())).equals(tar)).toBe(true);
   });
 
-  it('may be read by its owner only, shows nothing of what is in it, and is never the same twice', async () => {
+  it('is readable only by its owner, reveals no plaintext, and differs on every write', async () => {
     await write();
     expect((await stat(path)).mode & 0o777).toBe(0o600);
     const first = await readFile(path);
@@ -68,7 +68,7 @@ describe('a backup file', () => {
     ['length', 21, 'another key'],
     ['content', 5_000, 'another key'],
     ['tag', -1, 'another key'],
-  ] as const)('is refused when one bit of its %s was changed', async (_, at, words) => {
+  ] as const)('is rejected when one bit of its %s is flipped', async (_, at, words) => {
     await write();
     const bytes = await readFile(path);
     const i = at < 0 ? bytes.length + at : at;
@@ -77,21 +77,21 @@ describe('a backup file', () => {
     await expect(openEncryptedBackup(path, key)).rejects.toThrow(words);
   });
 
-  it.each([1, 16, 100, 5_000])('is refused when its last %i bytes are missing', async (missing) => {
+  it.each([1, 16, 100, 5_000])('is rejected when its last %i bytes are missing', async (missing) => {
     await write();
     const bytes = await readFile(path);
     await writeFile(path, bytes.subarray(0, bytes.length - missing));
     await expect(openEncryptedBackup(path, key)).rejects.toThrow(/another key|is not a backup/);
   });
 
-  it('is refused with another key, and when it is empty', async () => {
+  it('is rejected with the wrong key, or when it is empty', async () => {
     await write();
     await expect(openEncryptedBackup(path, randomBytes(32))).rejects.toThrow('another key');
     await writeFile(path, '');
     await expect(openEncryptedBackup(path, key)).rejects.toThrow('is not a backup');
   });
 
-  it('gives nothing whole when it is changed after it was opened', async () => {
+  it('fails to decrypt completely when it is modified after being opened', async () => {
     await write();
     const sealed = await openEncryptedBackup(path, key);
     const bytes = await readFile(path);
@@ -100,7 +100,7 @@ describe('a backup file', () => {
     await expect(buffer(sealed.state())).rejects.toThrow();
   });
 
-  it('never replaces one that is there, and nothing stays of one that failed', async () => {
+  it('never overwrites an existing file, and is removed after a failed write', async () => {
     await writeFile(path, 'mine');
     await expect(write()).rejects.toThrow('EEXIST');
     expect(await readFile(path, 'utf8')).toBe('mine');
@@ -121,14 +121,17 @@ describe('a key file', () => {
     ['32 bytes', key],
     ['hex', `${key.toString('hex')}\n`],
     ['base64', `${key.toString('base64')}\n`],
-  ])('holds %s', async (_, text) => {
+  ])('may contain %s', async (_, text) => {
     await writeFile(path, text);
     expect((await readKey(path)).equals(key)).toBe(true);
   });
 
-  it.each(['', 'secret', key.toString('hex').slice(2), randomBytes(33)])('of anything else is none', async (text) => {
-    await writeFile(path, text);
-    await expect(readKey(path)).rejects.toThrow('no key');
-    await expect(readKey(path)).rejects.not.toThrow('secret\n');
-  });
+  it.each(['', 'secret', key.toString('hex').slice(2), randomBytes(33)])(
+    'is rejected with any other content',
+    async (text) => {
+      await writeFile(path, text);
+      await expect(readKey(path)).rejects.toThrow('no key');
+      await expect(readKey(path)).rejects.not.toThrow('secret\n');
+    },
+  );
 });

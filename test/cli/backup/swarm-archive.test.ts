@@ -11,7 +11,7 @@ import { aSwarmArchive, SWARM_FILES } from '../support/swarm-archive.ts';
 
 const flaw = (...chunks: Buffer[]): Promise<string | null> => validateSwarmArchive(Readable.from(chunks));
 
-it('a swarm can be restored from what tar makes of its directory, in pieces of any size', async () => {
+it('a tar archive of the swarm directory is restorable, in chunks of any size', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'skep-archive-'));
   onTestFinished(() => removeFolder(dir));
   for (const [path, text] of Object.entries(SWARM_FILES)) {
@@ -24,15 +24,15 @@ it('a swarm can be restored from what tar makes of its directory, in pieces of a
   expect(await flaw(...pieces)).toBeNull();
 });
 
-it.each(Object.keys(SWARM_FILES))('no swarm can be restored without %s, or when it is empty', async (path) => {
+it.each(Object.keys(SWARM_FILES))('a swarm archive is not restorable when %s is missing or empty', async (path) => {
   const { [path]: _, ...others } = SWARM_FILES;
   expect(await flaw(tarOf(others))).toContain('it lacks');
   expect(await flaw(tarOf({ ...others, [path]: '' }))).toContain('it lacks');
 });
 
 it.each([
-  ['nothing', Buffer.alloc(0)],
+  ['empty input', Buffer.alloc(0)],
   ['text', Buffer.from('Welcome to w1\n'.repeat(100))],
-  ['a tar behind text', Buffer.concat([Buffer.from('Welcome\n'), aSwarmArchive()])],
-  ['half a tar', aSwarmArchive().subarray(0, 100_000)],
-])('%s is no whole tar', async (_, bytes) => expect(await flaw(bytes)).toBe('it is no whole tar'));
+  ['an archive preceded by text', Buffer.concat([Buffer.from('Welcome\n'), aSwarmArchive()])],
+  ['a truncated archive', aSwarmArchive().subarray(0, 100_000)],
+])('%s is not a complete tar archive', async (_, bytes) => expect(await flaw(bytes)).toBe('it is no whole tar'));

@@ -21,7 +21,7 @@ const plain = (text: string): string =>
   text.replaceAll(/^\d\d:\d\d:\d\d\S*/gm, 'TIME').replaceAll(/i-[0-9a-f]{17}/g, 'i-1');
 
 describe('skep cloudformation up', () => {
-  it('makes a stack, tells what happens, and ends with what it is good for', async () => {
+  it('creates a stack, and prints its events and then its outputs', async () => {
     const bench = await createRegionBench({ 'my_swarm.yaml': TEMPLATE });
     expect(await bench.run('cloudformation', 'up', 'my_swarm.yaml')).toBe(0);
     expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
@@ -38,7 +38,7 @@ describe('skep cloudformation up', () => {
     `);
   });
 
-  it('changes nothing when the template says what is there', async () => {
+  it('changes nothing when the stack matches the template', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.large');
     const before = bench.stderr.text().length;
@@ -61,7 +61,7 @@ describe('skep cloudformation up', () => {
     `);
   });
 
-  it('names every mistake with its place, before anything is made', async () => {
+  it('reports every template error with its location before creating anything', async () => {
     const wrong = TEMPLATE.replace('!Ref Image', '!Ref Imag').replace('AWS::SNS::Topic', 'AWS::RDS::DBInstance');
     const bench = await createRegionBench({ 'shop.yaml': wrong });
     expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(2);
@@ -74,7 +74,7 @@ describe('skep cloudformation up', () => {
     expect(bench.stdout.text()).toBe('NAME  STATUS\n');
   });
 
-  it('lists the parameters that need a value, and those that are none', async () => {
+  it('lists missing and unknown parameters', async () => {
     const template = TEMPLATE.replace('Default: ami-1', 'Description: an image with Docker');
     const bench = await createRegionBench({ 'shop.yaml': template });
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Typ=t3.large')).toBe(2);
@@ -92,7 +92,7 @@ describe('skep cloudformation up', () => {
     );
   });
 
-  it('asks before something is replaced', async () => {
+  it('asks for confirmation before replacing a resource', async () => {
     const answers = ['no', 'yes'];
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE }, { ask: async () => answers.shift() ?? null });
     await bench.run('cfn', 'up', 'shop.yaml');
@@ -109,7 +109,7 @@ describe('skep cloudformation up', () => {
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-3', '--yes')).toBe(0);
   });
 
-  it('takes back what fails, and makes it anew the next time', async () => {
+  it('rolls back a failed stack, and recreates it on the next run', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=broken')).toBe(1);
     expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
@@ -126,7 +126,7 @@ describe('skep cloudformation up', () => {
     expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(0);
   });
 
-  it('goes on with the way back that failed, and then with the change', async () => {
+  it('continues a failed rollback, and then applies the update', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     await bench.run('cfn', 'up', 'shop.yaml');
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=jams')).toBe(1);
@@ -136,7 +136,7 @@ describe('skep cloudformation up', () => {
     expect(bench.made).toEqual(['t3.small', 'jams', 't3.small', 't3.small', 't3.large']);
   });
 
-  it('keeps what failed on request, until it is told to begin anew', async () => {
+  it('retains a failed stack on request, until asked to recreate it', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=broken', '--keep-on-failure')).toBe(1);
     expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
@@ -154,14 +154,14 @@ describe('skep cloudformation up', () => {
   it.each([
     ['swarm', 'No instance is a manager of a swarm. What i-1 did: '],
     ['ended', 'What i-1 did: '],
-  ])('leads to what an instance did when its user data made no swarm: %s', async (state, line) => {
+  ])('points to the logs of an instance whose user data did not create a swarm: %s', async (state, line) => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     await writeFile(join(bench.dir, 'docker'), `#!/bin/sh\n[ "$1" != exec ] || echo ${state}\n`);
     await bench.run('cfn', 'up', 'shop.yaml');
     expect(plain(bench.stderr.text()).split('\n')).toContainEqual(expect.stringMatching(`^${line}`));
   });
 
-  it('says of mistakes in nested templates in which file and line they are', async () => {
+  it('reports the file and line of errors in nested templates', async () => {
     const nest = (url: string): string =>
       `Resources:\n  Inner: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: "${url}"}}\n`;
     const bench = await createRegionBench({
@@ -179,7 +179,7 @@ describe('skep cloudformation up', () => {
     ]);
   });
 
-  it('waits for a manager whose Docker is still starting, as after a restart', async () => {
+  it('waits for a manager whose Docker daemon is still starting, such as after a reboot', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     const said = join(bench.dir, 'said');
     await writeFile(said, 'starts');
@@ -196,7 +196,7 @@ describe('skep cloudformation up', () => {
     expect(bench.stderr.text()).toMatch(/The swarm answers: docker exec i-\w+ docker node ls/);
   });
 
-  it('says where to look when nothing happens for long', async () => {
+  it('suggests what to check when there is no progress for a long time', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     const run = bench.run('cfn', 'up', 'shop.yaml', 'Type=slow');
     await bench.until('Manager  CREATE_IN_PROGRESS');
@@ -206,7 +206,7 @@ describe('skep cloudformation up', () => {
     expect(bench.stderr.text().match(/Still in progress: Manager\. To view .*/g)).toHaveLength(1);
   });
 
-  it('stops at Ctrl-C, and says what becomes of the stack', async () => {
+  it('stops on Ctrl-C, and explains what happens to the stack', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     const run = bench.run('cfn', 'up', 'shop.yaml', 'Type=slow');
     await bench.until('Manager  CREATE_IN_PROGRESS');
@@ -216,22 +216,22 @@ describe('skep cloudformation up', () => {
   });
 });
 
-describe('values for parameters', () => {
+describe('parameter values', () => {
   it.each([
-    ['a list as for create-stack', '[{"ParameterKey": "Type", "ParameterValue": "t3.large"}]'],
-    ['a list as for deploy', '["Type=t3.large"]'],
+    ['a list in create-stack format', '[{"ParameterKey": "Type", "ParameterValue": "t3.large"}]'],
+    ['a list in deploy format', '["Type=t3.large"]'],
     ['a mapping', '{"Type": "t3.large"}'],
-    ['a mapping as for CodePipeline', '{"Parameters": {"Type": "t3.large"}}'],
+    ['a mapping in CodePipeline format', '{"Parameters": {"Type": "t3.large"}}'],
     ['lines', '# the size\nType=t3.large\n\n'],
-    ['lines as Windows saves them', '\uFEFFType=t3.large\r\n'],
-    ['JSON as Windows saves it', '\uFEFF{"Type": "t3.large"}\r\n'],
-  ])('come from a file with %s', async (_form, text) => {
+    ['lines saved on Windows', '\uFEFFType=t3.large\r\n'],
+    ['JSON saved on Windows', '\uFEFF{"Type": "t3.large"}\r\n'],
+  ])('are read from a file with %s', async (_form, text) => {
     const bench = await createRegionBench({ 'shop.yaml': `\uFEFF${TEMPLATE}`, values: text });
     expect(await bench.run('cfn', 'up', 'shop.yaml', '--parameters', 'file://values')).toBe(0);
     expect(bench.made).toEqual(['t3.large']);
   });
 
-  it('are those of the stack where a file says UsePreviousValue', async () => {
+  it('are taken from the stack when a file specifies UsePreviousValue', async () => {
     const values = '[{"ParameterKey": "Type", "UsePreviousValue": true}]';
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE, values });
     await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.large');
@@ -240,7 +240,7 @@ describe('values for parameters', () => {
     expect(bench.made).toEqual(['t3.large']);
   });
 
-  it('are not repeated in errors, since they may be secret', async () => {
+  it('are not echoed in errors, because they may be secret', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE, values: 'Pass-word=hunter2' });
     expect(await bench.run('cfn', 'up', 'shop.yaml', '--parameters', 'values')).toBe(2);
     expect(bench.stderr.text()).toBe('values: Pass-word=… is not NAME=VALUE (a name has only letters and digits)\n');
@@ -248,7 +248,7 @@ describe('values for parameters', () => {
 });
 
 describe('a stack', () => {
-  it('is listed, tells its events, and goes with everything in it', async () => {
+  it('is listed, shows its events, and is deleted with all its resources', async () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     await bench.run('cfn', 'up', 'shop.yaml');
     const before = bench.stdout.text().length;
@@ -272,7 +272,7 @@ describe('a stack', () => {
   });
 });
 
-it('is asked for before a stack with something in it is deleted, at a terminal only', async () => {
+it('deleting a stack that has resources asks for confirmation, but only on a terminal', async () => {
   const answers = ['no', 'yes'];
   const asked: string[] = [];
   const ask = async (question: string) => {
@@ -294,7 +294,7 @@ it('is asked for before a stack with something in it is deleted, at a terminal o
   expect([await bench.run('cfn', 'down', 'shop'), asked.length], 'a script has nobody to ask').toEqual([0, 3]);
 });
 
-it('the images that were chosen for a stack stay chosen, and a name that is none is refused', async () => {
+it('the images chosen for a stack persist, and an invalid image name is refused', async () => {
   const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
   expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'amazon-linux', '--image', 'ami-1=ubuntu:26.04')).toBe(0);
   expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(0);
@@ -303,7 +303,7 @@ it('the images that were chosen for a stack stay chosen, and a name that is none
   expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'no image')).toBe(2);
 });
 
-it('what a template retains stays when its stack goes, and skep says where it is', async () => {
+it('a retained resource survives the deletion of its stack, and skep reports its location', async () => {
   const kept = TEMPLATE.replace('Manager: {', 'Manager: {DeletionPolicy: Retain, ');
   const bench = await createRegionBench({ 'shop.yaml': kept });
   await bench.run('cfn', 'up', 'shop.yaml');
@@ -312,7 +312,7 @@ it('what a template retains stays when its stack goes, and skep says where it is
   expect(plain(bench.stderr.text())).toContain('These resources were retained and are still there: Manager (i-1)\n');
 });
 
-it('what cannot be removed can be forgotten, by the command that skep prints', async () => {
+it('a resource that cannot be deleted can be abandoned with the command that skep prints', async () => {
   const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
   await bench.run('cfn', 'up', 'shop.yaml', 'Type=stuck');
   const down = bench.run('cfn', 'down', 'shop');
@@ -330,7 +330,7 @@ it('what cannot be removed can be forgotten, by the command that skep prints', a
   expect(bench.stdout.text()).not.toContain('DELETE_FAILED');
 });
 
-it('a stack whose export is used stays, and skep says who uses it', async () => {
+it('a stack whose export is in use is not deleted, and skep names the importing stack', async () => {
   const maker = `${TEMPLATE.trimEnd()}\n  Exported: {Value: a, Export: {Name: shared}}\n`;
   const user = 'Resources:\n  Topic: {Type: AWS::SNS::Topic, Properties: {TopicName: !ImportValue shared}}\n';
   const bench = await createRegionBench({ 'shop.yaml': maker, 'user.yaml': user });
@@ -341,7 +341,7 @@ it('a stack whose export is used stays, and skep says who uses it', async () => 
 });
 
 describe('skep cloudformation serve', () => {
-  it('prints what leads the aws command here, and ends at Ctrl-C', async () => {
+  it('prints the settings for the AWS CLI, and exits on Ctrl-C', async () => {
     const bench = await createRegionBench({}, { env: { AWS_REGION: 'eu-west-3' } });
     const run = bench.run('cfn', 'serve');
     await bench.until('Ctrl-C');

@@ -29,7 +29,7 @@ it.each([
   expect(line).toBe(place === '' ? `shop.yaml: ${complaint}` : `shop.yaml:${place}${complaint}`);
 });
 
-it('places are found behind quoted text that goes on at the left', () => {
+it('errors are located correctly after a quoted string with an unindented continuation line', () => {
   const template = `Resources:
   Vpc:
     Type: AWS::EC2::VPC

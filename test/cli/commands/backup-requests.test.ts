@@ -25,7 +25,7 @@ describe.each(['backup', 'restore'])('skep %s with a service', (command) => {
   it.each([
     ['Queued', 'has now expired'],
     ['Running', 'has started and is not canceled'],
-  ] as const)('fails after --timeout, and says what happens to a %s request', async (state, text) => {
+  ] as const)('fails after --timeout, and explains what happens to a %s request', async (state, text) => {
     const place = await backupPlace({}, { stateAt: () => state });
     expect(await place.run(...argv, '--timeout', '10s')).toBe(1);
     expect(place.output()).toContain(text);
@@ -84,7 +84,7 @@ describe('skep backup', () => {
     expect(await place.intents()).toEqual([]);
   });
 
-  it('runs as the notice about a much smaller backup prints it', async () => {
+  it('runs exactly as printed in the notice about a much smaller backup', async () => {
     const backups = [aBackup('shop_db', { state: 'Shrank' })];
     const place = await backupPlace({ backups });
     const [notice] = backupNotices('demo', backups, []);

@@ -36,7 +36,7 @@ describe('skep backups', () => {
     [repository, ['blgo'], 2, 'no backups of blgo in cluster demo (found: blog, shop_db)'],
     ['wrong password', [], 1, 'wrong password'],
     [{}, [], 0, 'has no backups of cluster demo'],
-  ])('explains why there is no list (%#)', async (repository, args, code, text) => {
+  ])('explains why it cannot list backups (%#)', async (repository, args, code, text) => {
     const place = await backupPlace({}, { repository });
     expect(await place.run('backups', 'demo', ...args)).toBe(code);
     expect([place.stdout.text(), place.stderr.text()]).toEqual(['', expect.stringContaining(text)]);

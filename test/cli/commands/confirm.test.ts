@@ -33,13 +33,13 @@ describe('skep confirm without --change', () => {
     expect(stderr.text()).toMatch(/^demo has no deletion to confirm: .*\nNothing is held\.\n$/);
   });
 
-  it("refuses when the spec is missing only from another directory than the controller's", async () => {
+  it('refuses when the spec is missing only from a directory that the controller does not use', async () => {
     const { dir, run, isConfirmed } = await cluster(SPEC);
     await put(dir, 'status/_source.json', { ...SOURCE, directory: join(dir, 'clusters') });
     expect([await run('confirm', 'demo', '--specs', 'elsewhere'), isConfirmed()]).toEqual([2, false]);
   });
 
-  it('lists what is held, with commands that work', async () => {
+  it('lists the held changes, with commands that work', async () => {
     const stack = { name: 'shop', state: 'Held', because: 'others deployed it', change: 'a1b2', ...STACK } as const;
     const hold = { reason: 'Paused', what: 'everything', why: '', release: SKEP.resume('demo'), since } as const;
     const { run, stderr } = await cluster(SPEC, { stacks: [stack], holds: [hold] });

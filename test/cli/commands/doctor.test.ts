@@ -20,7 +20,7 @@ const document = (name: string, provider: string, local: object = {}): string =>
   });
 
 describe('skep doctor', () => {
-  it('says of a good host that nothing is wrong, trying the node that npm start would make', async () => {
+  it('finds no problems on a healthy host, and test-starts the node that npm start would create', async () => {
     const exam = anExam();
     const bench = await createBench({ hostExam: async () => exam });
     expect(await bench.run('doctor')).toBe(0);
@@ -29,7 +29,7 @@ describe('skep doctor', () => {
     expect(exam.closed).toBe(true);
   });
 
-  it('exits 1 where something is in trouble, with the cure below it, and tries no node then', async () => {
+  it('exits 1 on a problem, prints the remediation below it, and starts no test node', async () => {
     const exam = anExam({ answers: false, why: 'connect ENOENT', refusesOurVersion: false });
     const bench = await createBench({ hostExam: async () => exam });
     expect(await bench.run('doctor')).toBe(1);
@@ -41,16 +41,16 @@ describe('skep doctor', () => {
   });
 
   it.each([
-    ['no node with an engine that skep cannot speak with', { api: { lowest: '1.12', highest: '1.39' } }, 0],
-    ['a node also where something else is in trouble', { clockAheadMs: 7_200_000 }, 1],
-  ])('tries %s', async (_, wish, tries) => {
+    ['no test node on an engine with an unsupported API version', { api: { lowest: '1.12', highest: '1.39' } }, 0],
+    ['a test node even when an unrelated check fails', { clockAheadMs: 7_200_000 }, 1],
+  ])('starts %s', async (_, wish, tries) => {
     const exam = anExam({ answers: true, facts: anEngine(wish) });
     const bench = await createBench({ hostExam: async () => exam });
     expect(await bench.run('doctor')).toBe(1);
     expect(exam.tried).toHaveLength(tries);
   });
 
-  it('tells a program that fails from one that is missing', async () => {
+  it('distinguishes a failing binary from a missing one', async () => {
     const bench = await createBench();
     await writeFile(join(bench.dir, 'docker'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
     Object.assign(bench.context, { env: { PATH: bench.dir } });
@@ -59,7 +59,7 @@ describe('skep doctor', () => {
     expect(bench.stdout.text()).toContain('! git: git not found on the PATH');
   });
 
-  it('keeps to its schema with -o json', async () => {
+  it('conforms to its schema with -o json', async () => {
     const facts = anEngine({ rootless: true, host: aHost({ inotify: null }) });
     const bench = await createBench({ hostExam: async () => anExam({ answers: true, facts }) });
     expect(await bench.run('doctor', '-o', 'json')).toBe(0);
@@ -72,7 +72,7 @@ describe('skep doctor', () => {
   });
 
   /** After a change: `npm run docs`. */
-  it('has its schema checked in as it is', async () => {
+  it('has an up-to-date schema in the repository', async () => {
     const bench = await createBench();
     expect(await bench.run('schema', 'doctor')).toBe(0);
     await expect(bench.stdout.text()).toMatchFileSnapshot('../../../manifests/schema/doctorreport.v1alpha1.json');
@@ -85,7 +85,7 @@ describe('skep doctor', () => {
     expect(bench.stdout.text()).toContain('✓ engine: no cluster here needs a Docker engine\n');
   });
 
-  it('tries a node for each way in which one is declared, and names the document of each finding', async () => {
+  it('starts a test node for each distinct node configuration, and names the spec of each finding', async () => {
     const exam = anExam();
     const bench = await createBench({ hostExam: async () => exam });
     await put(bench.dir, 'c/a.yaml', document('a', 'local', { publish: ['8080:80'] }));
@@ -96,7 +96,7 @@ describe('skep doctor', () => {
     expect(bench.stdout.text()).toContain('✗ ports (a): port 8080 is already used by the spec of b');
   });
 
-  it('exits 2 on a file with errors, and asks nobody', async () => {
+  it('exits 2 on an invalid file, without running any checks', async () => {
     const bench = await createBench();
     await put(bench.dir, 'a.yaml', 'kind: ClusterSpec\n');
     expect(await bench.run('doctor', 'a.yaml')).toBe(2);
@@ -104,7 +104,7 @@ describe('skep doctor', () => {
     expect(bench.stdout.text()).toBe('');
   });
 
-  it('finds the directories as they are', async () => {
+  it('reports the actual state of the directories', async () => {
     const bench = await createBench({ hostExam: async () => anExam() });
     await put(bench.dir, 'status/x.json', '{}');
     await bench.run('doctor', '--state', '/proc/nowhere');
@@ -115,8 +115,8 @@ describe('skep doctor', () => {
   });
 });
 
-describe('skep doctor of several servers', () => {
-  it('asks whether they can make a swarm together', async () => {
+describe('skep doctor with several servers', () => {
+  it('checks whether they can form a swarm', async () => {
     const asked: unknown[] = [];
     const lookAtServers = async (...all: readonly unknown[]) => {
       asked.push(all[0]);
@@ -132,14 +132,14 @@ describe('skep doctor of several servers', () => {
     );
   });
 
-  it('takes no files among them', async () => {
+  it('refuses a mix of servers and files', async () => {
     const bench = await createBench();
     expect(await bench.run('doctor', 'root@a', 'clusters/b.yaml')).toBe(2);
     expect(bench.stderr.text()).toContain('clusters/b.yaml is not an SSH destination');
   });
 });
 
-describe('skep doctor of a swarm', () => {
+describe('skep doctor with a swarm', () => {
   const asked: unknown[] = [];
   const provider = (seen = aCheckUp()) => ({
     provider: async () =>
@@ -152,7 +152,7 @@ describe('skep doctor of a swarm', () => {
       }) as unknown as Provider,
   });
 
-  it('looks through the server that people name as for ssh, and needs no document and no engine here', async () => {
+  it('connects through an SSH destination, and needs no spec or local engine', async () => {
     const bench = await createBench({ ...provider(), hostExam: () => Promise.reject(new Error('not to be asked')) });
     expect(await bench.run('doctor', 'root@192.0.2.1', '-i', 'key', '-J', 'bastion')).toBe(0);
     const ssh = { user: null, identityFile: `${bench.dir}/key`, config: null, jump: 'bastion' };
@@ -163,7 +163,7 @@ describe('skep doctor of a swarm', () => {
     );
   });
 
-  it('shows what is wrong, what people notice and what they type, and exits 1', async () => {
+  it('shows each problem with its symptom and remediation, and exits 1', async () => {
     const entries = [{ network: SHOP, address: '10.0.1.10', server: idOf('w1'), via: '192.0.2.4' }];
     const lost = entries.map((entry) => ({ ...entry, is: 'no-way', namespace: '1-shop0' }) as const);
     const networks = someNetworks(['m1', 'm2', 'm3', 'w1', 'w2'], ['w1']);
@@ -174,7 +174,7 @@ describe('skep doctor of a swarm', () => {
     await expect(bench.stdout.text()).toMatchFileSnapshot('../render/doctor-swarm.txt');
   });
 
-  it('keeps to its schema with -o json', async () => {
+  it('conforms to its schema with -o json', async () => {
     const members = aCheckUp().swarm.members.slice(1);
     const bench = await createBench(provider(aCheckUp({ swarm: { ...aCheckUp().swarm, members } })));
     expect(await bench.run('doctor', 'root@m2', '-o', 'json')).toBe(0);
@@ -186,7 +186,7 @@ describe('skep doctor of a swarm', () => {
     });
   });
 
-  it('tells of the swarm that this host manages, through its own engine, and starts no node there', async () => {
+  it('checks the swarm that this host manages through the local engine, and starts no test node', async () => {
     const exam = anExam({ answers: true, facts: anEngine({ swarm: { nodes: 5 } }) });
     const bench = await createBench({ ...provider(), hostExam: async () => exam });
     expect(await bench.run('doctor')).toBe(0);
@@ -196,7 +196,7 @@ describe('skep doctor of a swarm', () => {
     expect(bench.stdout.text()).toContain('\nLocal clusters on this host:\n\n! engine: ');
   });
 
-  it('takes the name of a cluster, and leads to what skep does about it', async () => {
+  it('accepts a cluster name, and points to what skep is doing about the problem', async () => {
     const { swarm } = aCheckUp();
     const seen = aCheckUp({ swarm: { ...swarm, members: swarm.members.slice(1) } });
     const bench = await createBench(provider(seen));
@@ -211,7 +211,7 @@ describe('skep doctor of a swarm', () => {
     expect(bench.stdout.text()).not.toContain('node promote');
   });
 
-  it('says what there is not when a word means nothing', async () => {
+  it('lists what it looked for when the argument matches nothing', async () => {
     const bench = await createBench();
     expect(await bench.run('doctor', 'nothing.yaml')).toBe(2);
     expect(bench.stderr.text()).toContain('nothing.yaml: there is no such file or directory');

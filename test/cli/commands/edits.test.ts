@@ -27,8 +27,8 @@ spec:
       count: 2
 `;
 
-describe('create', () => {
-  it('writes a document, local by default, and says when nobody acts on it', async () => {
+describe('skep create', () => {
+  it('writes a spec with the local provider by default, and warns when no controller is running', async () => {
     const bench = await createBench();
     expect(await bench.run('create', 'demo', '--manager-size', '3', '--size', '5')).toBe(0);
     expect(await read(bench, 'clusters/demo.yaml')).toBe(`apiVersion: skep/v1alpha1
@@ -48,7 +48,7 @@ spec:
     expect(await bench.run('validate', 'clusters')).toBe(0);
   });
 
-  it('says at once when there is no engine for it', async () => {
+  it('warns immediately when no Docker engine is reachable', async () => {
     const silent = { answers: false, why: 'ENOENT', refusesOurVersion: false } as const;
     const bench = await createBench({ hostExam: async () => anExam(silent) });
     expect(await bench.run('up', 'demo')).toBe(0);
@@ -59,7 +59,7 @@ spec:
     expect(bench.stderr.text().split('No Docker engine')).toHaveLength(2);
   });
 
-  it('begins with another document, comments kept', async () => {
+  it('copies another spec, preserving its comments', async () => {
     const bench = await createBench();
     await put(bench.dir, 'base.yaml', SHOP);
     expect(await bench.run('create', 'two', '--from', 'base.yaml', '--size', '4', '--set', 'paused=true')).toBe(0);
@@ -79,7 +79,7 @@ spec:
     [['adopt'], 'For example: skep adopt deploy@203.0.113.11'],
     [['explain', 'shop'], 'shop is declared, but no controller has observed it yet'],
     [['create', 'demo', '--provider', 'paper'], `Allowed choices are ${PROVIDER_KINDS.join(', ')}`],
-  ])('writes nothing when the result would be wrong: %j', async (argv, why) => {
+  ])('writes nothing when the result would be invalid: %j', async (argv, why) => {
     const bench = await createBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run(...argv)).toBe(2);
@@ -88,8 +88,8 @@ spec:
   });
 });
 
-describe('scale, update and up', () => {
-  it('change the file in place and keep its mode', async () => {
+describe('skep scale, update and up', () => {
+  it('edit the file in place and preserve its mode', async () => {
     const bench = await createBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     const { mode } = await stat(join(bench.dir, 'clusters/shop.yaml'));
@@ -109,7 +109,7 @@ shop.yaml: spec.workers[0].count 4 → 7
     expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['shop.yaml']);
   });
 
-  it('keep the encoding of the file and its owner, also for root', async () => {
+  it("preserve the file's encoding and owner, even when run as root", async () => {
     const bench = await createBench();
     await mkdir(join(bench.dir, 'clusters'));
     const [shop, root] = [join(bench.dir, 'clusters/shop.yaml'), process.getuid?.() === 0];
@@ -125,7 +125,7 @@ shop.yaml: spec.workers[0].count 4 → 7
     }
   });
 
-  it('refuse what the parser refuses, with its words, and write nothing', async () => {
+  it("refuse an invalid change with the parser's message, and write nothing", async () => {
     const bench = await createBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run('scale', 'shop', 'managers=2')).toBe(2);
@@ -134,7 +134,7 @@ shop.yaml: spec.workers[0].count 4 → 7
     expect(await read(bench, 'clusters/shop.yaml')).toBe(SHOP);
   });
 
-  it('give a pool a range, which a number does not end by mistake', async () => {
+  it('set an autoscaling range, which a fixed count cannot replace by accident', async () => {
     const bench = await createBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run('scale', 'shop', 'web=2..10')).toBe(0);
@@ -150,7 +150,7 @@ shop.yaml: spec.workers[0].count 4 → 7
     expect(await read(bench, 'clusters/shop.yaml')).toBe(SHOP.replace('count: 2', 'count: 6'));
   });
 
-  it('ask for nodes for a while, and leave the file as it is', async () => {
+  it('request nodes temporarily without changing the file', async () => {
     const bench = await createBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run('scale', 'shop', 'web=6', '--for', '2h')).toBe(2);
@@ -163,15 +163,15 @@ shop.yaml: spec.workers[0].count 4 → 7
     expect(await intents(bench)).toMatchObject([{ intent: { kind: 'scale', size: { pool: 'web', count: 6 } } }]);
   });
 
-  it('up declares demo when nothing is there', async () => {
+  it('up declares the cluster demo when there are no specs', async () => {
     const bench = await createBench();
     expect(await bench.run('up', '--size', '1')).toBe(0);
     expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['demo.yaml']);
   });
 });
 
-describe('rm', () => {
-  it('takes out the one document, then leaves a confirmation', async () => {
+describe('skep rm', () => {
+  it('removes only the named spec, and then queues a confirmation', async () => {
     const bench = await createBench();
     const other = SHOP.replaceAll('shop', 'lab');
     await put(bench.dir, 'clusters/all.yaml', `${SHOP}---\n${other}`);
@@ -186,7 +186,7 @@ describe('rm', () => {
     expect(bench.stderr.text()).toBe('');
   });
 
-  it('says at a terminal what goes and until when, and wants the name', async () => {
+  it('shows on a terminal what will be deleted and when, and asks for the cluster name', async () => {
     const asked: string[] = [];
     let answer = 'yes';
     const ask = async (question: string) => {
@@ -214,7 +214,7 @@ describe('rm', () => {
     expect(await intents(bench)).toHaveLength(1);
   });
 
-  it('asks nothing where nothing is lost, and says that a swarm goes on', async () => {
+  it('does not prompt when nothing is lost, and reports that the swarm keeps running', async () => {
     const bench = await createBench({ ask: async () => 'no' });
     await put(bench.dir, 'clusters/shop.yaml', `${SHOP}  deletionPolicy: Retain\n`);
     await putStatus(bench.dir, aStatus('shop'));
@@ -224,14 +224,14 @@ describe('rm', () => {
     );
   });
 
-  it('refuses a name that nobody knows', async () => {
+  it('refuses an unknown cluster', async () => {
     const bench = await createBench();
     expect(await bench.run('rm', 'nobody')).toBe(2);
   });
 });
 
-describe('pause, resume, confirm and retry', () => {
-  it('leave their intents in the inbox', async () => {
+describe('skep pause, resume, confirm and retry', () => {
+  it('queue their intents in the inbox', async () => {
     const bench = await createBench();
     await putStatus(bench.dir, aStatus());
     expect(await bench.run('pause', 'demo', '--reason', 'maintenance', '--for', '2h')).toBe(0);
@@ -254,7 +254,7 @@ describe('pause, resume, confirm and retry', () => {
     expect(bench.stderr.text()).toContain('No controller is running here, so nothing happens yet');
   });
 
-  it('say what the end of a pause begins when the document is missing', async () => {
+  it('warn that resuming starts the deletion when the spec is missing', async () => {
     const bench = await createBench();
     const why = 'paused by ada; its document is missing, so 30s after the end of the pause skep deletes the cluster';
     const hold = { reason: 'Paused', what: 'x', since: new Date(0).toISOString(), release: 'z' } as const;
@@ -263,7 +263,7 @@ describe('pause, resume, confirm and retry', () => {
     expect(bench.stderr.text()).toContain(`demo was ${why}. To retain the cluster without a spec: skep pause demo`);
   });
 
-  it('confirm one change by its digest, and only one that waits', async () => {
+  it('confirm a single change by its digest, and only a pending one', async () => {
     const bench = await createBench();
     const hold = {
       reason: 'ReplacementHeld',
@@ -279,7 +279,7 @@ describe('pause, resume, confirm and retry', () => {
     expect(await intents(bench)).toMatchObject([{ intent: { kind: 'confirm-change', change: '3f2a' } }]);
   });
 
-  it('of a rollout name the document that they are about', async () => {
+  it('include the spec hash in rollout intents', async () => {
     const bench = await createBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     const specHash = specHashOf(parseFile('', SHOP).documents[0]?.spec as ClusterSpec);

@@ -9,7 +9,7 @@ import { aStatus, put, putController, putStatus } from '../support/status-builde
 const SPEC =
   'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: demo}\nspec:\n  provider: local\n  managers: {count: 1}\n';
 
-describe('a status that cannot be read', () => {
+describe('an unreadable status', () => {
   const COMMANDS = ['status', 'status -o json', 'status lost', 'ls', 'events', 'plan', 'wait lost --for Deleted'];
 
   it.each(COMMANDS)('fails skep %s if the file is damaged', async (line) => {
@@ -29,7 +29,7 @@ describe('a status that cannot be read', () => {
     expect(bench.stdout.text()).not.toContain('no status has been written');
   });
 
-  it("does not fail for another cluster's file, or for JSON that is no status", async () => {
+  it("does not fail for another cluster's file, or for JSON that is not a status", async () => {
     const bench = await createBench();
     await putStatus(bench.dir, aStatus('demo'));
     await put(bench.dir, 'status/notes.json', '{}');
@@ -53,7 +53,7 @@ it('skep events refuses an unknown cluster, and accepts one without events', asy
 });
 
 describe('skep wait', () => {
-  it('takes a missing status for a deletion only in the directory of a controller', async () => {
+  it("treats a missing status as a deletion only in a controller's directory", async () => {
     const bench = await createBench();
     expect(await bench.run('wait', 'demo', '--for', 'Deleted')).toBe(1);
     expect(bench.stderr.text()).toContain('Cannot verify that demo is deleted');
@@ -61,7 +61,7 @@ describe('skep wait', () => {
     expect(await bench.run('wait', 'demo', '--for', 'Deleted')).toBe(0);
   });
 
-  it('says how old its result is when no controller is running', async () => {
+  it('reports the age of its result when no controller is running', async () => {
     const bench = await createBench();
     await putStatus(bench.dir, aStatus('demo'));
     await putController(bench.dir, { beatAt: new Date(NOW - 3_600_000).toISOString() });

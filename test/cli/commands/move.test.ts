@@ -78,7 +78,7 @@ describe('skep move', () => {
     expect(await place.intents()).toEqual([]);
   });
 
-  it('does nothing without a store, or without a yes', async () => {
+  it('does nothing without a backup repository, or without confirmation', async () => {
     const bare = await aDatabase({});
     expect(await bare.run('move', 'demo', 'shop_db', bare.w2)).toBe(2);
     expect(said(bare)).toContain('demo has no spec.backups');

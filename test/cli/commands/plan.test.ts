@@ -61,8 +61,8 @@ const steady = (text: string) =>
     .replace(/(digest |Digest `)[0-9a-f]{12}/g, '$1xxxxxxxxxxxx')
     .replace(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC(\S\d\d:\d\d)?/g, 'DAY TIME');
 
-describe('plan', () => {
-  it('shows diff, forecast, digest and sum of a cluster that is not there yet', async () => {
+describe('skep plan', () => {
+  it('shows the diff, forecast, digest and summary for a new cluster', async () => {
     const closed = { count: 0 };
     const bench = await createBench({ provider: async () => showing(anObserved(), closed) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
@@ -111,7 +111,7 @@ describe('plan', () => {
     expect(await bench.run('plan')).toBe(0);
   });
 
-  it('writes markdown in which nothing from outside is markup', async () => {
+  it('escapes external text in Markdown output', async () => {
     const bench = await createBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/de`mo`|<b>.yaml', DEMO);
     expect(await bench.run('plan', '-o', 'markdown')).toBe(0);
@@ -136,7 +136,7 @@ describe('plan', () => {
     expect(text).toContain('`` de`mo`|<b>.yaml:1 ``');
   });
 
-  it('holds a name that two documents bear: nothing is planned, both places are said, and it is bad input', async () => {
+  it('treats a name declared in two specs as invalid input, plans nothing for it, and reports both locations', async () => {
     const bench = await createBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/a.yaml', DEMO);
     await put(bench.dir, 'clusters/b.yaml', DEMO);
@@ -167,7 +167,7 @@ describe('plan', () => {
   });
 
   /** After a change: `npm run docs`. */
-  it('has its schema checked in as it is', async () => {
+  it('has an up-to-date schema in the repository', async () => {
     const bench = await createBench();
     expect(await bench.run('schema', 'plan')).toBe(0);
     await expect(bench.stdout.text()).toMatchFileSnapshot('../../../manifests/schema/planlist.v1alpha1.json');
@@ -186,7 +186,7 @@ describe('plan', () => {
     expect(bench.stderr.text()).toContain('seen.json is the status of demo');
   });
 
-  it('plans a whole directory from a directory of status files: what is new, what changes, what goes', async () => {
+  it('plans creations, changes and deletions for a directory from a directory of status files', async () => {
     const bench = await createBench();
     const machines = [aMachine('gone-managers-aaaa')];
     const observed = anObserved({
@@ -208,7 +208,7 @@ describe('plan', () => {
     expect(bench.stdout.text()).not.toContain('old');
   });
 
-  it('shows the stacks of a cluster that is still to be made, and what is wrong with their files', async () => {
+  it('shows the stacks of a new cluster, and the errors in their files', async () => {
     const bench = await createBench();
     await put(bench.dir, 'seen/old.json', aStatus('old', { phase: 'Deleted' }));
     await writeFile(
@@ -233,7 +233,7 @@ describe('plan', () => {
     expect(bench.stdout.text()).toContain('! stack shop: a swarm ignores these options: privileged of web');
   });
 
-  it('refuses a directory in which a status cannot be read: a plan would take its cluster for new', async () => {
+  it('refuses a directory with an unreadable status, whose cluster would otherwise be planned as new', async () => {
     const bench = await createBench();
     await put(bench.dir, 'seen/demo.json', '{');
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
@@ -241,7 +241,7 @@ describe('plan', () => {
     expect(bench.stderr.text()).toContain('demo.json: not JSON');
   });
 
-  it('says of a status that was written when looks failed that a later one is wanted', async () => {
+  it('asks for a newer status when the saved one has failed observations', async () => {
     const problem = { kind: 'unreachable', what: 'the Docker engine', detail: 'no such socket' } as const;
     const { record } = anObserved();
     const bench = await createBench();
@@ -255,7 +255,7 @@ describe('plan', () => {
     expect(bench.stderr.text()).toContain('Use a newer status file');
   });
 
-  it('shows what goes when a document is gone', async () => {
+  it('shows what is deleted when a spec is missing', async () => {
     const spec = aSpec({ name: 'demo' });
     const machines = [aMachine('demo-managers-aaaa')];
     const observed = anObserved({ record: ok(aRecord({ spec })), infrastructure: ok(anInfrastructure(machines)) });
@@ -271,7 +271,7 @@ describe('plan', () => {
 
   it.each<[string, Partial<ClusterStatus>, RegExp, string]>([
     [
-      'when the controller will delete it, before all else',
+      'when the controller will delete the cluster, before anything else',
       { phase: 'Deleting', conditions: [going] },
       /spec removed\n {2}! this cluster will be deleted at 10:03:20 UTC unless its file comes back\n/,
       '1 to remove',
@@ -282,7 +282,7 @@ describe('plan', () => {
       /why: a\.yaml is there and has no document\n {6}release: put the document back; or delete the cluster: skep confirm demo\n {6}see docs\/holds\.md#deletionheld\n/,
       '0 to remove',
     ],
-  ])('says of a document that is gone %s', async (_, status, told, sum) => {
+  ])('reports for a missing spec %s', async (_, status, told, sum) => {
     const machines = [aMachine('demo-managers-aaaa')];
     const record = ok(aRecord({ spec: aSpec({ name: 'demo' }) }));
     const bench = await createBench({
@@ -295,7 +295,7 @@ describe('plan', () => {
     expect(bench.stdout.text()).toContain(sum);
   });
 
-  it("says what ends with a swarm on people's servers, whose steps name only servers", async () => {
+  it("reports what is deleted with a swarm on the user's servers, although its steps name only servers", async () => {
     const spec = aHostsSpec({ more: '  deletionPolicy: Delete' });
     const infrastructure = ok(anInfrastructure([aMachine('m1')]));
     const observed = anObserved({ record: ok(aRecord({ spec })), infrastructure });
@@ -308,7 +308,7 @@ describe('plan', () => {
     );
   });
 
-  it('begins with a cluster whose document is gone', async () => {
+  it('lists a cluster with a missing spec first', async () => {
     const record = ok(aRecord({ spec: aSpec({ name: 'demo' }) }));
     const bench = await createBench({ provider: async () => showing(anObserved({ record })) });
     await put(bench.dir, 'clusters/also.yaml', DEMO.replace('name: demo', 'name: also'));
@@ -318,7 +318,7 @@ describe('plan', () => {
     expect(bench.stdout.text()).toContain('\nalso  (simulated)  also.yaml:1');
   });
 
-  it('exits 1 and says what could not be looked at', async () => {
+  it('exits 1 and reports what could not be observed', async () => {
     const problem = { kind: 'unreachable', what: 'the Docker engine', detail: 'no such socket' } as const;
     const observed = anObserved({ infrastructure: fail(problem), swarm: fail(problem) });
     const bench = await createBench({ provider: async () => showing(observed) });
@@ -329,7 +329,7 @@ describe('plan', () => {
     expect(bench.stderr.text()).toContain('--observed');
   });
 
-  it('prints complaints, exits 2, and still plans the documents that are good', async () => {
+  it('prints validation errors, exits 2, and still plans the valid specs', async () => {
     const bench = await createBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     await put(bench.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1').replace('name: demo', 'name: bad'));
@@ -338,14 +338,14 @@ describe('plan', () => {
     expect(bench.stdout.text()).toContain('Plan: 3 to create, 0 to change, 0 to remove. Some files have errors');
   });
 
-  it('calls nothing declared where a file could not be read', async () => {
+  it('does not report that everything is as declared when a file is unreadable', async () => {
     const bench = await createBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1'));
     expect(await bench.run('plan')).toBe(2);
     expect(bench.stdout.text()).toBe('Plan: no changes. Some files have errors, see above.\n');
   });
 
-  it('prints normalised documents with --show-spec', async () => {
+  it('prints normalized specs with --show-spec', async () => {
     const bench = await createBench();
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--show-spec')).toBe(0);
@@ -354,7 +354,7 @@ describe('plan', () => {
     expect(parseFile('x', bench.stdout.text()).documents[0]?.complaints).toEqual([]);
   });
 
-  it('asks the provider what it would change only with --change-sets, in every form', async () => {
+  it('requests a preview from the provider only with --change-sets, in every output format', async () => {
     const asked: string[] = [];
     const world = showing(anObserved());
     const preview = async ({ cluster }: { cluster: string }) => {
@@ -378,7 +378,7 @@ describe('plan', () => {
     }
   });
 
-  it('is no promise when the provider does not answer what it would change', async () => {
+  it('exits 1 when the provider cannot preview its changes', async () => {
     const world = showing(anObserved());
     const preview = async () => fail({ kind: 'refused', field: null, detail: 'not allowed' });
     const provider = async () => ({ ...world, infrastructure: { ...world.infrastructure, preview } }) as Provider;

@@ -27,7 +27,7 @@ async function aBench(trial: Partial<PluginTest> | null, settings = 'type: small
 const TEST = ['provider', 'test', './mine', '--settings', 'small.yaml', '--yes-i-know', './mine'];
 
 describe('skep provider test', () => {
-  it('tries a program with the settings of a file, and says how it went', async () => {
+  it('tests a plugin with the settings from a file, and reports the result', async () => {
     const { bench, asked } = await aBench({});
     expect(await bench.run(...TEST, '--zone', 'a')).toBe(0);
     expect(asked).toEqual([{ program: './mine', settings: { type: 'small' }, zone: 'a', logsIn: true }]);
@@ -37,7 +37,7 @@ describe('skep provider test', () => {
     );
   });
 
-  it('does not approve a program when a check could not run', async () => {
+  it('does not approve a plugin when a check could not run', async () => {
     const { bench } = await aBench({ run: async (tell) => tell({ ...GOOD, level: 'skipped', saw: 'no ssh' }) });
     await bench.run(...TEST);
     expect(bench.stdout.text()).toContain('No problem was found, but 1 check could not run.');
@@ -45,10 +45,10 @@ describe('skep provider test', () => {
 
   it.each([
     [
-      'something is wrong',
+      'a check fails',
       { run: async (tell: (one: PluginTestFinding) => void) => tell({ ...GOOD, level: 'wrong', saw: 'none' }) },
     ],
-    ['something is left', { clean: async () => ['machine one (7)'] }],
+    ['a resource is left behind', { clean: async () => ['machine one (7)'] }],
   ])('exits 1 when %s', async (_, trial) => {
     const { bench } = await aBench(trial);
     expect(await bench.run(...TEST)).toBe(1);
@@ -57,7 +57,7 @@ describe('skep provider test', () => {
     );
   });
 
-  it('removes what was made when the trial itself breaks', async () => {
+  it('removes the resources that it created when the test itself crashes', async () => {
     let isClean = false;
     const { bench } = await aBench({
       run: () => Promise.reject(new Error('a bug')),
@@ -74,14 +74,14 @@ describe('skep provider test', () => {
     ['type: {', 'small.yaml:1:8: not YAML: '],
     ['type: small\ndisk: {gb: 3}\n', 'small.yaml:2:7: disk: expected strings, numbers'],
     ['- small\n', 'small.yaml:1:1: the settings: expected strings'],
-  ])('exits 2 with the place when the settings are %j', async (settings, message) => {
+  ])('exits 2 with the error location when the settings are %j', async (settings, message) => {
     const { bench, asked } = await aBench({}, settings);
     expect(await bench.run(...TEST)).toBe(2);
     expect(bench.stderr.text()).toContain(message);
     expect(asked).toEqual([]);
   });
 
-  it('exits 2 when there is no such program or file', async () => {
+  it('exits 2 when the plugin or file does not exist', async () => {
     const { bench } = await aBench(null);
     expect(await bench.run(...TEST)).toBe(2);
     expect(bench.stderr.text()).toContain('./mine: there is no such plugin');

@@ -24,7 +24,7 @@ async function aPlace(provider: 'hosts' | 'local' = 'hosts', answer: string | nu
 }
 
 describe('skep reboot', () => {
-  it('shows what it does to those that need it, workers first, and asks', async () => {
+  it('lists the servers that need a reboot, workers first, and asks for confirmation', async () => {
     const { run, stdout, intents, clock } = await aPlace();
     expect(await run('reboot', 'prod')).toBe(0);
     expect(stdout.text()).toContain('1. drain w1, restart it, and make it active again\n  2. drain m1,');
@@ -33,32 +33,32 @@ describe('skep reboot', () => {
     ]);
   });
 
-  it('restarts a server that is named, needed or not', async () => {
+  it('reboots a named server even if it does not need a reboot', async () => {
     const { run, intents } = await aPlace();
     expect(await run('reboot', 'prod', 'w2', '--yes-i-know', 'prod')).toBe(0);
     expect(await intents()).toMatchObject([{ machines: ['w2'] }]);
   });
 
-  it('says that it waits for a manager that is away', async () => {
+  it('reports that it waits for a manager that is down', async () => {
     const { run, stdout } = await aPlace('hosts', 'yes', 2);
     expect(await run('reboot', 'prod')).toBe(0);
     expect(stdout.text()).toContain('1. wait until all managers are reachable (2 of 3 are)\n  2. drain w1');
   });
 
-  it('says how people get a newer answer when no server needs it', async () => {
+  it('explains how to refresh the check when no server needs a reboot', async () => {
     const { run, stdout, dir } = await aPlace();
     await putStatus(dir, aStatus('prod', { provider: 'hosts', nodes: [aNode('w1')] }));
     expect(await run('reboot', 'prod')).toBe(0);
     expect(stdout.text()).toContain('To check again now: skep retry prod');
   });
 
-  it('does nothing without a yes', async () => {
+  it('does nothing without confirmation', async () => {
     const { run, intents } = await aPlace('hosts', null);
     expect(await run('reboot', 'prod')).not.toBe(0);
     expect(await intents()).toEqual([]);
   });
 
-  it('refuses servers that it does not know, and machines that it replaces', async () => {
+  it('refuses unknown servers, and machines that skep replaces instead of rebooting', async () => {
     const { run, stderr } = await aPlace();
     expect(await run('reboot', 'prod', 'w9')).toBe(2);
     expect(stderr.text()).toContain('prod has no server w9 (allowed: m1, w1, w2)');

@@ -12,8 +12,8 @@ import { aPlace, lose, type Place, said } from '../support/kept-place.ts';
 import { put } from '../support/status-builder.ts';
 import { aSwarmArchive } from '../support/swarm-archive.ts';
 
-describe('recover', () => {
-  it('says every step and does nothing without a yes', async () => {
+describe('skep recover', () => {
+  it('lists every step, and does nothing without confirmation', async () => {
     const place = await aPlace({ answer: 'y' });
     const [, , survivor] = await lose(place, 2);
     expect(await place.run('recover', 'demo')).toBe(1);
@@ -24,7 +24,7 @@ describe('recover', () => {
     expect((await recordOf(place.keeper)).intents).toEqual([]);
   });
 
-  it('where nobody can be asked takes the name as the yes, and no other name', async () => {
+  it("accepts only the cluster's own name as non-interactive confirmation", async () => {
     const place = await aPlace();
     await lose(place, 2);
     expect(await place.run('recover', 'demo')).toBe(1);
@@ -34,7 +34,7 @@ describe('recover', () => {
     expect(await place.run('recover', 'demo', '--yes-i-know', 'demo')).toBe(0);
   });
 
-  it('with a yes brings the swarm back, and the controller heals it', async () => {
+  it('recovers the swarm after confirmation, and the controller then heals it', async () => {
     const place = await aPlace({ answer: 'yes' });
     const { swarmId } = await recordOf(place.keeper);
     await lose(place, 2);
@@ -60,9 +60,9 @@ describe('recover', () => {
 
   it.each([
     ['a healthy swarm', 0, [], 'there is nothing to recover'],
-    ['a manager that responds, starting over', 2, ['--start-over'], 'still responds as a manager'],
-    ['no manager that answers', 3, [], 'no manager answers'],
-    ['a survivor that is none', 2, ['--survivor', 'demo-web-0000'], 'is not a manager that responds'],
+    ['--start-over while a manager responds', 2, ['--start-over'], 'still responds as a manager'],
+    ['a swarm with no reachable manager', 3, [], 'no manager answers'],
+    ['a survivor that is not a manager', 2, ['--survivor', 'demo-web-0000'], 'is not a manager that responds'],
   ] as const)('refuses %s', async (_, lost, flags, words) => {
     const place = await aPlace({ answer: 'yes' });
     await lose(place, lost);
@@ -71,7 +71,7 @@ describe('recover', () => {
     expect(await place.intents()).toEqual([]);
   });
 
-  describe('of a swarm with autolock', () => {
+  describe('with autolock', () => {
     async function locked(): Promise<Place> {
       const place = await aPlace({ answer: 'yes' });
       await place.keeper.acts.autolock(place.keeper.cluster, true);
@@ -102,14 +102,14 @@ describe('recover', () => {
         if (world?.record) Reflect.deleteProperty(world.record, 'security');
       });
 
-    it('asks for the key also where only the status before the loss says that it is on', async () => {
+    it('asks for the unlock key even when only the status from before the loss shows autolock', async () => {
       const place = await locked();
       await forget(place);
       expect(await place.run('recover', 'demo')).toBe(1);
       expect(said(place)).toContain('Give the unlock key');
     });
 
-    it('locks the swarm again though nobody but the key file knew of the lock', async () => {
+    it('re-enables autolock when only the key file indicates that it was enabled', async () => {
       const place = await locked();
       place.keeper.ports.statuses.read = async () => null;
       await forget(place);
@@ -122,7 +122,7 @@ describe('recover', () => {
       [1, ['--unlock-key-file', 'wrong'], 'the unlock key does not fit'],
       [2, ['--unlock-key-file', 'none'], 'contains no unlock key'],
       [2, ['--unlock-key-file', 'right', '--start-over'], 'does not take an unlock key'],
-    ] as const)('exits with %i and touches nothing for %j', async (code, flags, words) => {
+    ] as const)('exits with %i and changes nothing for %j', async (code, flags, words) => {
       const place = await locked();
       const before = machines(place);
       expect(await place.run('recover', 'demo', ...flags)).toBe(code);
@@ -132,14 +132,14 @@ describe('recover', () => {
     });
 
     it.each([
-      ['that runs', async () => {}, 'still responds as a manager'],
+      ['that is running', async () => {}, 'still responds as a manager'],
       [
-        'that was started again and waits for the key',
+        'that was restarted and is locked',
         ({ keeper }: Place, last: MachineId) => keeper.acts.lock(keeper.cluster, last),
         'is locked and has the swarm state',
       ],
-      ['that somebody told by hand to go on alone, which it could not', alone, 'has the swarm state'],
-    ] as const)('goes on with a manager %s, and the swarm is locked again afterwards', async (_, before, words) => {
+      ['on which a manual --force-new-cluster failed', alone, 'has the swarm state'],
+    ] as const)('recovers from a manager %s, and re-enables autolock afterwards', async (_, before, words) => {
       const place = await locked();
       const [last] = await namesOf(place.keeper, 'managers');
       await before(place, last as MachineId);
@@ -154,24 +154,27 @@ describe('recover', () => {
     });
   });
 
-  it.each([1, 3] as const)('goes on where the certificates of all nodes ended, of %i managers', async (managers) => {
-    const place = await aPlace({ answer: 'yes', managers });
-    const { keeper } = place;
-    const { swarmId } = await recordOf(keeper);
-    const before = await namesOf(keeper);
-    for (const id of before) await keeper.acts.expire(keeper.cluster, id);
-    await keepFor(keeper, 60_000);
-    expect(keeper.status().status.holds).toMatchObject([{ reason: 'QuorumLost', release: 'skep recover demo' }]);
-    expect(await place.run('recover', 'demo', '--start-over')).toBe(1);
-    expect(said(place)).toContain('has the swarm state: skep recover demo recovers the swarm');
-    expect(await place.run('recover', 'demo')).toBe(0);
-    await keeper.keep(600_000);
-    await expectWhole(keeper, managers, 1);
-    expect((await recordOf(keeper)).swarmId).toBe(swarmId);
-    expect(await namesOf(keeper)).toEqual(before);
-  });
+  it.each([1, 3] as const)(
+    'recovers when the certificates of all nodes have expired, with %i managers',
+    async (managers) => {
+      const place = await aPlace({ answer: 'yes', managers });
+      const { keeper } = place;
+      const { swarmId } = await recordOf(keeper);
+      const before = await namesOf(keeper);
+      for (const id of before) await keeper.acts.expire(keeper.cluster, id);
+      await keepFor(keeper, 60_000);
+      expect(keeper.status().status.holds).toMatchObject([{ reason: 'QuorumLost', release: 'skep recover demo' }]);
+      expect(await place.run('recover', 'demo', '--start-over')).toBe(1);
+      expect(said(place)).toContain('has the swarm state: skep recover demo recovers the swarm');
+      expect(await place.run('recover', 'demo')).toBe(0);
+      await keeper.keep(600_000);
+      await expectWhole(keeper, managers, 1);
+      expect((await recordOf(keeper)).swarmId).toBe(swarmId);
+      expect(await namesOf(keeper)).toEqual(before);
+    },
+  );
 
-  it('says of managers that come along that they wait for the unlock key then', async () => {
+  it('warns that the other surviving managers will need the unlock key', async () => {
     const place = await aPlace({ answer: 'yes', managers: 5 });
     const { keeper } = place;
     await keeper.acts.autolock(keeper.cluster, true);
@@ -190,7 +193,7 @@ describe('recover', () => {
     await expectWhole(keeper, 5, 1);
   });
 
-  it('starts over when all are lost, having said what is lost with them', async () => {
+  it('starts over when all managers are lost, after listing what is lost with them', async () => {
     const place = await aPlace({ answer: 'yes' });
     const { swarmId } = await recordOf(place.keeper);
     await lose(place, 3);
@@ -202,13 +205,13 @@ describe('recover', () => {
     await expectWhole(place.keeper, 3, 1);
   });
 
-  it('takes one way at a time, and a key with a backup', async () => {
+  it('accepts only one recovery method, and requires a key with a backup', async () => {
     const place = await aPlace();
     expect(await place.run('recover', 'demo', '--start-over', '--survivor', 'a')).toBe(2);
     expect(await place.run('recover', 'demo', '--from', 'f')).toBe(2);
   });
 
-  it('needs a controller: nobody else may change a cluster', async () => {
+  it('requires a running controller, because only the controller may change a cluster', async () => {
     const place = await aPlace();
     await put(place.bench.dir, 'status/demo.json', place.keeper.status());
     expect(await place.bench.run('recover', 'demo')).toBe(1);
@@ -235,8 +238,8 @@ function* sent(parts: readonly (Buffer | Error)[]): Generator<Buffer> {
   }
 }
 
-describe('backup', () => {
-  it('reads a manager that does not lead while it is stopped, and has it started again', async () => {
+describe('skep backup of the swarm state', () => {
+  it('reads a follower while it is stopped, and then has it restarted', async () => {
     const place = await aPlace({ provider: (raw) => withDisks(raw) });
     await writeFile(join(place.bench.dir, 'key'), KEY);
     const before = await namesOf(place.keeper);
@@ -255,7 +258,7 @@ describe('backup', () => {
     expect((await recordOf(place.keeper)).intents).toEqual([]);
   });
 
-  it('of an only manager names the outage and asks', async () => {
+  it('warns of the outage and asks for confirmation when there is only one manager', async () => {
     const place = await aPlace({ provider: (raw) => withDisks(raw), managers: 1 });
     await writeFile(join(place.bench.dir, 'key'), KEY);
     expect(await place.run('backup', 'demo', '--key-file', 'key')).toBe(1);
@@ -266,7 +269,7 @@ describe('backup', () => {
     await expectWhole(place.keeper, 1, 1);
   });
 
-  it('from which nothing could be restored is none: the file goes, and the manager is started again', async () => {
+  it('deletes a backup that is not restorable, and has the manager restarted', async () => {
     const place = await aPlace({ provider: (raw) => withDisks(raw, Buffer.from('Welcome to m1\n')) });
     await writeFile(join(place.bench.dir, 'key'), KEY);
     expect(await place.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
@@ -276,7 +279,7 @@ describe('backup', () => {
     await expectWhole(place.keeper, 3, 1);
   });
 
-  it('of data that breaks off on the way is none, and says so', async () => {
+  it('fails with an error when the data is truncated in transit', async () => {
     const place = await aPlace({ provider: (raw) => withDisks(raw, STATE.subarray(0, 512), new Error('ssh ended')) });
     await writeFile(join(place.bench.dir, 'key'), KEY);
     expect(await place.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
@@ -286,7 +289,7 @@ describe('backup', () => {
     await expect(readFile(join(place.bench.dir, 'b'))).rejects.toThrow('ENOENT');
   });
 
-  it('that cannot be written has the manager started again, and leaves no file', async () => {
+  it('has the manager restarted and leaves no file when the backup cannot be written', async () => {
     const broken = (raw: Provider): Provider => {
       const provider = withDisks(raw);
       const gone = async () => ({ ok: false, problem: { kind: 'unreachable', what: 'it', detail: 'gone' } }) as const;
@@ -300,7 +303,7 @@ describe('backup', () => {
     await expectWhole(place.keeper, 3, 1);
   });
 
-  it('is not made of a simulated cluster, without a key, or while no manager can be spared', async () => {
+  it('refuses for a simulated cluster, without a key, or while no manager can be spared', async () => {
     const place = await aPlace();
     await writeFile(join(place.bench.dir, 'key'), KEY);
     expect(await place.run('backup', 'demo', '--key-file', 'key')).toBe(1);

@@ -40,7 +40,7 @@ async function aPlace({ status = {}, answer = 'yes', item = REPLACED, data }: Sc
 }
 
 describe('skep replaced', () => {
-  it('lists the data, says how to read it, and removes it', async () => {
+  it('lists the data, explains how to read it, and removes it', async () => {
     const { id, output, type, onWorker } = await aPlace();
     expect(output()).toMatch(/shop_db +restore +2026-01-02T02:00:00Z +772 MB +shop_pg\n/);
     expect(await obey(output(), SKEP.listReplaced('demo', id), type)).toBe(0);

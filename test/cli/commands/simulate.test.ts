@@ -61,8 +61,8 @@ async function bench(found = FOUND) {
   return { ...made, asked };
 }
 
-describe('simulate', () => {
-  it('says what the schedules came to and draws one of them, without colour in 80 columns', async () => {
+describe('skep simulate', () => {
+  it('summarizes the schedules and draws one of them, without color, in 80 columns', async () => {
     const { run, dir, stdout } = await bench();
     await put(dir, 'edge.yaml', document('edge'));
     await put(dir, 'next.yaml', document('edge'));
@@ -104,7 +104,7 @@ describe('simulate', () => {
     `);
   });
 
-  it('takes documents of one name for versions of it, in the order given, and others for other clusters', async () => {
+  it('treats specs with the same name as successive versions, and other specs as separate clusters', async () => {
     const { run, dir, asked } = await bench();
     await put(dir, 'now/edge.yaml', document('edge'));
     await put(dir, 'now/core.yaml', document('core'));
@@ -127,7 +127,7 @@ describe('simulate', () => {
     ]);
   });
 
-  it('exits 1 with the trace when an invariant was broken', async () => {
+  it('exits 1 with the trace when an invariant is violated', async () => {
     const broken = [{ seed: 7, invariant: 'S2', at: 61_000, why: 'edge: a peer is left behind' }];
     const { run, dir, stdout } = await bench({
       ...FOUND,
@@ -140,7 +140,7 @@ describe('simulate', () => {
     expect(stdout.text()).toContain('Trace:\n    1:01.00  ✗ S2');
   });
 
-  it('simulates nothing when a document is wrong', async () => {
+  it('simulates nothing when a spec is invalid', async () => {
     const { run, dir, asked, stderr } = await bench();
     await put(dir, 'edge.yaml', document('edge', '  nonsense: 1\n'));
     expect(await run('simulate', 'edge.yaml')).toBe(2);
@@ -148,7 +148,7 @@ describe('simulate', () => {
     expect(stderr.text()).toContain('nonsense');
   });
 
-  it('lives through a cluster for real, and its JSON is as its schema says', async () => {
+  it('runs an actual simulation, and prints JSON that conforms to its schema', async () => {
     const made = await createBench({ rehearse });
     await put(made.dir, 'edge.yaml', document('edge'));
     expect(await made.run('simulate', 'edge.yaml', '--schedules', '2', '-o', 'json')).toBe(0);

@@ -13,12 +13,12 @@ const EXAMPLES = new URL('../../../manifests/examples/', import.meta.url);
 const example = async (file = 'Docker.tmpl'): Promise<string> =>
   (await readFile(new URL('aws-template.yaml', EXAMPLES), 'utf8')).replace(/url: .*/, `file: ${file}`);
 
-it('finds every example good, wherever it is asked from', async () => {
+it('skep validate accepts every example from any working directory', async () => {
   const bench = await createBench();
   expect(await bench.run('validate', fileURLToPath(EXAMPLES))).toBe(0);
 });
 
-it('says of a file that somebody named that nothing is in it, and of a folder nothing', async () => {
+it('skep validate rejects an empty file that is named explicitly, but ignores one in a directory', async () => {
   const bench = await createBench();
   await mkdir(join(bench.dir, 'clusters/stacks/shop'), { recursive: true });
   await writeFile(join(bench.dir, 'clusters/demo.yaml'), '# soon\n');
@@ -29,7 +29,7 @@ it('says of a file that somebody named that nothing is in it, and of a folder no
   expect(await bench.run('validate', 'clusters')).toBe(0);
 });
 
-it('judges the folder that was given, which need not be the specs directory', async () => {
+it('skep validate checks the given directory, which need not be the specs directory', async () => {
   const bench = await createBench();
   await mkdir(join(bench.dir, 'pulled'));
   await writeFile(join(bench.dir, 'pulled', 'lyon.yaml'), await example());
@@ -41,7 +41,7 @@ it('judges the folder that was given, which need not be the specs directory', as
   expect(bench.stdout.text()).toMatch(/it is outside of .*\/pulled\n/);
 });
 
-it('looks into the template that a document names', async () => {
+it('skep validate checks the template that a spec references', async () => {
   const bench = await createBench();
   await mkdir(join(bench.dir, 'clusters'));
   await writeFile(join(bench.dir, 'clusters', 'lyon.yaml'), await example());
@@ -64,7 +64,7 @@ it('looks into the template that a document names', async () => {
   expect(bench.stderr.text()).toContain('parameter RegistryPassword does not set NoEcho');
 });
 
-it('finds the template where the document lies, below the specs directory', async () => {
+it('skep validate resolves a template relative to its spec in a subdirectory', async () => {
   const bench = await createBench();
   const template = withParameters();
   await mkdir(join(bench.dir, 'clusters', 'sites', 'lyon'), { recursive: true });
@@ -98,21 +98,21 @@ async function withStack(compose: string, env = 'TAG=1') {
   return { code, out: bench.stdout.text(), err: bench.stderr.text() };
 }
 
-it('reads the compose files of stacks, and says what a swarm ignores', async () => {
+it('skep validate reads the compose files of stacks, and reports keys that Swarm ignores', async () => {
   expect(await withStack(`services: {web: {image: "web:\${TAG}", privileged: true}}`)).toMatchObject({
     code: 0,
     err: expect.stringMatching(/stack shop: .* privileged of web|There is no docker client/),
   });
 });
 
-it('says once what makes a gap at each update, and finds nothing wrong', async () => {
+it('skep validate warns once about settings that cause downtime on every update, and succeeds', async () => {
   const { code, err } = await withStack('services: {web: {image: web, ports: ["80:8080"]}}');
   expect(err.match(/may fail during updates/g)).toHaveLength(1);
   expect(err).toMatch(/stack shop: requests to web .*\n +order: start-first .*\n +healthcheck: /);
   expect(code).toBe(0);
 });
 
-it('names the line of the stack that is wrong', async () => {
+it('skep validate reports the line of an invalid stack', async () => {
   const bench = await createBench();
   const head = 'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec:\n  provider: simulated\n';
   const stacks =
@@ -125,7 +125,7 @@ it('names the line of the stack that is wrong', async () => {
   );
 });
 
-it('finds nothing wrong where git leaves out the values of a stack', async () => {
+it('skep validate accepts a stack whose env file is ignored by git', async () => {
   const bench = await createBench();
   const stacks = '[{name: shop, compose: [stacks/shop.yaml], env: stacks/secrets.env}]';
   const spec = `{provider: simulated, managers: {count: 1}, stacks: ${stacks}}`;
@@ -147,14 +147,14 @@ it.each([
   ['services: {web: [}', '', /stack shop: stacks\/shop\.yaml:1: /],
   [`services: {web: {image: "web:\${VERSION:?}"}}`, '', /VERSION requires a value: set it in stacks\/shop\.env/],
   ['services: {web: {image: web}}', 'TAG', /stacks\/shop\.env:1: expected NAME=value/],
-])('refuses what would fail after the merge: %j with %j', async (compose, env, message) => {
+])('skep validate rejects what would fail after the merge: %j with %j', async (compose, env, message) => {
   const { code, out } = await withStack(compose, env);
   expect(out).toMatch(message);
   expect(out).toMatch(/^clusters\/demo\.yaml:1:1: stack shop: /);
   expect(code).toBe(2);
 });
 
-it('does not count files that are good among those with complaints', async () => {
+it('skep validate does not count valid files among those with errors', async () => {
   const bench = await createBench();
   const good =
     'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec: {provider: simulated, managers: {count: 1}}\n';

@@ -11,8 +11,8 @@ function aServer(hostname: string, last: number, engine: Partial<FreeEngine> = {
 const said = (...servers: readonly FreeServer[]) =>
   checkFreeServers(servers).map(({ level, saw, cure }) => `${level}: ${saw}${cure === null ? '' : ` → ${cure}`}`);
 
-describe('servers that are to make a swarm', () => {
-  it('are well when their ports answer each other, and what only a swarm shows is said', () => {
+describe('the check of servers that will form a swarm', () => {
+  it("passes when they reach each other's ports, and lists what can be checked only in a swarm", () => {
     expect(said(aServer('a', 1), aServer('b', 2))).toEqual([
       'ok: Docker 28.5.2 on a and b',
       'ok: TCP 2377 and 7946 of each server answer the others',
@@ -20,14 +20,14 @@ describe('servers that are to make a swarm', () => {
     ]);
   });
 
-  it('get no tick for their ports when one of them could not test the others', () => {
+  it('does not pass the ports when one server could not test the others', () => {
     const lines = said(aServer('a', 1), aServer('b', 2), aServer('c', 3, { unanswered: null }));
     expect(lines.filter((line) => line.includes('TCP 2377'))).toEqual([
       expect.stringMatching(/^warning: TCP 2377 and 7946 were not checked from c/),
     ]);
   });
 
-  it('hear on which of them a port is closed, and what opens it', () => {
+  it('reports which server has a closed port, and how to open it', () => {
     const unanswered = [{ address: '192.0.2.3', port: 7946 }];
     const all = [aServer('a', 1, { unanswered }), aServer('b', 2, { unanswered }), aServer('c', 3)];
     expect(said(...all).filter((line) => line.startsWith('trouble'))).toEqual([
@@ -39,20 +39,20 @@ describe('servers that are to make a swarm', () => {
 
   it.each<[string, FreeServer, string]>([
     [
-      'that does not answer',
+      'that is unreachable',
       { ssh: 'b', trouble: 'no route', engine: null },
       'trouble: b: no route → fix access until this command succeeds',
     ],
     ['that is in a swarm', aServer('b', 2, { isInSwarm: true }), 'warning: already in a swarm: b → '],
     ['with live-restore', aServer('b', 2, { isLiveRestoring: true }), 'trouble: b cannot be in a swarm: live-restore'],
-    ['with the name of another one', aServer('a', 2), 'warning: several servers have the hostname a'],
+    ['with a duplicate hostname', aServer('a', 2), 'warning: several servers have the hostname a'],
     ['whose clock is wrong', aServer('b', 2, { aheadMs: -60_000 }), 'warning: the clock of a is 60 s ahead of b'],
     [
-      'with another Docker',
+      'with a different Docker version',
       aServer('b', 2, { version: '26.1.5' }),
       'warning: Docker versions differ: 28.5.2 on a, 26.1.5 on b',
     ],
-  ])('hear of one %s', (_, other, line) => {
+  ])('reports a server %s', (_, other, line) => {
     expect(said(aServer('a', 1), other)).toContainEqual(expect.stringContaining(line));
   });
 });

@@ -13,21 +13,21 @@ async function chosen(exam: RecordedExam) {
 }
 const good = () => ({ answers: true, facts: anEngine() }) as const;
 
-describe('the world that npm start offers', () => {
-  it('is local where a node runs, with what it needs beside', async () => {
+describe('the demo environment of npm start', () => {
+  it('is local when a test node runs, with the settings that it needs', async () => {
     const further = { privileged: false, capAdd: ['SYS_ADMIN'] };
     const exam = anExam(good(), { kind: 'runs', imageOrigin: 'just pulled', further });
     expect(await chosen(exam)).toMatchObject({ provider: 'local', imageOrigin: 'just pulled', local: further });
   });
 
-  it('is local also where the doctor would only warn', async () => {
+  it('is local even when skep doctor would warn', async () => {
     const facts = anEngine({ rootless: true, host: aHost({ inotify: { watches: 1, instances: 1 } }) });
     expect(await chosen(anExam({ answers: true, facts }))).toMatchObject({ provider: 'local' });
   });
 
   it.each([
     [
-      'no engine answers',
+      'no engine is reachable',
       anExam({ answers: false, why: 'ENOENT', refusesOurVersion: false }),
       'no Docker engine is reachable (ENOENT)',
     ],
@@ -42,11 +42,11 @@ describe('the world that npm start offers', () => {
       '0.0 GB of 1.0 GB free',
     ],
     [
-      'the engine is in a living swarm',
+      'the engine is in an active swarm',
       anExam({ answers: true, facts: anEngine({ swarm: { nodes: 5 } }) }),
       'is in a swarm of 5 nodes, and the demo starts nothing alongside its services',
     ],
-  ])('is simulated when %s, without trying a node', async (_, exam, reason) => {
+  ])('is simulated when %s, without starting a test node', async (_, exam, reason) => {
     expect(await chosen(exam)).toEqual({ provider: 'simulated', reason: expect.stringContaining(reason) });
     expect(exam.tried).toEqual([]);
   });

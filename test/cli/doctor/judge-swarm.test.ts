@@ -27,8 +27,8 @@ const withServers = (change: Partial<CheckUp['servers'][number]>, names = ['w1']
     servers: well.servers.map((server) => (names.map(idOf).includes(server.node) ? { ...server, ...change } : server)),
   });
 
-describe('what skep doctor says of a swarm', () => {
-  it('is only good where all is well', () => {
+describe('the swarm checks of skep doctor', () => {
+  it('all pass on a healthy swarm', () => {
     expect(checkSwarm(well, START).map(({ level, saw }) => `${level} ${saw}`)).toEqual([
       'ok packets pass on 10 ways between servers',
       'ok 1 service found by name',
@@ -38,14 +38,14 @@ describe('what skep doctor says of a swarm', () => {
     ]);
   });
 
-  it('calls only those services found by name that a server resolved', () => {
+  it('count only services whose DNS name a server resolved', () => {
     const { networks } = well;
     const unasked = networks.services.map((one) => ({ ...one, name: 'young' }));
     const seen = { ...well, networks: { ...networks, services: [...networks.services, ...unasked] } };
     expect(checkSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service found by name');
   });
 
-  it('names a server that is away, and how it is forgotten', () => {
+  it('report a server that is down, and how to remove it', () => {
     const seen = withMembers(({ hostname }) => (hostname === 'w2' ? { state: 'down' } : {}));
     expect(wrongIn(seen)).toMatchObject([
       {
@@ -56,7 +56,7 @@ describe('what skep doctor says of a swarm', () => {
     ]);
   });
 
-  it('says that a manager is demoted before it is forgotten', () => {
+  it('advise demoting a manager before removing it', () => {
     const seen = withMembers(({ hostname }) => (hostname === 'm3' ? { state: 'down' } : {}));
     expect(wrongIn(seen)[0]?.cures?.flatMap(({ type = [] }) => type)).toEqual([
       'skep docker NAME -- node demote id-m3',
@@ -72,19 +72,19 @@ describe('what skep doctor says of a swarm', () => {
       '2 managers tolerate no more failures than 1',
       ['skep docker NAME -- node promote w1', 'skep docker NAME -- node demote m2'],
     ],
-  ])('tells what %s mean, and what to type', (_, gone, saw, types) => {
+  ])('explain the risk of %s, and what to run', (_, gone, saw, types) => {
     const [finding] = wrongIn(withMembers(({ hostname }) => (gone.includes(hostname) ? null : {})));
     expect(finding).toMatchObject({ level: 'warning', saw });
     expect(finding?.cures?.map(({ type }) => type)).toEqual(types);
   });
 
-  it('warns when no further manager may fail', () => {
+  it('warn when the swarm cannot tolerate another manager failure', () => {
     const away = { leader: false, reachability: 'unreachable' } as const;
     const seen = withMembers(({ hostname }) => (hostname === 'm3' ? { manager: away } : {}));
     expect(wrongIn(seen)).toMatchObject([{ level: 'trouble', check: 'quorum' }]);
   });
 
-  it('finds a database that may start elsewhere without its data, and binds it before it is restarted', () => {
+  it('find a database that could be rescheduled without its data, and pin it before restarting it', () => {
     const services = [aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP })];
     const swarm = { ...well.swarm, services, tasks: [aTask('db', idOf('w1'), { serviceId: 'db0' })] };
     const bind = { type: 'skep docker NAME -- service update --constraint-add node.hostname==w1 db' };
@@ -101,7 +101,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(wrongIn(aCheckUp({ swarm, faults: [fault] }))[0]).toMatchObject({ cures: [bind, restart] });
   });
 
-  describe('never pins a database to a volume that may be an empty copy', () => {
+  describe('never pin a database to a volume that may be an empty copy', () => {
     const db = aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP });
     const onW1 = aTask('db', idOf('w1'), { serviceId: 'db0' });
     const swarm = { ...well.swarm, services: [db], tasks: [onW1] };
@@ -120,7 +120,7 @@ describe('what skep doctor says of a swarm', () => {
       ],
       ['another server has the volume too', { swarm, things }, 'db runs on w1, and data may also be on m1', 'NODE'],
       [
-        'a server that cannot be asked ran it before',
+        'an unreachable server ran it before',
         { swarm: { ...swarm, tasks: [onW1, stopped] } },
         'db runs on w1, and data may also be on m1',
         'NODE',
@@ -133,12 +133,12 @@ describe('what skep doctor says of a swarm', () => {
     });
   });
 
-  it('binds no service whose tasks have data on several servers', () => {
+  it('do not pin a service whose tasks have data on several servers', () => {
     const services = [aService('cache', { id: 'api0', replicas: 2, localData: ['data'], labels: NO_BACKUP })];
     expect(wrongIn(aCheckUp({ swarm: { ...well.swarm, services } }))).toEqual([]);
   });
 
-  it('names volumes without a backup, unless a document that it cannot read may have a store for them', () => {
+  it('list volumes without a backup, unless an unreadable spec may configure a repository for them', () => {
     const services = [aService('db', { id: 'api0', replicas: 2, localData: ['data'] })];
     const seen = aCheckUp({ swarm: { ...well.swarm, services } });
     const said = (...given: Parameters<typeof checkSwarm>) =>
@@ -150,7 +150,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(said({ ...seen, keptBy: { owner: 'you', cluster: 'prod' } }, START)).toEqual([]);
   });
 
-  it('counts the addresses of a network before it is full', () => {
+  it('warn before a network runs out of addresses', () => {
     const tight = (tasks: number) => {
       const used = { services: 1, tasks, servers: 2 };
       const networks = well.networks.networks.map((one) => (one.name === 'shop' ? { ...one, size: 13, used } : one));
@@ -165,7 +165,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(tight(10)[0]).toMatch(/^trouble: the network shop is full: 0 of 13/);
   });
 
-  it('takes no service that was just deployed for one that is down, unless a task of it failed', () => {
+  it('do not report a newly deployed service as down unless one of its tasks failed', () => {
     const coming = ['preparing', 'starting'].map((state, i) => {
       return aTask('api', idOf('w1'), { id: `t${i}`, serviceId: 'api0', state, detail: 'preparing' });
     });
@@ -176,7 +176,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(levels([...coming, failed])).toEqual(['trouble: 0 of 2 tasks of api run: preparing']);
   });
 
-  it('says why tasks do not run', () => {
+  it('explain why tasks are not running', () => {
     const tasks = [
       aTask('api', idOf('w1'), { serviceId: 'api0' }),
       aTask('api', null, { serviceId: 'api0', state: 'pending', detail: 'no suitable node' }),
@@ -186,7 +186,7 @@ describe('what skep doctor says of a swarm', () => {
     ]);
   });
 
-  it('tells of servers that restart together, and of disks', () => {
+  it('report servers that reboot at the same time, and disk usage', () => {
     const restarts: HostCondition = { sign: 'RebootsByItself', what: '02:00', system: 'apt' };
     const [together] = wrongIn(withServers({ signs: [restarts] }, ['m1', 'm2', 'm3']));
     expect(together?.saw).toContain('would lose quorum if the managers among them rebooted together');
@@ -194,7 +194,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(full?.saw).toBe("w1: the disk with Docker's data is nearly full");
   });
 
-  it('names engines that differ, and a release that does harm', () => {
+  it('report mismatched engine versions, and a release with known bugs', () => {
     const seen = withMembers(({ hostname }) => (hostname === 'w2' ? { engineVersion: '28.2.2' } : {}));
     expect(wrongIn(seen).map(({ saw }) => saw)).toEqual([
       'Docker 28.2.2 on w2 loses DNS records and routes on overlay networks',
@@ -202,7 +202,7 @@ describe('what skep doctor says of a swarm', () => {
     ]);
   });
 
-  it('never takes silence for health', () => {
+  it('never treat a missing response as healthy', () => {
     expect(wrongIn(withServers({ trouble: 'timed out', network: null }))).toMatchObject([
       { saw: 'cannot check w1, because ssh failed: timed out' },
     ]);
@@ -215,7 +215,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(all.join()).not.toMatch(/packets pass|found by name/);
   });
 
-  it('gives no tick for a host check that did not run', () => {
+  it('do not pass a host check that did not run', () => {
     const servers = (seen: CheckUp) =>
       checkSwarm(seen, START).flatMap(({ check, level, saw }) => (check === 'servers' ? `${level} ${saw}` : []));
     expect(servers(withServers({ skippedChecks: skipAll(['certificate'], 'not-root') }, ['w1', 'w2']))).toEqual([
@@ -227,7 +227,7 @@ describe('what skep doctor says of a swarm', () => {
     );
   });
 
-  it('warns when it cannot run checks on any node', () => {
+  it('warn when they cannot run on any node', () => {
     expect(wrongIn(aCheckUp({ servers: [] }))).toMatchObject([{ saw: expect.stringMatching(/^not checked/) }]);
   });
 });

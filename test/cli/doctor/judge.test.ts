@@ -41,8 +41,8 @@ const onEngine = (wish: Partial<EngineFacts>, check: Finding['check'], local: Pa
 const onHost = (wish: Partial<HostFacts> | null, check: Finding['check'], nodes = 3): string[] =>
   said(checkHost(anEngine({ host: wish && aHost(wish) }), [aWanted({}, { nodes })]), check);
 
-describe('a host with which nothing is wrong', () => {
-  it('has nothing but ok', () => {
+describe('a healthy host', () => {
+  it('passes every check', () => {
     const facts = anEngine();
     const wanted = [aWanted({ publish: ['8080:80'], subnet: '172.30.7.0/24' })];
     const all = [
@@ -68,11 +68,11 @@ describe('a host with which nothing is wrong', () => {
   });
 });
 
-describe('the engine', () => {
+describe('the engine check', () => {
   const silent = (why: string, refusesOurVersion = false) =>
     checkEngine({ answers: false, why, refusesOurVersion }, [aWanted()]);
 
-  it('is in trouble when none answers, and what works without is said', () => {
+  it('fails when no engine is reachable, and lists what works without one', () => {
     expect(silent('connect ENOENT')).toMatchObject(
       [
         {
@@ -85,11 +85,11 @@ describe('the engine', () => {
     );
   });
 
-  it('names the right that lacks when its socket cannot be used', () => {
+  it('names the missing permission when the socket is inaccessible', () => {
     expect(silent('connect EACCES /var/run/docker.sock')[0]?.cure).toContain('usermod -aG docker');
   });
 
-  it('is too new when it refuses every version of ours', () => {
+  it('reports an engine as too new when it refuses every supported API version', () => {
     expect(silent('client version 1.47 is too old', true)).toMatchObject([
       { check: 'api', level: 'trouble', cure: 'use a newer skep' },
     ]);
@@ -101,13 +101,13 @@ describe('the engine', () => {
     ['1.12', '1.41', 'ok: skep uses API 1.41', ''],
     ['1.44', '1.52', 'ok: skep uses API 1.47', ''],
     ['1.47', '1.60', 'ok: skep uses API 1.47', ''],
-  ])('that speaks API %s to %s is judged: %s… %s', (lowest, highest, start, cure) => {
+  ])('rates an engine with API versions %s to %s as: %s… %s', (lowest, highest, start, cure) => {
     const [line = ''] = onEngine({ api: { lowest, highest } }, 'api');
     expect(line.startsWith(start)).toBe(true);
     expect(line).toContain(cure);
   });
 
-  it('warns when it is rootless', () => {
+  it('warns about a rootless engine', () => {
     expect(onEngine({ rootless: true }, 'rootless')).toEqual([
       expect.stringMatching(/^warning: the engine is rootless/),
     ]);
@@ -125,7 +125,7 @@ describe('the engine', () => {
     ]);
   });
 
-  it("says that a privileged node has its own cgroup namespace on cgroup v2: Docker's default there", () => {
+  it("reports that a privileged node has a private cgroup namespace on cgroup v2, which is Docker's default", () => {
     const said = (cgroupVersion: 1 | 2) => onEngine({ cgroupVersion }, 'cgroup', { privileged: true, cgroup: 'host' });
     expect(said(1)[0]).toContain("the host's cgroup namespace");
     expect(said(2)[0]).toContain('a private cgroup namespace');
@@ -137,16 +137,16 @@ describe('the engine', () => {
     [-6_000, 0, 'warning'],
     [3_700_000, 0, 'trouble'],
     [null, 0, 'warning'],
-  ])('whose clock is %s ms ahead, give or take %s: %s', (clockAheadMs, clockErrorMs, level) => {
+  ])('rates a clock that is %s ms ahead, give or take %s, as: %s', (clockAheadMs, clockErrorMs, level) => {
     expect(onEngine({ clockAheadMs, clockErrorMs }, 'clock')).toEqual([expect.stringMatching(`^${level}: `)]);
   });
 
-  it('says by how much and in which direction the clock is off', () => {
+  it('reports the size and direction of clock skew', () => {
     expect(onEngine({ clockAheadMs: -90_000, clockErrorMs: 0 }, 'clock')[0]).toContain('1m30s behind the local clock');
   });
 });
 
-it('what skep cannot tell, the commands tell that it names', async () => {
+it('a check that cannot determine a value suggests a command that shows it', async () => {
   const type = async (line: string): Promise<string> => (await promisify(exec)(line)).stdout;
   expect(
     await obey(onEngine({ cgroupVersion: null }, 'cgroup')[0] ?? '', ON_CONTROLLER_HOST.showCgroup(), type),
@@ -159,20 +159,20 @@ it('what skep cannot tell, the commands tell that it names', async () => {
   expect(await obey(room, ON_CONTROLLER_HOST.showRoom('/tmp'), type)).toContain('Avail');
 });
 
-describe('the node that was tried', () => {
+describe('the test node', () => {
   const further = { privileged: false, capAdd: ['SYS_ADMIN', 'NET_ADMIN'] };
   const image = aWanted().local.image;
 
   it.each([
     ['runs', { kind: 'runs', imageOrigin: 'here', further: {} }, 'demo', 'ok: a node runs (here)'],
     [
-      'runs otherwise than its document says',
+      'runs only with settings that differ from its spec',
       { kind: 'runs', imageOrigin: 'here', further },
       'demo',
       'trouble: a node runs only in unprivileged mode → set in spec.local: {privileged: false, capAdd: [SYS_ADMIN, NET_ADMIN]}',
     ],
     [
-      'runs otherwise, nobody having declared one',
+      'runs only with non-default settings, without a spec',
       { kind: 'runs', imageOrigin: 'here', further },
       null,
       'warning: a node runs only in unprivileged mode → set in spec.local: {privileged: false, capAdd: [SYS_ADMIN, NET_ADMIN]}',
@@ -184,7 +184,7 @@ describe('the node that was tried', () => {
       `warning: ${image} is not on this engine, so no node was tested → docker pull ${image}, then skep doctor again`,
     ],
     [
-      'has none and it could not be pulled',
+      'has no image, and the pull fails',
       { kind: 'no-image', why: 'no route' },
       'demo',
       `trouble: ${image} is not on the Docker engine here and could not be pulled (no route) → make its registry reachable, or load the image: docker load -i FILE`,
@@ -193,7 +193,7 @@ describe('the node that was tried', () => {
     expect(said([checkTestNode(trial, aWanted({}, { cluster }))], 'node')).toEqual([line]);
   });
 
-  it('does not run', () => {
+  it('is reported when it does not run', () => {
     expect(checkTestNode({ kind: 'fails', why: 'no rights' }, aWanted())).toMatchObject({
       level: 'trouble',
       saw: 'the engine cannot run a node: no rights',
@@ -202,8 +202,8 @@ describe('the node that was tried', () => {
   });
 });
 
-describe('the host', () => {
-  it('says honestly what it cannot tell under another kernel', () => {
+describe('the host check', () => {
+  it('reports what it cannot determine when the engine runs on another kernel', () => {
     expect(onHost(null, 'modules')).toEqual([
       expect.stringMatching(/^warning: cannot check kernel modules, inotify limits or disk space/),
     ]);
@@ -230,7 +230,7 @@ describe('the host', () => {
         expect.stringMatching(/^warning: cannot determine .* ip_vs/),
       ],
     ],
-  ] as const)('whose modules are %s', (state, lines) => {
+  ] as const)('reports kernel modules that are %s', (state, lines) => {
     expect(onHost({ modules: { overlay: state, vxlan: state, ip_vs: state } }, 'modules')).toEqual(lines);
   });
 
@@ -262,18 +262,18 @@ describe('the host', () => {
     expect(onHost({ memoryAvailable: free * 1e9 }, 'memory', nodes)).toEqual([expect.stringMatching(`^${level}: `)]);
   });
 
-  it.each(['inotify', 'disk'] as const)('says when it cannot determine: %s', (what) => {
+  it.each(['inotify', 'disk'] as const)('reports when it cannot determine: %s', (what) => {
     expect(onHost({ [what]: null }, what)).toEqual([expect.stringMatching('^warning: cannot determine')]);
   });
 
-  it('counts the nodes of all documents together', () => {
+  it('sums the nodes of all specs', () => {
     const wanted = [aWanted({}, { nodes: 20 }), aWanted({}, { nodes: 20, cluster: 'other' })];
     const facts = anEngine({ host: aHost({ memoryAvailable: 2e9 }) });
     expect(said(checkHost(facts, wanted), 'memory')).toEqual([expect.stringMatching(/^trouble: .*40 nodes/)]);
   });
 });
 
-describe('addresses', () => {
+describe('the address check', () => {
   const judged = (wish: Partial<EngineFacts>, ...wanted: readonly LocalCluster[]): string[] =>
     said(checkAddresses(anEngine(wish), wanted), 'addresses');
   const routes = (...networks: readonly string[]) => ({
@@ -281,7 +281,7 @@ describe('addresses', () => {
   });
   const subnet = '172.30.7.0/24';
 
-  it("meet a network of this engine's", () => {
+  it('reports an overlap with a network of this engine', () => {
     const networks = [{ name: 'app', cluster: null, subnets: ['172.30.0.0/20'] }];
     expect(judged({ networks }, aWanted({ subnet }))).toEqual([
       expect.stringMatching(
@@ -290,35 +290,35 @@ describe('addresses', () => {
     ]);
   });
 
-  it('meet a route of the host', () => {
+  it('reports an overlap with a host route', () => {
     expect(judged(routes('172.30.7.128/25'), aWanted({ subnet }))[0]).toMatch(/^trouble: .*a host route via eth1/);
   });
 
-  it("meet another document's", () => {
+  it('reports an overlap with another spec', () => {
     const other = aWanted({ subnet: '172.30.0.0/16' }, { cluster: 'other' });
     expect(judged({}, aWanted({ subnet }), other)[0]).toMatch(/^trouble: .* overlaps with the subnet of other/);
   });
 
-  it('do not meet themselves: the network the cluster has already, and the bridge that carries it', () => {
+  it("ignores the cluster's own existing network and its bridge", () => {
     const networks = [{ name: 'skep-demo', cluster: 'demo', subnets: [subnet] }];
     expect(judged({ networks, ...routes(subnet) }, aWanted({ subnet }))).toEqual([expect.stringMatching('^ok: ')]);
     expect(judged({ networks }, aWanted({ subnet }, { cluster: 'other' }))[0]).toMatch(/^trouble: /);
   });
 
-  it('get no tick when the routes of the host are unknown', () => {
+  it('does not pass when the host routes are unknown', () => {
     for (const host of [null, aHost({ routes: null })])
       expect(judged({ host }, aWanted({ subnet }))).toEqual([
         expect.stringMatching(/^warning: .*routes are not known/),
       ]);
   });
 
-  it('of overlay networks warn', () => {
+  it('warns about an overlap with overlay networks', () => {
     expect(judged(routes('10.200.4.0/24'), aWanted())[0]).toMatch(
       /^warning: overlay networks are allocated from 10.200.0.0\/16, which overlaps/,
     );
   });
 
-  it('are found free by skep when no subnet is declared', () => {
+  it('reports that skep picks a free subnet when none is declared', () => {
     expect(judged(routes('172.30.0.0/16'), aWanted({ subnet: null }))).toEqual([expect.stringMatching('^ok: ')]);
   });
 });
@@ -332,12 +332,12 @@ describe('published ports', () => {
   it.each([
     ['a container', { published }, /^trouble: port 8080 is already used by the container web/],
     [
-      'a program',
+      'a process',
       { host: aHost({ listening: [{ address: '0.0.0.0', port: 8080 }] }) },
       /^trouble: port 8080 is already used by a process/,
     ],
-    ['a program on another address', { host: aHost({ listening: [{ address: '192.0.2.7', port: 8080 }] }) }, /^ok: /],
-    ['nobody, or a program that cannot be seen', { host: null }, /^warning: .*skep cannot determine/],
+    ['a process on another address', { host: aHost({ listening: [{ address: '192.0.2.7', port: 8080 }] }) }, /^ok: /],
+    ['nothing, or a process that skep cannot see', { host: null }, /^warning: .*skep cannot determine/],
     [
       "the cluster's own forwarder",
       {
@@ -347,23 +347,23 @@ describe('published ports', () => {
       /^ok: /,
     ],
     ["another cluster's forwarder", { published: [{ ...published[0], cluster: 'other' }] }, /^trouble: /],
-  ])('held by %s', (_, wish, line) => {
+  ])('are checked when held by %s', (_, wish, line) => {
     expect(judged(wish as Partial<EngineFacts>, aWanted({ publish }))).toEqual([expect.stringMatching(line)]);
   });
 
-  it('asked for by two documents', () => {
+  it('conflict when two specs request the same one', () => {
     expect(judged({}, aWanted({ publish }), aWanted({ publish: ['8080:81'] }, { cluster: 'other' }))).toEqual([
       expect.stringContaining('already used by the spec of other'),
       expect.stringContaining('already used by the spec of demo'),
     ]);
   });
 
-  it('are not spoken of when none is asked for', () => {
+  it('are not mentioned when none is requested', () => {
     expect(judged({ published }, aWanted())).toEqual([]);
   });
 });
 
-describe('what lies around skep', () => {
+describe('the check of binaries and directories', () => {
   const directory = (wish: Partial<DirectoryFacts>): DirectoryFacts => ({
     role: 'status',
     path: '/s',
@@ -377,7 +377,7 @@ describe('what lies around skep', () => {
       ({ check, level, saw }) => `${check} ${level}: ${saw}`,
     );
 
-  it('warns where a program is missing that only some commands need', () => {
+  it('warns about a missing binary that only some commands need', () => {
     expect(judged({})).toEqual(['docker-client ok: Docker 28', 'git ok: git 2']);
     expect(judged({ dockerClient: null, git: null })).toEqual([
       'docker-client warning: docker not found on the PATH',
@@ -394,7 +394,7 @@ describe('what lies around skep', () => {
     [null, 'trouble: docker not found on the PATH: no stack can be deployed'],
     ['Docker dev', 'warning: Docker dev: cannot determine whether this version can deploy stacks'],
     [{ failure: 'docker --version timed out' }, 'warning: not checked: docker --version timed out'],
-  ])('says whether docker client %s can deploy stacks', (dockerClient, said) => {
+  ])('reports whether docker client %s can deploy stacks', (dockerClient, said) => {
     expect(judged({ dockerClient }, true)[0]).toBe(`docker-client ${said}`);
   });
 

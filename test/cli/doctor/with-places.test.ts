@@ -17,7 +17,7 @@ const { swarm } = aCheckUp();
 const [, , restart] = finding.cures;
 
 describe('a command for one server', () => {
-  it('names the server where people have one', () => {
+  it('names the server when the user manages it', () => {
     expect(withCommandTargets(finding, swarm, () => null).cures).toEqual([
       { to: 'let them in, on w1', type: 'iptables -I INPUT' },
       { to: '', type: 'iptables -A INPUT' },
@@ -25,7 +25,7 @@ describe('a command for one server', () => {
     ]);
   });
 
-  it('is typed where skep runs for machines that skep made', () => {
+  it('runs on the controller host for machines that skep created', () => {
     expect(withCommandTargets(finding, swarm, (machine, command) => `docker exec ${machine} ${command}`).cures).toEqual(
       [
         { to: 'let them in', type: 'docker exec w1 iptables -I INPUT' },

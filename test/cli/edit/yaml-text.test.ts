@@ -58,7 +58,7 @@ describe('setting a value', () => {
       'test',
       ['-metadata: {name: shop, labels: {env: prod}} # flow', '+metadata: {name: shop, labels: {env: test}} # flow'],
     ],
-  ])('exchanges a scalar in place: %s %s', (name, path, value, expected) => {
+  ])('replaces a scalar in place: %s %s', (name, path, value, expected) => {
     expect(difference(FILE, change(name, path, value).text)).toEqual(expected);
   });
 
@@ -70,13 +70,13 @@ describe('setting a value', () => {
     ['zones:\n    - a\n    - b\n  x: 1', 'zones', [], 'zones: []\n  x: 1'],
     ['web: {count: 2}   # note', 'web.size', { a: 1 }, 'web: {count: 2, size: {a: 1}}   # note'],
     ['web: {}   # note', 'web.size', 1, 'web: {size: 1}   # note'],
-  ])('leaves comments and all other lines alone: %s', (before, path, value, after) => {
+  ])('preserves comments and all other lines: %s', (before, path, value, after) => {
     const around = (text: string) =>
       `metadata: {name: a}   # odd\nspec:   # note\n  ${text}\n  last:   yes # as it was\n`;
     expect(changeText(around(before), 'a', [{ path: `spec.${path}`, value }]).text).toBe(around(after));
   });
 
-  it('adds what is not there in the manner of the document, and leaves the others alone', () => {
+  it("adds missing keys in the document's style, and leaves other documents unchanged", () => {
     const { text } = change('shop', 'spec.rollout.drainTimeout', '5m');
     expect(difference(FILE, text)).toEqual(['+  rollout:', '+    drainTimeout: 5m']);
     expect(text.slice(text.indexOf('---'))).toBe(FILE.slice(FILE.indexOf('---')));
@@ -84,7 +84,7 @@ describe('setting a value', () => {
     expect(difference(FILE, lab.text)).toEqual(['+    workers:', '+        - name: web', '+          count: 2']);
   });
 
-  it('says what was there and what is now', () => {
+  it('reports the old and new values', () => {
     expect(change('shop', 'workers[0].count', 5).edits).toMatchObject([
       { path: 'spec.workers[0].count', before: 2, after: 5 },
     ]);
@@ -93,24 +93,24 @@ describe('setting a value', () => {
     ]);
   });
 
-  it('names the pools when there is no such pool', () => {
+  it('lists the pools when the given pool does not exist', () => {
     expect(() => change('shop', 'workers.wbe.count', 5)).toThrow('there is no wbe (available: web, db)');
   });
 
-  it('quotes what would be read as something else', () => {
+  it('quotes a string that would be parsed as another type', () => {
     expect(change('shop', 'spec.engine.version', '28.5').text).toContain('version: "28.5"');
     expect(
       changeText('metadata: {name: a}\nspec: {x: b}\n', 'a', [{ path: 'spec.x', value: 'yes: no' }]).text,
     ).toContain('x: "yes: no"');
   });
 
-  it('takes values as YAML and refuses another name', () => {
+  it('parses values as YAML, and refuses to change the cluster name', () => {
     expect(parseChanges([{ path: 'a', value: '["8080:80"]' }])).toEqual([{ path: 'a', value: ['8080:80'] }]);
     expect(() => parseChanges([{ path: 'metadata.name', value: 'b' }])).toThrow('the first argument of create');
   });
 });
 
-describe('a value that an anchor shares', () => {
+describe('a value shared through an anchor', () => {
   const SHARED = `metadata: {name: shop}
 spec:
   managers:
@@ -128,7 +128,7 @@ spec:
 `;
   const set = (path: string, value: unknown) => difference(SHARED, changeText(SHARED, 'shop', [{ path, value }]).text);
 
-  it('is exchanged behind its anchor, and written out where aliases stood for it', () => {
+  it('is replaced at its anchor, and its aliases are expanded to the old value', () => {
     expect(set('managers.count', 5)).toEqual([
       '-    count: &n 3    # odd',
       '-      count: *n   # as many',
@@ -141,33 +141,33 @@ spec:
     expect(edits).toMatchObject([{ before: 3, after: 1 }]);
   });
 
-  it('takes the place of an alias, or of what a merge key brought', () => {
+  it('is overridden where an alias or merge key supplied it', () => {
     expect(set('workers.mail.count', 1)).toEqual(['-      count: *n', '+      count: 1']);
     expect(set('workers.db.count', 1)).toEqual(['+      count: 1']);
   });
 
   it.each(['workers.web.count', 'workers.mail.nodeLabels.tier', 'workers.web.nodeLabels'])(
-    'is refused in a sentence where others would change with it: %s',
+    'is refused with an explanation when other values would change with it: %s',
     (path) => expect(() => set(path, path.endsWith('Labels') ? {} : 'x')).toThrow('expand the alias first'),
   );
 });
 
-describe('what is written anew', () => {
-  it('keeps the spaces before comments', () => {
+describe('rewriting a document', () => {
+  it('preserves the spaces before comments', () => {
     const text = 'metadata: {name: a}\nspec:\n  workers: [{name: web}]     # flow\n  paused: true   # why\n';
     const { text: now } = changeText(text, 'a', [{ path: 'workers', value: [{ name: 'db' }] }]);
     expect(now).toContain('paused: true   # why');
     expect(now).toContain('name: db');
   });
 
-  it('gives a key without a value what is set below it, and a single value nothing', () => {
+  it('adds nested keys under an empty key, but not under a scalar', () => {
     const text = 'metadata: {name: a}\nspec:\n  rollout:\n  paused: true\n';
     const set = (path: string) => changeText(text, 'a', [{ path, value: '5m' }]).text;
     expect(set('rollout.drainTimeout')).toContain('  rollout:\n    drainTimeout: 5m\n');
     expect(() => set('paused.x')).toThrow('its parent key has a scalar value');
   });
 
-  it('keeps the line ends of Windows', () => {
+  it('preserves CRLF line endings', () => {
     const windows = FILE.replaceAll('\n', '\r\n');
     for (const [path, value] of [
       ['managers.count', 3],
@@ -187,13 +187,13 @@ describe('removing a document', () => {
     return span ? removeDocument(text, spans, span) : 'not found';
   };
 
-  it('takes out only that one and keeps the comments of the rest', () => {
+  it('removes only that document, and preserves the comments of the others', () => {
     const [shop, lab, spare] = [FILE.indexOf('---'), FILE.lastIndexOf('---'), FILE.length];
     expect(without('lab')).toBe(FILE.slice(0, shop) + FILE.slice(lab, spare));
     expect(without('spare')).toBe(FILE.slice(0, lab));
   });
 
-  it('keeps what stands at the top for the whole file', () => {
+  it('preserves the file header', () => {
     expect(without('shop')).toBe(`# yaml-language-server: $schema=x.json\n${FILE.slice(FILE.indexOf('---'))}`);
     const licence = `# Licence\n\n# of a\nmetadata: {name: a}\n---\nmetadata: {name: b}\n`;
     expect(without('a', licence)).toBe('# Licence\n\n---\nmetadata: {name: b}\n');
@@ -201,7 +201,7 @@ describe('removing a document', () => {
     expect(without('a', windows)).toBe('# Licence\r\n\r\n---\r\nmetadata: {name: b}\r\n');
   });
 
-  it('leaves nothing of a file with one document', () => {
+  it('leaves nothing of a single-document file', () => {
     expect(without('a', '# a\nmetadata: {name: a}\n')).toBeNull();
   });
 });

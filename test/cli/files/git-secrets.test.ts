@@ -28,17 +28,20 @@ async function repository(files: Readonly<Record<string, string>>) {
 describe('git add -A', () => {
   const status = { 'status/demo.json': '{}', 'status/_lease.sqlite': '', 'status/_lease.sqlite-wal': '' };
 
-  it('takes status files, but neither the state directory nor the lease', async () => {
+  it('stages status files, but not the state directory or the lease', async () => {
     const { ignore, addAll } = await repository({ ...status, '.skep/web-token': 'x', '.skep/anything': '' });
     ignore('.skep');
     expect(addAll()).toEqual(['status/demo.json']);
   });
 
-  it.each(['.', 'ops'])("takes the operator's files when the state directory is %s, which has some", async (state) => {
-    const { ignore, addAll } = await repository({ [`${state}/notes.md`]: '', [`${state}/web-token`]: 'x' });
-    ignore(state);
-    expect(addAll()).toEqual([join(state, '.gitignore'), join(state, 'notes.md')]);
-  });
+  it.each(['.', 'ops'])(
+    "stages the operator's own files when the state directory is %s, which contains some",
+    async (state) => {
+      const { ignore, addAll } = await repository({ [`${state}/notes.md`]: '', [`${state}/web-token`]: 'x' });
+      ignore(state);
+      expect(addAll()).toEqual([join(state, '.gitignore'), join(state, 'notes.md')]);
+    },
+  );
 
   it("follows the operator's own .gitignore", async () => {
     const { dir, ignore } = await repository({ '.skep/.gitignore': 'mine\n' });
@@ -46,7 +49,7 @@ describe('git add -A', () => {
     expect(readFileSync(join(dir, '.skep/.gitignore'), 'utf8')).toBe('mine\n');
   });
 
-  it('does not take a request that was made before a controller ever ran', async () => {
+  it('does not stage a request that was queued before a controller ever ran', async () => {
     const { dir, run, addAll } = await repository({});
     await putStatus(dir, aStatus());
     expect(await run('pause', 'demo')).toBe(0);
@@ -105,7 +108,7 @@ secrets:
     ['encrypted with sops', 'clusters/stacks/shop/prod/db password', '{"data": "ENC[AES256_GCM,data:x]", "sops": {}}'],
     ['encrypted with git-crypt', 'clusters/stacks/shop/prod/db password', '\0GITCRYPT\0x'],
     ['only settings', 'clusters/stacks/shop/.env', 'STAGE=prod\nTAG=8f14e45f\nTLS_KEY=/certs/key.pem\nPASSWORD=\n'],
-  ])('does not warn when what git has is %s', async (_, file, staged) => {
+  ])('does not warn when the tracked file is %s', async (_, file, staged) => {
     const repo = await repository({ ...FILES, [file]: staged });
     repo.sh(`git add '${file}'`);
     await put(repo.dir, file, FILES[file as keyof typeof FILES]);

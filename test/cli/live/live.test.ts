@@ -20,8 +20,8 @@ const fleet = (...clusters: Fleet['clusters']): Fleet => ({
   unreadable: [],
 });
 
-describe('lines where there is no terminal', () => {
-  it('say each change once, without when it looks again', () => {
+describe('live output without a terminal', () => {
+  it('prints each change once, without the time of the next poll', () => {
     expect(describeChanges(null, fleet(creating(1)), false)).toEqual([
       'demo  Creating  1 of 2 nodes ready: waits for demo-web-b2b2; not ready since 14:00',
     ]);
@@ -29,14 +29,14 @@ describe('lines where there is no terminal', () => {
     expect(describeChanges(fleet(creating(1)), fleet(later), false)).toEqual([]);
   });
 
-  it('tell the steps of nodes when asked', () => {
+  it('prints node steps on request', () => {
     expect(describeChanges(fleet(creating(1)), fleet(creating(2)), true)).toEqual([
       'demo  node demo-web-b2b2  joining → ready',
       'demo  Creating  2 of 2 nodes ready: waits for demo-web-b2b2; not ready since 14:00',
     ]);
   });
 
-  it('mark simulated clusters and say when one is gone', () => {
+  it('marks simulated clusters, and reports when a cluster is gone', () => {
     const simulated = aStatus('demo', { provider: 'simulated', simulated: true });
     expect(describeChanges(null, fleet(simulated), false)).toEqual([
       'demo (simulated)  Ready  3 of 3 nodes ready: everything is as declared.',
@@ -44,7 +44,7 @@ describe('lines where there is no terminal', () => {
     expect(describeChanges(fleet(simulated), fleet(), false)).toEqual(['demo  status file removed']);
   });
 
-  it('are written with the time as files change', async () => {
+  it('prints timestamped lines as status files change', async () => {
     const { dir, clock, stop, stdout } = await createBench();
     await putController(dir);
     await putStatus(dir, creating(1));
@@ -58,8 +58,8 @@ describe('lines where there is no terminal', () => {
   });
 });
 
-describe('the picture on a terminal', () => {
-  it('is drawn over itself, and not at all when nothing changed', () => {
+describe('live output on a terminal', () => {
+  it('is redrawn in place, and only when something changed', () => {
     const output = createOutput({ columns: 80, rows: 10 });
     const picture = createRedraw(output);
     picture.draw(['a', 'b']);
@@ -69,13 +69,13 @@ describe('the picture on a terminal', () => {
     expect(output.text()).toBe('\x1b[?25la\x1b[K\nb\x1b[K\n\x1b[J\x1b[2Ac\x1b[K\n\x1b[J\x1b[?25h');
   });
 
-  it('is cut to the window', () => {
+  it('is clipped to the window', () => {
     const output = createOutput({ columns: 80, rows: 4 });
     createRedraw(output).draw(['a', 'b', 'c', 'd', 'e']);
     expect(output.text()).toBe('\x1b[?25la\x1b[K\nb\x1b[K\n… 3 more lines (skep status)\x1b[K\n\x1b[J');
   });
 
-  it('gives the cursor back at the end', async () => {
+  it('restores the cursor on exit', async () => {
     const { dir, clock, stop } = await createBench();
     const stdout = createOutput({ columns: 80, rows: 20 });
     const live = drawLive({

@@ -9,7 +9,7 @@ import { put } from '../support/status-builder.ts';
 
 const CHANGE = 'image web:2 → web:3, replicas 2 → 5, variable LEVEL';
 
-it('a plan, its comment and the history name the fields that change, and no value of a variable', async () => {
+it('a plan, its comment and the history name the changed fields, but never the value of a variable', async () => {
   const bench = await createBench();
   // Simulated clusters do without a docker client.
   vi.stubEnv('PATH', bench.dir);

@@ -24,18 +24,18 @@ const forecast = (...batches: ForecastStep[][]): Forecast => ({
 const shown = (...batches: ForecastStep[][]) =>
   shownForecast(forecast(...batches)).batches.map((batch) => batch.map(({ kind, note }) => [kind, note.waitMs]));
 
-it('a note is not shown, the wait before it is', () => {
+it('the forecast hides bookkeeping steps, but shows the wait before them', () => {
   expect(shown([noted(3_000)], [noted(2_000), made(2_000)], [made()])).toEqual([
     [['destroy-carriers', 5_000]],
     [['destroy-carriers', 0]],
   ]);
 });
 
-it('what else the record is written for is shown', () => {
+it('the forecast shows other writes to the record', () => {
   expect(shown([noted(0, 'its document was accepted')])).toEqual([[['write-record', 0]]]);
 });
 
-it('where only notes are left, nothing is pending', () => {
+it('nothing is pending when only bookkeeping steps remain', () => {
   const planned = { forecast: forecast([noted()]) } as unknown as Planned;
   expect(isPending(planned)).toBe(false);
   expect(isPending({ ...planned, forecast: forecast([noted()], [made()]) })).toBe(true);

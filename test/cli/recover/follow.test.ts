@@ -9,7 +9,7 @@ import type { Intent } from '../../../src/model/record.ts';
 import { anInfrastructure, aRecord } from '../../support/planner/builders.ts';
 import { createBench } from '../support/cli-context.ts';
 
-it('an intent that moves onto the record while one looks is not over', async () => {
+it('an intent that moves from the inbox to the record during a poll is not treated as finished', async () => {
   const bench = await createBench();
   const state = join(bench.dir, '.skep');
   const cluster = 'demo' as ClusterName;

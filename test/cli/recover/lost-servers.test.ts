@@ -30,12 +30,12 @@ const seen = {
 };
 const propose = (...gone: readonly string[]) => proposeSurvivor(seen, undefined, false, gone);
 
-it('nobody goes on without servers that may come back, and the refusal names them', () => {
+it('recovery is refused while servers may come back, and the error names them', () => {
   expect(propose()).toMatchObject({ refusal: expect.stringContaining('m2 does not answer'), ifLost: ['m2', 'm3'] });
   expect(propose('m2')).toMatchObject({ refusal: expect.stringContaining('m3 does not answer'), ifLost: ['m2', 'm3'] });
 });
 
-it('the operator says which are lost; nothing is said to be removed from them', () => {
+it('the operator declares which servers are lost, and the plan does not claim to remove anything from them', () => {
   const proposal = propose('m2', 'm3');
   expect(proposal).toMatchObject({ recovery: { how: 'survivor', survivor: 'm1', removes: ['m2', 'm3'] } });
   const steps = 'steps' in proposal && proposal.steps.join();
@@ -44,7 +44,7 @@ it('the operator says which are lost; nothing is said to be removed from them', 
   expect(steps).toContain('the tasks on it restart');
 });
 
-it('one that answers is not lost, nor is one that is no manager', () => {
+it('a reachable server or a worker cannot be declared lost', () => {
   expect(propose('w1')).toMatchObject({
     refusal: expect.stringContaining('w1 is not one of the other managers of demo'),
   });
@@ -54,7 +54,7 @@ it('one that answers is not lost, nor is one that is no manager', () => {
   });
 });
 
-it('when the one that went on alone is lost too, the swarm goes on with one that was given up before and is back', () => {
+it('when the survivor is lost too, recovery uses a server that was declared lost earlier and is back', () => {
   const machines = view.machines.flatMap((m) => {
     if (m.id === 'm2' || m.id === 'm3') return [];
     return m.id === 'm1' ? { ...m, engine: null, silence: OFF } : m;
@@ -77,7 +77,7 @@ it('when the one that went on alone is lost too, the swarm goes on with one that
   });
 });
 
-it('a swarm that was given up whole is not said to have never been there', () => {
+it('a swarm whose managers were all declared lost is not reported as never having existed', () => {
   const ids = ['m1', 'm2', 'm3'].map((id) => id as MachineId);
   const record = {
     ...{ ...seen.record, swarmId: null, givenUp: [swarm.id] },
@@ -97,7 +97,7 @@ it('a swarm that was given up whole is not said to have never been there', () =>
   expect(said({ ...given, record: { ...seen.record, swarmId: null } })).toContain('the cluster never had a swarm');
 });
 
-it('nobody is told to remove a server whose disk holds the swarm', () => {
+it('recovery never advises removing a server whose disk holds the swarm state', () => {
   const asleep = { version: '28.5.2', swarm: 'inactive', nodeId: null, isManager: false, error: null } as const;
   const machines = seen.infrastructure.machines.map((m) =>
     m.id === 'm1' ? { ...m, engine: { ...asleep, holdsSwarm: true as const } } : m,
@@ -107,14 +107,14 @@ it('nobody is told to remove a server whose disk holds the swarm', () => {
   expect(refusal).not.toContain('remove its machine');
 });
 
-it('elsewhere machines are removed instead', () => {
+it('with other providers, recovery advises removing the machines instead', () => {
   const { record, machines } = aSituation({ managers: 3 }, { managers: 3 });
   const infrastructure = { ...view, machines: machines.map((m, i) => (i === 0 ? m : { ...m, engine: null })) };
   const proposal = proposeSurvivor({ record, infrastructure, swarm: silent.swarm }, undefined, false, ['m2']);
   expect(proposal).toMatchObject({ refusal: expect.stringContaining('--lost applies only to your own servers') });
 });
 
-describe('a server whose silence is no sign of a loss', () => {
+describe('an unreachable server that may not be lost', () => {
   /** m2 is off, and ssh tells this of m3. */
   const with3 = (silence: UnreachableCause | undefined, detail: string | null = null) => ({
     ...seen,
@@ -136,7 +136,7 @@ describe('a server whose silence is no sign of a loss', () => {
     [{ kind: 'docker-silent' }, 'start Docker on m3'],
     [{ kind: 'ssh-not-started' }, 'fix the ssh error for m3'],
     [undefined, 'restart m3'],
-  ])('%j: nobody is told to give it up', (silence, cure) => {
+  ])('is never suggested to be declared lost: %j', (silence, cure) => {
     const proposal = proposeSurvivor(with3(silence), undefined, false);
     expect(proposal).toMatchObject({ refusal: expect.stringContaining(cure) });
     expect(proposal).not.toHaveProperty('ifLost');
@@ -151,13 +151,13 @@ describe('a server whose silence is no sign of a loss', () => {
     ['ssh-not-started', null],
     ['unclear', null],
     ['no-answer', []],
-  ])('%s, given up all the same: it is confirmed by name, or refused', (kind, doubts) => {
+  ])('needs confirmation by name, or is refused, when declared lost anyway: %s', (kind, doubts) => {
     const proposal = proposeSurvivor(with3({ kind }), undefined, false, ['m2', 'm3']);
     if (doubts === null) expect(proposal).toMatchObject({ refusal: expect.stringContaining('power it off') });
     else expect('doubts' in proposal && proposal.doubts.map(({ machine }) => machine)).toEqual(doubts);
   });
 
-  it('and like all the others: the refusal says why none answers, and what to do, before it speaks of a loss', () => {
+  it('is diagnosed before any mention of a loss when all servers are unreachable for the same reason', () => {
     const machines = view.machines.map((m) =>
       m.id.startsWith('m') ? { ...m, engine: null, silence: { kind: 'login-refused' } as const } : m,
     );
@@ -169,7 +169,7 @@ describe('a server whose silence is no sign of a loss', () => {
     });
   });
 
-  it('is confirmed by its own name, and a yes is none; scripts have agreed in advance', async () => {
+  it('is confirmed by typing its name rather than yes, or in advance by a script', async () => {
     const doubts = [{ machine: 'm3' as MachineId, why: 'skep cannot log in to m3 (Permission denied)' }];
     const answering = async (answer: string | null) => createBench({ ask: async () => answer });
     for (const no of ['yes', '', null]) {

@@ -4,7 +4,7 @@ import type { ProviderKind } from '../../../src/model/ids.ts';
 import { silent } from '../../support/planner/guard-rows.ts';
 import { aSituation, seen } from '../../support/planner/worlds.ts';
 
-it('who restores a backup into an older Docker than it is from hears it, with a cure', () => {
+it('restoring a backup onto an older Docker version prints a warning with a remediation', () => {
   const at = aSituation({ managers: 1 }, { managers: 1 });
   const { record, infrastructure, swarm } = seen(at, silent);
   if (!record.ok || record.value === null || !infrastructure.ok) throw new Error('not seen');

@@ -4,7 +4,7 @@ import type { ProviderKind } from '../../../src/model/ids.ts';
 import { silent } from '../../support/planner/guard-rows.ts';
 import { aSituation, seen } from '../../support/planner/worlds.ts';
 
-it('a survivor is a manager of its own pool where one answers, not a worker that somebody promoted', () => {
+it('a reachable member of the manager pool is preferred as the survivor over a manually promoted worker', () => {
   const at = aSituation({ managers: 1, a: 1 }, { managers: 3, workers: { a: 1 } });
   const machines = at.machines.map((m) => ({ ...m, engine: m.engine && { ...m.engine, isManager: true } }));
   const { record, infrastructure } = seen({ ...at, machines: machines.toReversed() }, silent);
@@ -31,7 +31,7 @@ describe('a survivor with autolock', () => {
     return 'refusal' in proposal ? proposal.refusal : null;
   };
 
-  it('needs its unlock key, and on AWS, where that is of no use, the others', () => {
+  it('needs its unlock key, or the other managers on AWS, where the key cannot be used', () => {
     expect(refusal('local')).toContain('--unlock-key-file FILE');
     expect(refusal('aws')).toMatch(/^autolock is on, .* the swarm recovers only when a quorum of managers returns/);
     expect(refusal('aws')).not.toContain('--unlock-key-file');

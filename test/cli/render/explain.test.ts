@@ -15,14 +15,14 @@ const broken = aStatus('demo', {
   history: [{ at, change: 'created', durationMs: 4_000, result: 'AsDeclared' }],
 });
 
-it('a cure is said once, and what went well without a code', () => {
+it('skep explain prints each remediation once, and omits the reason codes of normal events', () => {
   const text = explainText(broken, { now: Date.parse(at) + 5_000, alive: true }, 200, noPaint).join('\n');
   expect(text.match(/\* correct the file/g)).toHaveLength(1);
   expect(text).toContain('  * 5s ago: created');
   expect(text).not.toContain('AsDeclared');
 });
 
-it('a stack that is not well has its cure, and not everything is as declared', () => {
+it('skep explain shows the remediation for an unhealthy stack, and does not report that everything is as declared', () => {
   const stack = { name: 'hand', running: 0, declared: 1, hash: null, commit: null, since: at };
   const stacks = [
     { ...stack, state: 'Held' as const, because: 'others deployed it', change: 'a1b2' },
@@ -37,6 +37,6 @@ it('a stack that is not well has its cure, and not everything is as declared', (
   expect(text).toContain('  * retry stack shop: skep retry demo');
 });
 
-it('the tree does not repeat as stalled what it says first', () => {
+it('the status tree does not repeat its first line as a Stalled condition', () => {
   expect(JSON.stringify(clusterBranch(broken, Date.parse(at)))).not.toContain('stalled');
 });

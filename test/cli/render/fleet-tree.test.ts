@@ -46,8 +46,8 @@ const troubled = () =>
     ],
   });
 
-describe('the tree', () => {
-  it('shows what comes next, without the notes that skep makes for itself', () => {
+describe('the status tree', () => {
+  it('shows the next steps, without bookkeeping steps', () => {
     const note = { kind: 'write-record', what: 'write the record', why: OBSERVATION_ONLY_REASON };
     const made = { kind: 'grow-pool', what: 'make 1 machine in web: a', why: 'web: 2 declared, 1 there' };
     const planned = (...nextBatch: { kind: string; what: string; why: string }[]) =>
@@ -57,7 +57,7 @@ describe('the tree', () => {
     expect(planned(note)).not.toContain('next');
   });
 
-  it('opens a ready cluster that has a notice, with what prevents the trouble', () => {
+  it('expands a ready cluster that has a notice, and shows the remediation', () => {
     const notices = [{ kind: 'DiskLow', what: 'little is left', cure: 'make room' }] as const;
     const text = draw(fleetOf([aStatus('a', { notices: [...notices] }), aStatus('b')]), 80);
     expect(text).toContain('! little is left\n');
@@ -65,7 +65,7 @@ describe('the tree', () => {
     expect(text).not.toContain('b-web-a1a1');
   });
 
-  it('says of a cluster that is well what skep did last and what comes next', () => {
+  it('shows the last and next actions for a healthy cluster', () => {
     const at = (ms: number) => new Date(NOW + ms).toISOString();
     const cared = {
       done: [{ at: at(-7_200_000), what: 'restarted m2', why: 'its kernel waits for a restart', others: 2 }],
@@ -85,7 +85,7 @@ describe('the tree', () => {
     expect(draw(fleetOf([aStatus('shop', { ...cared, phase: 'Degraded' })]), 120)).not.toContain('last:');
   });
 
-  it('puts trouble first and folds nodes that look alike, at 80 columns', () => {
+  it('puts problems first and collapses similar nodes, at 80 columns', () => {
     expect(
       draw(fleetOf([aStatus('demo', { provider: 'simulated', simulated: true }), troubled()]), 80),
     ).toMatchInlineSnapshot(`
@@ -105,7 +105,7 @@ describe('the tree', () => {
     `);
   });
 
-  it('says what a cluster costs, if that is known', () => {
+  it('shows the cost of a cluster, if known', () => {
     const cost = { perMonth: 38.675, currency: 'EUR' };
     expect(draw(fleetOf([aStatus('prod', { provider: 'cloud', cost })]), 80, true)).toMatch(
       /cloud {2}38\.\d\d EUR a month/,
@@ -113,7 +113,7 @@ describe('the tree', () => {
     expect(draw(fleetOf([aStatus('prod', { provider: 'cloud' })]), 80, true)).not.toContain('a month');
   });
 
-  it('uses the room of 200 columns', () => {
+  it('uses the full width at 200 columns', () => {
     expect(draw(fleetOf([troubled()]), 200)).toMatchInlineSnapshot(`
       "! edge  Held  3 of 4 nodes ready  local
       ├─ ! held: remove edge-web-a1a1  LocalDataHeld, for 3m20s
@@ -130,7 +130,7 @@ describe('the tree', () => {
     `);
   });
 
-  it('never draws past the width, and colour does not change what is drawn', () => {
+  it('never exceeds the width, and has the same text with and without color', () => {
     for (const width of [40, 80, 200]) {
       const branches = fleetTree(fleetOf([troubled(), aStatus()]), { now: NOW, all: true });
       const lines = drawTree(branches, width, noPaint);
@@ -141,7 +141,7 @@ describe('the tree', () => {
     }
   });
 
-  it('folds many ready clusters into one line, simulated ones apart', () => {
+  it('collapses many ready clusters into one line, with simulated ones listed separately', () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f'];
     const real = names.map((name) => aStatus(name));
     const simulated = names.map((name) => aStatus(`sim-${name}`, { provider: 'simulated', simulated: true }));
@@ -151,7 +151,7 @@ describe('the tree', () => {
     `);
   });
 
-  it('shows progress for a node on its way', () => {
+  it('shows progress for a node in transition', () => {
     const file = aStatus('demo', {
       phase: 'Creating',
       because: 'join demo-web-a1a1 as a worker.',
@@ -167,14 +167,14 @@ describe('the tree', () => {
     `);
   });
 
-  it('shows none for a node that an operator drained', () => {
+  it('shows no progress for a node that an operator drained', () => {
     const nodes = [aNode('a', { state: 'drained', aside: true }), aNode('b', { state: 'drained' })];
     const drawn = draw(fleetOf([aStatus('demo', { phase: 'Updating', nodes })]), 80);
     expect(drawn).toContain('‖ 1 node drained: a');
     expect(drawn).toContain('◐ ▰▰▱▱ 1 node drained: b');
   });
 
-  it('says when no controller is running, what is wrong with files, and which deletions are held', () => {
+  it('reports a stopped controller, invalid files and held deletions', () => {
     const fleet: Fleet = {
       clusters: [],
       unreadable: ['x.json: no JSON'],
@@ -202,7 +202,7 @@ describe('the tree', () => {
     `);
   });
 
-  it('says a mistake in a file once', () => {
+  it('reports a validation error once', () => {
     const complaints = ['a.yaml:3:5: unknown key "cuont"'];
     const why = `its file has errors (1), first at ${complaints[0]}`;
     const hold = { reason: 'SpecInvalid', what: 'apply it', why, release: 'correct it', since: '' } as const;
@@ -214,14 +214,14 @@ describe('the tree', () => {
     expect(draw(fleet, 200).match(/cuont/g)).toHaveLength(1);
   });
 
-  it('says from when nodes are that it cannot see now', () => {
+  it('shows when unobservable nodes were last seen', () => {
     const staleSince = new Date(NOW - 120_000).toISOString();
     expect(draw(fleetOf([aStatus('a', { phase: 'Degraded', staleSince })]), 200)).toContain(
       formatUtcTime(NOW - 120_000),
     );
   });
 
-  it('begins with a cluster that will be deleted, whatever else is wrong', () => {
+  it('lists a cluster with a pending deletion before any other problem', () => {
     const message = 'this cluster will be deleted at 10:03:20 UTC unless its file comes back';
     const at = new Date(NOW).toISOString();
     const missing = {
@@ -249,7 +249,7 @@ describe('the tree', () => {
     expect(text.match(/demo {2}Deleting/g)).toHaveLength(1);
   });
 
-  it('does not let texts from outside steer the terminal', () => {
+  it('escapes terminal control sequences in external text', () => {
     const file = aStatus('demo', { because: '\u001b[2J\u001b]0;owned\u0007 done\u202e' });
     const text = draw(fleetOf([file]), 200, true);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must not be there

@@ -43,7 +43,7 @@ function planned(batches: Forecast['batches'], estimate: Partial<ForecastEstimat
 const text = (plan: Planned, width = 80): string[] => [...planText([plan], width, noPaint)];
 const SERVICES = ['shop', 'api', 'search', 'mail', 'cart', 'pay'];
 
-it('names of many waits the first few', () => {
+it('a forecast lists only the first few of many waits', () => {
   const meanwhile = Array.from({ length: 17 }, (_, i) => `waits: node ${i}`);
   const many = { ...planned([]), forecast: { ...planned([]).forecast, meanwhile } };
   for (const lines of [planText([many], 80, noPaint), planMarkdown([many])]) {
@@ -52,7 +52,7 @@ it('names of many waits the first few', () => {
   }
 });
 
-it('a plan without steps calls nothing declared that is waited for or was changed by hand', () => {
+it('a plan without steps does not report that everything is as declared during a wait or after a manual change', () => {
   const plan = planned([]);
   const drained = {
     ...plan,
@@ -64,8 +64,8 @@ it('a plan without steps calls nothing declared that is waited for or was change
   expect(planMarkdown([drained])).toContain('* `node demo-web-x1y2: availability is drain by hand`');
 });
 
-describe('what a step costs', () => {
-  it('stands under its batch, in one line, with what matters of it', () => {
+describe('the impact of a step', () => {
+  it('is shown on one line under its batch', () => {
     const forecast = [[drain({ waitMs: 30_000, takesMs: 12_300, blinks: ['shop'] })], [promote], [drain({})]];
     expect(text(planned(forecast)).slice(2, -5)).toEqual([
       '  Forecast, 3 batches:',
@@ -77,26 +77,26 @@ describe('what a step costs', () => {
     ]);
   });
 
-  it('is summed up beneath, with the time without tolerance', () => {
+  it('is totaled at the end, with the time spent without fault tolerance', () => {
     const lines = text(planned([[promote]], { withoutToleranceMs: 64_000 }));
     expect(lines).toContain('  about 2m41s in total, estimated from earlier steps in this cluster');
     expect(lines).toContain('  1m4s of that without fault tolerance: if a manager fails then, quorum is lost');
   });
 
-  it('is said to be more when the forecast is cut, and to be a guess when nothing was seen', () => {
+  it('is marked as a lower bound when the forecast is truncated, and as an estimate without history', () => {
     const lines = text(planned([[promote]], { basis: 'defaults' }, true));
     expect(lines).toContain('  Forecast, 1 batch and more:');
     expect(lines).toContain('  more than 2m41s in total, estimated from defaults: no earlier steps are known');
   });
 
-  it.each([40, 80, 200])('fits into %i columns, however many services blink', (width) => {
+  it.each([40, 80, 200])('fits in %i columns, however many services have brief outages', (width) => {
     const lines = text(planned([[drain({ waitMs: 5_400_000, takesMs: 12_000, blinks: SERVICES })]]), width);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(width);
     const all = lines.map((line) => line.trim()).join(' ');
     expect(all).toContain('→ after 1h30m, takes about 12s, shop, api, search, mail and 2 more blink');
   });
 
-  it('is summed up by explain, which goes by the status file', () => {
+  it('is summarized by skep explain from the status file', () => {
     const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: '1 managers declared, 1 there' };
     const estimate = { ...ESTIMATE, withoutToleranceMs: 2_000, isCut: false };
     const note = { kind: 'write-record', what: 'write the record', why: OBSERVATION_ONLY_REASON };
@@ -109,7 +109,7 @@ describe('what a step costs', () => {
     expect(lines).toContain('  * 2s of that without fault tolerance: if a manager fails then, quorum is lost');
   });
 
-  it('is code in markdown, so that the name of a service is no markup', () => {
+  it('is formatted as code in Markdown, so that a service name is not parsed as markup', () => {
     const plan = planned([[drain({ blinks: ['<b>`'] })]], { withoutToleranceMs: 2_000 });
     const lines = planMarkdown([plan]);
     expect(lines).toContain('   → `` <b>` blinks ``  ');
@@ -121,7 +121,7 @@ describe('what a step costs', () => {
     [60, 80, 'the steps are omitted', '`web-59`', 'Forecast: 80 batches'],
     [500, 1, 'each cluster has one line', '* `web-499`', ': 0 to create, 1 to change'],
     [2_000, 1, 'only cluster names are listed', '`web-0`, `web-1`', '`web-1999`'],
-  ])('fits into a comment: %s clusters with %s batches, %s', (clusters, batches, ...said) => {
+  ])('fits in a pull request comment: %s clusters with %s batches, %s', (clusters, batches, ...said) => {
     const forecast = Array.from({ length: batches }, (_, i) => [drain({ blinks: [`service-${i}`] })]);
     const plans = Array.from({ length: clusters }, (_, i) => ({ ...planned(forecast), name: `web-${i}` }));
     const text = planMarkdown(plans).join('\n');
@@ -137,19 +137,19 @@ describe('a time', () => {
     [0, '2026-11-21 23:02:11 UTC', '23:02:11Z'],
     [60, '2026-11-22 00:02:11 UTC+01:00', '00:02:11+01:00'],
     [-210, '2026-11-21 19:32:11 UTC-03:30', '19:32:11-03:30'],
-  ])('%s minutes east of Greenwich names its zone', (minutesEast, text, short) => {
+  ])('includes its time zone at a UTC offset of %s minutes', (minutesEast, text, short) => {
     expect(dayAndTime(at, minutesEast)).toBe(text);
     expect(timeOfDay(at, minutesEast)).toBe(short);
   });
 
-  it('leads to no whole plan where something could not be read', () => {
+  it('is replaced by a truncated list of errors in Markdown when files are invalid', () => {
     const complaints = Array.from({ length: 30 }, (_, i) => `a.yaml:${i}:1: bad`);
     const text = planMarkdown([{ ...planned([]) }], complaints).join('\n');
     expect(text).toContain('* `a.yaml:0:1: bad`');
     expect(text).toContain('* and 10 more');
   });
 
-  it('is in UTC in markdown, wherever the pipeline runs', () => {
+  it('is in UTC in Markdown, wherever the pipeline runs', () => {
     vi.stubEnv('TZ', 'Asia/Tokyo');
     onTestFinished(() => void vi.unstubAllEnvs());
     expect(dayAndTime(at)).toBe('2026-11-22 08:02:11 UTC+09:00');

@@ -44,8 +44,8 @@ const ask = (path: string, text: string): Promise<string> =>
     socket.on('close', () => resolve(heard));
   });
 
-describe('the socket to a cluster', () => {
-  it('is reachable by its owner only, and gone after close', async () => {
+describe('the proxy socket for a cluster', () => {
+  it('is accessible only to its owner, and is removed on close', async () => {
     const { dir, stop } = await createBench();
     const socket = await openManagerSocket(await shouting(dir), stop.signal);
     expect((await stat(socket.path)).mode & 0o777).toBe(0o600);
@@ -55,7 +55,7 @@ describe('the socket to a cluster', () => {
     await expect(stat(dirname(socket.path))).rejects.toThrow('ENOENT');
   });
 
-  it('carries both ways, past the caller having said all, however much it is', async () => {
+  it('forwards any amount of data in both directions, even after the client half-closes', async () => {
     const { dir, stop } = await createBench();
     const socket = await openManagerSocket(await shouting(dir), stop.signal);
     const much = 'abc'.repeat(500_000);
@@ -66,7 +66,7 @@ describe('the socket to a cluster', () => {
     await socket.close();
   });
 
-  it('dials for every connection anew, so that it fails over', async () => {
+  it('dials again for every connection, so that it fails over', async () => {
     const { dir, stop } = await createBench();
     const managers = [await shouting(dir, '1'), await shouting(dir, '2')];
     let dialled = 0;
@@ -78,7 +78,7 @@ describe('the socket to a cluster', () => {
     await socket.close();
   });
 
-  it('tells the docker client why when no manager answers', async () => {
+  it('returns the reason to the docker client when no manager is reachable', async () => {
     const { stop } = await createBench();
     const socket = await openManagerSocket(
       async () => fail({ kind: 'unreachable', what: 'demo', detail: 'all down' }),
@@ -138,7 +138,7 @@ describe('skep docker', () => {
     expect(await bench.calls()).toMatch(/^run img df -h host=.*\nnode ls host=.*\n$/);
   });
 
-  it('refuses a simulated cluster and one that nobody knows', async () => {
+  it('refuses a simulated or unknown cluster', async () => {
     const bench = await benchWithDocker(nobody);
     await putStatus(bench.dir, aStatus('sim', { provider: 'simulated', simulated: true }));
     expect(await bench.run('docker', 'sim', '--', 'ps')).toBe(1);
@@ -146,7 +146,7 @@ describe('skep docker', () => {
     expect(bench.stderr.text()).toContain('sim is simulated: there is no engine to connect to.');
   });
 
-  it('says when there is no docker client', async () => {
+  it('reports a missing docker client', async () => {
     const bench = await benchWithDocker(nobody);
     Object.assign(bench.context, { env: { PATH: bench.dir } });
     expect(await bench.run('docker', 'demo', '--', 'ps')).toBe(1);
@@ -159,7 +159,7 @@ describe('skep connect', () => {
   const isOpen = (bench: { stderr: { text(): string } }) =>
     expect.poll(() => bench.stderr.text()).toContain('Open until');
 
-  it('makes a context and takes it away at the end, replacing what an earlier one left', async () => {
+  it('creates a Docker context, replacing a leftover one, and removes it on exit', async () => {
     const bench = await benchWithDocker(nobody);
     const left =
       '[{"Metadata":{"Description":"Made by skep connect; gone when it ends"},"Endpoints":{"docker":{"Host":"unix:///gone.sock"}}}]';
@@ -176,7 +176,7 @@ describe('skep connect', () => {
     await expect(stat(socket)).rejects.toThrow('ENOENT');
   });
 
-  it('ends by itself with its cluster, and takes the context along', async () => {
+  it('exits and removes the context when its cluster is deleted', async () => {
     const bench = await benchWithDocker(nobody);
     const running = bench.run('connect', 'demo');
     await isOpen(bench);
@@ -186,7 +186,7 @@ describe('skep connect', () => {
     expect(await readdir(bench.dir)).not.toContain('skep-demo');
   });
 
-  it("leaves alone a context that is somebody else's, and one that is in use", async () => {
+  it('does not change a context that skep did not create, or that is in use', async () => {
     const bench = await benchWithDocker(nobody);
     await writeFile(join(bench.dir, 'skep-demo'), '[{"Metadata":{"Description":"mine"},"Endpoints":{}}]');
     expect(await bench.run('connect', 'demo')).toBe(1);

@@ -7,7 +7,7 @@ const PRINT = 'for task; do :; done; printf "one\\ntwo of $task"; echo warning >
 const exited = (name: string, created: number) => ({ name, state: 'exited', created }) as const;
 
 describe('skep logs', () => {
-  it('shows every replica in the order of the slots, with task and node before each line', async () => {
+  it('shows every replica in slot order, and prefixes each line with its task and node', async () => {
     const w1 = [{ name: 'shop_web.10.abcdefghijklmnopqrstuvwxy' }, { name: 'shop_web.1.a' }];
     const bench = await aCluster({ w1, w2: [exited('shop_web.2.b', 1)] }, ['w1']);
     await bench.clientRuns(PRINT);
@@ -54,7 +54,7 @@ describe('skep logs', () => {
     expect(never.stderr.text()).toContain('shop_web has no running or exited task.');
   });
 
-  it('reads from a node that the swarm calls down, unless its task has a successor', async () => {
+  it('reads from a node that the swarm reports as down, unless its task has been replaced', async () => {
     const alone = await aCluster({ w1: [{ name: 'shop_web.1.old' }], w2: [] }, ['w1'], ['w1']);
     await alone.run('logs', 'demo', 'shop_web');
     expect(await alone.calls()).toBe('logs shop_web.1.old\n');

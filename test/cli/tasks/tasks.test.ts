@@ -15,14 +15,14 @@ import { aNode, aStatus } from '../support/status-builder.ts';
 import { aCluster } from './a-cluster.ts';
 
 describe('skep exec', () => {
-  it("runs docker's own exec at the node that has the task, and exits with its code", async () => {
+  it("runs docker exec on the task's node, and exits with its code", async () => {
     const bench = await aCluster({ m1: [], w1: [], w2: [{ name: 'shop_web.1.abc' }] }, ['w2']);
     expect(await bench.run('exec', '-u', 'root', '-e', 'A=1', '-e', 'B', 'demo', 'shop_web', '--', 'ls', '-l')).toBe(7);
     expect(await bench.calls()).toBe('exec --interactive --env=A=1 --env=B --user=root shop_web.1.abc ls -l\n');
     expect(new Set(bench.reached)).toEqual(new Set(['w2']));
   });
 
-  it('is taken as the web page prints it, and so is skep logs', async () => {
+  it('runs exactly as printed in the web UI, as does skep logs', async () => {
     const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] }, ['w1']);
     const nodes = [aNode('w1', { services: { shop_web: 1 } })];
     const file = aStatus('demo', { nodes, services: [{ name: 'shop_web', running: 1, declared: 1 }] });
@@ -33,7 +33,7 @@ describe('skep exec', () => {
     expect(await bench.calls()).toMatch(/^exec .*shop_web\.1\.abc sh\nlogs .*shop_web\.1\.abc\n$/);
   });
 
-  it('gives a terminal where a person types, unless told how', async () => {
+  it('allocates a TTY in an interactive session, unless flags override that', async () => {
     const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
     Object.assign(bench.context, { isTyped: true, stdout: { ...bench.stdout, isTTY: true } });
     for (const how of [[], ['-i'], ['-d'], ['-it']]) await bench.run('exec', ...how, 'demo', 'shop_web', '--', 'sh');
@@ -41,7 +41,7 @@ describe('skep exec', () => {
     expect(await bench.calls()).toBe(flags.map((each) => `exec ${each} shop_web.1.abc sh\n`).join(''));
   });
 
-  it('finds a task that has moved since the last look, by its number too', async () => {
+  it('finds a task that has moved since the last observation, also by slot number', async () => {
     const moved = {
       w1: [{ name: 'shop_web.1.old', state: 'exited' }],
       w2: [{ name: 'shop_web.12.x' }, { name: 'shop_web.1.new' }],
@@ -51,7 +51,7 @@ describe('skep exec', () => {
     expect(await bench.calls()).toContain('shop_web.1.new sh');
   });
 
-  it('says what is wrong with what was typed, with 2, and which nodes are silent, with 1', async () => {
+  it('exits 2 on invalid arguments, and exits 1 listing the unreachable nodes', async () => {
     const bench = await aCluster({ w1: [], w2: null });
     expect(await bench.run('exec', 'demo', 'shop_web')).toBe(2);
     expect(await bench.run('exec', 'demo', 'shop_wbe', '--', 'ls')).toBe(2);
@@ -75,7 +75,7 @@ describe('skep exec', () => {
     expect(slow.stderr.text()).toMatch(/^Cannot determine where shop_web runs: 2 nodes could not be queried/);
   });
 
-  it('tells a person which of several replicas it chose', async () => {
+  it('reports which of several replicas it chose in an interactive session', async () => {
     const bench = await aCluster({ w1: [{ name: 'shop_web.1.a' }], w2: [{ name: 'shop_web.2.b' }] }, ['w1', 'w2']);
     await bench.run('exec', 'demo', 'shop_web', 'ls');
     expect(bench.stderr.text()).toBe('');
@@ -135,7 +135,7 @@ describe('skep exec', () => {
 });
 
 describe('skep forward', () => {
-  it('leads a port of loopback to the task, until it is interrupted', async () => {
+  it('forwards a loopback port to the task until interrupted', async () => {
     const there = createServer((_, answer) => void answer.end('hello'));
     await new Promise<void>((resolve) => there.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => void there.close());
@@ -155,7 +155,7 @@ describe('skep forward', () => {
     expect(await running).toBe(0);
   });
 
-  it('is carried by bash where the image has no nc, and ends when either side does', async () => {
+  it('falls back to bash when the image has no nc, and closes when either side does', async () => {
     const { dir } = await createBench();
     for (const tool of ['sh', 'bash', 'cat']) await symlink(`/bin/${tool}`, join(dir, tool));
     let ended = 0;
@@ -177,7 +177,7 @@ describe('skep forward', () => {
     await expect.poll(() => ended).toBe(2);
   });
 
-  it('names another port when the one here is in use', async () => {
+  it('suggests another port when the local one is in use', async () => {
     const taken = createPort();
     await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => void taken.close());

@@ -29,29 +29,29 @@ describe('waiting for Ready', () => {
     ['reconciling', aStatus('demo', { conditions: [condition('Ready'), condition('Reconciling')] }), 'waiting'],
     ['Ready unknown', aStatus('demo', { conditions: [condition('Ready', 'Unknown')] }), 'waiting'],
     ['another generation observed', aStatus('demo', {}, { generation: 2 }), 'waiting'],
-    ['on the way', aStatus('demo', { phase: 'Creating' }), 'waiting'],
+    ['in progress', aStatus('demo', { phase: 'Creating' }), 'waiting'],
     ['stalled', aStatus('demo', { phase: 'Degraded', conditions: [condition('Stalled')] }), 'failed'],
     ['held', aStatus('demo', { phase: 'Held' }), 'failed'],
     ['paused', aStatus('demo', { phase: 'Paused' }), 'failed'],
     ['being deleted', aStatus('demo', { phase: 'Deleting' }, { deletionTimestamp: '2026-11-21T14:00:00Z' }), 'failed'],
-    ['a tombstone of an earlier one', aStatus('demo', { phase: 'Deleted' }), 'waiting'],
-    ['kept without a document', aStatus('demo', { phase: 'Orphaned' }), 'failed'],
+    ['a tombstone of an earlier cluster', aStatus('demo', { phase: 'Deleted' }), 'waiting'],
+    ['retained without a spec', aStatus('demo', { phase: 'Orphaned' }), 'failed'],
   ] as const)('%s', (_, file, kind) => {
     expect(ready(file)).toBe(kind);
   });
 
-  it('takes no status of another version for this one, be it Ready or stalled', () => {
+  it('ignores the status of another spec version, whether Ready or stalled', () => {
     expect(ready(aStatus(), 'hash-2')).toBe('waiting');
     expect(ready(aStatus('demo', { phase: 'Held', conditions: [condition('Stalled')] }), 'hash-2')).toBe('waiting');
   });
 
-  it('fails when this version was seen and is not let in force', () => {
+  it('fails when this version was seen but not accepted', () => {
     const file = aStatus('demo', { specHash: 'hash-2', observedSpecHash: 'hash-1', phase: 'Held' });
     expect(ready(file, 'hash-2')).toBe('failed');
     expect(ready(aStatus('demo', { specHash: 'hash-2', observedSpecHash: 'hash-1' }), 'hash-2')).toBe('waiting');
   });
 
-  it('without a document of its own waits for the one in the directory', () => {
+  it('waits for the spec in the specs directory when none is given', () => {
     expect(ready(aStatus('demo', { specHash: 'hash-2' }), null)).toBe('waiting');
     expect(ready(aStatus(), null)).toBe('done');
   });
@@ -59,14 +59,14 @@ describe('waiting for Ready', () => {
 
 describe('waiting for Deleted', () => {
   it.each([
-    ['never there', null, 'done'],
+    ['never existed', null, 'done'],
     ['a tombstone', aStatus('demo', { phase: 'Deleted' }), 'done'],
-    ['still as it was', aStatus(), 'waiting'],
-    ['on the way', aStatus('demo', { phase: 'Deleting', specHash: null }), 'waiting'],
-    ['stalled on the way', aStatus('demo', { phase: 'Deleting', conditions: [condition('Stalled')] }), 'failed'],
+    ['still unchanged', aStatus(), 'waiting'],
+    ['in progress', aStatus('demo', { phase: 'Deleting', specHash: null }), 'waiting'],
+    ['stalled while in progress', aStatus('demo', { phase: 'Deleting', conditions: [condition('Stalled')] }), 'failed'],
     ['held', aStatus('demo', { phase: 'Held', holds: [hold] }), 'failed'],
     ['held for another reason before', aStatus('demo', { phase: 'Held' }), 'waiting'],
-    ['kept', aStatus('demo', { phase: 'Orphaned' }), 'failed'],
+    ['retained', aStatus('demo', { phase: 'Orphaned' }), 'failed'],
   ] as const)('%s', (_, file, kind) => {
     expect(evaluateWait(file, { for: 'Deleted', specHash: null }).kind).toBe(kind);
   });
@@ -80,11 +80,11 @@ describe('waiting for StacksReady', () => {
   it.each([
     ['healthy', stack('Healthy'), 'done'],
     ['healthy in an older version', stack('Healthy', 'h1'), 'waiting'],
-    ['on the way', stack('Deploying'), 'waiting'],
+    ['in progress', stack('Deploying'), 'waiting'],
     ['rolled back', stack('RolledBack'), 'failed'],
     ['rolled back in an older version', stack('RolledBack', 'h1'), 'waiting'],
     ['held', stack('Held'), 'failed'],
-    ['not there yet', aStatus(), 'waiting'],
+    ['not deployed yet', aStatus(), 'waiting'],
   ] as const)('%s', (_, file, kind) => {
     expect(evaluateWait(file, { for: 'StacksReady', specHash: 'hash-1', stacks: { shop: 'h2' } }).kind).toBe(kind);
   });

@@ -46,46 +46,46 @@ const isIn = (minute: number, [from, to]: readonly [from: number, to: number]): 
 const broken = (because: string) => aStatus('demo', { phase: 'Degraded', because });
 
 describe('skep wait --well-for', () => {
-  it('ends when the cluster was Ready for that long, and not before', async () => {
+  it('exits only after the cluster has been Ready for that long', async () => {
     const { code, afterMinutes, said } = await waitThrough(() => aStatus(), ['demo', '--well-for', '4m']);
     expect([code, afterMinutes]).toEqual([0, 4]);
     expect(said).toContain('is Ready, and must remain so for the next 4m');
   });
 
-  it('fails when trouble comes that lasts, with its reason', async () => {
+  it('fails on a persistent problem, with its reason', async () => {
     const course = (minute: number) => (minute < 2 ? aStatus() : broken('demo-web-a1a1 does not answer'));
     const { code, afterMinutes, said } = await waitThrough(course, ['demo', '--well-for', '1h']);
     expect([code, afterMinutes]).toEqual([1, 4]);
     expect(said).toContain('did not stay Ready: demo-web-a1a1 does not answer');
   });
 
-  it('begins the time anew when skep has mended a node, which may take longer than the timeout altogether', async () => {
+  it('restarts the timer after skep repairs a node, even if the total exceeds the timeout', async () => {
     const course = (minute: number) => (isIn(minute, [2, 3]) ? broken('replaces a node') : aStatus());
     const { code, afterMinutes } = await waitThrough(course, ['demo', '--well-for', '4m', '--timeout', '90s']);
     expect([code, afterMinutes]).toEqual([0, 7]);
   });
 
-  it('gives up on a cluster that breaks again and again', async () => {
+  it('gives up on a cluster that fails repeatedly', async () => {
     const course = (minute: number) => (minute % 3 === 2 ? broken('replaces a node') : aStatus());
     const { code, said } = await waitThrough(course, ['demo', '--well-for', '4m', '--timeout', '90s']);
     expect(code).toBe(1);
     expect(said).toContain('not Ready after 1m30s');
   });
 
-  it('takes the silence of a controller that has ended for no good news', async () => {
+  it('does not treat the last status of a stopped controller as healthy', async () => {
     const { code, said } = await waitThrough(() => aStatus(), ['demo', '--well-for', '4m', '--timeout', '30s'], 1);
     expect(code).toBe(1);
     expect(said).toContain('no controller is running, so nobody knows whether the cluster is still healthy');
   });
 
-  it('counts no time in which skep could not look', async () => {
+  it('does not count time during which skep could not observe the cluster', async () => {
     const staleSince = new Date(NOW).toISOString();
     const course = (minute: number) => (isIn(minute, [1, 3]) ? aStatus('demo', { staleSince }) : aStatus());
     const { code, afterMinutes } = await waitThrough(course, ['demo', '--well-for', '4m']);
     expect([code, afterMinutes]).toEqual([0, 7]);
   });
 
-  it('fails when other files take the place of those that it watches', async () => {
+  it('fails when the files that it waits for are superseded', async () => {
     const newer = { specHash: 'hash-2', observedSpecHash: 'hash-2' };
     const bench = await createBench();
     await put(bench.dir, 'clusters/demo.yaml', SPEC);
@@ -100,7 +100,7 @@ describe('skep wait --well-for', () => {
     expect(said).toContain('the files have changed since');
   });
 
-  it('fails with the first of several clusters, and says nothing of the others', async () => {
+  it('fails as soon as one of several clusters fails, and does not report the others', async () => {
     const bench = await createBench();
     const specs = { demo: SPEC, other: SPEC.replace('demo', 'other') };
     await put(bench.dir, 'clusters/all.yaml', Object.values(specs).join('---\n'));

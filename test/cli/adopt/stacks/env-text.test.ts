@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { envText } from '../../../../src/cli/adopt/stacks/env-text.ts';
 import { readEnvFile } from '../../../../src/controller/stacks/env-file.ts';
 
-it('an env file has the very values that were written', () => {
+it('values round-trip through an env file unchanged', () => {
   const value = fc.oneof(
     fc.string({ unit: fc.constantFrom(...'ab \'"\\$#={}\n\r\t0%`é'), maxLength: 12 }),
     fc.constantFrom('a$$b', "it's", 'x #y', '\\n', "\\'", '$HOME', '\\$A', '"', 'ends with \\'),

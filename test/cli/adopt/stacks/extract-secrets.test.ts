@@ -13,19 +13,19 @@ it.each<[string, ComposeFile]>([
   ['a label of a network', { services: {}, networks: { back: { labels: { token: 'hunter2' } } } }],
   ['an option of a network', { services: {}, networks: { back: { driver_opts: { secret: 'hunter2' } } } }],
   ["an option of a service's network", web({ networks: { back: { driver_opts: { secret: 'hunter2' } } } })],
-])('no part of %s stays in a compose file, nor in the name of its variable', (_, living) => {
+])('no part of %s remains in the compose file or in the name of its variable', (_, living) => {
   const { file, values } = extractSecrets(living, new Set());
   expect(composeText(file, [])).not.toMatch(/hunter2/i);
   expect(Object.values(values)).toEqual([expect.stringContaining('hunter2')]);
 });
 
-it('the name of an option stays where its value goes', () => {
+it('an option keeps its name when its value is extracted', () => {
   const { file, values } = extractSecrets(web({ command: ['--token=hunter2'] }), new Set());
   expect(composeText(file, [])).toContain(`--token=\${WEB_TOKEN:?}`);
   expect(values).toEqual({ WEB_TOKEN: 'hunter2' });
 });
 
-it('no variable is named after a secret that stands before its value', () => {
+it('a variable is never named after a secret that precedes its value', () => {
   const { file } = extractSecrets(web({ command: ['-phunter2', 'hG7kq0x9'] }), new Set());
   expect(composeText(file, [])).not.toMatch(/hunter2/i);
 });
@@ -39,12 +39,12 @@ it.each<[string, Record<string, string>, ComposeFile]>([
   ['an argument', { DATABASE_URL: 'postgres://ada:sunflower@db' }, web({ command: ['serve', 'sunflower'] })],
   ['the name of an option', { DB_PASS: 'sunflower' }, web({ command: ['sunflower=1'] })],
   ['a URL, encoded', { DB_PASS: 'sunflower!' }, web({ environment: { URL: 'http://db/sunflower%21' } })],
-])('a hidden secret is also hidden where %s repeats it', (_, hidden, living) => {
+])('an extracted secret is also extracted where %s repeats it', (_, hidden, living) => {
   expect(composeText(extractSecrets(living, new Set()).file, []), 'on its own').toContain('sunflower');
   expect(composeText(extractSecrets(living, new Set(), knownSecretsIn(hidden)).file, [])).not.toMatch(/sunflower/i);
 });
 
-it('neither a hidden setting nor a short password inside a word hides other values', () => {
+it('neither an extracted setting nor a short password inside a word causes other values to be extracted', () => {
   const living = web({ environment: { PROTOCOL: 'smtp', MODE: 'chroot' } });
   const secrets = knownSecretsIn({ MAIL_MAILER: 'smtp', DB_PASSWORD: 'root' });
   expect(extractSecrets(living, new Set(), secrets).values).toEqual({});

@@ -3,7 +3,7 @@ import { isSecretLabel, isSecretVariable, secretArguments } from '../../../../sr
 
 const KNOWN = new Set(['shop', 'db', 'redis', 'api']);
 
-describe('a variable', () => {
+describe('an environment variable', () => {
   it.each([
     ['POSTGRES_PASSWORD', 'postgres'],
     ['POSTGRES_USER', 'app'],
@@ -42,10 +42,10 @@ describe('a variable', () => {
     ['EMPTY_TOKEN', ''],
     ['DOCUMENT_ROOT', '/var/www'],
     ['MAIL_FROM', 'shop@example.com'],
-  ])('is none: %s=%s', (name, value) => expect(isSecretVariable(name, value, KNOWN)).toBe(false));
+  ])('is not a secret: %s=%s', (name, value) => expect(isSecretVariable(name, value, KNOWN)).toBe(false));
 });
 
-describe('a label, or an option of a driver', () => {
+describe('a label or driver option', () => {
   it.each([
     ['traefik.http.middlewares.admin.basicauth.users', 'ada:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/'],
     ['traefik.http.middlewares.api.headers.customrequestheaders.X-Shop', 'word'],
@@ -63,13 +63,13 @@ describe('a label, or an option of a driver', () => {
     ['traefik.http.routers.passbolt.entrypoints', 'web'],
     ['max-size', '10m'],
     ['device', ':/exports/shop'],
-  ])('is none: %s=%s', (name, value) => expect(isSecretLabel(name, value, KNOWN)).toBe(false));
+  ])('is not a secret: %s=%s', (name, value) => expect(isSecretLabel(name, value, KNOWN)).toBe(false));
 });
 
-describe('a part of a command', () => {
+describe('a command argument', () => {
   const hidden = (...parts: string[]) => parts.filter((_, i) => secretArguments(parts, KNOWN)[i]);
 
-  it('may be a secret behind an option, in one, and in a text', () => {
+  it('may be a secret after an option, inside an option, or inside a string', () => {
     expect(hidden('redis-server', '--requirepass', 'word', '--appendonly', 'yes')).toEqual(['word']);
     expect(hidden('--providers.swarm=true', '--pilot.token=word')).toEqual(['--pilot.token=word']);
     expect(hidden('CMD', 'redis-cli', '-a', 'word', 'ping')).toEqual(['word']);
@@ -89,7 +89,7 @@ describe('a part of a command', () => {
     [['app'], '--secret.value=word'],
   ])('may be a secret after %j: %s', (before, part) => expect(hidden(...before, part)).toEqual([part]));
 
-  it('is none when it only names where a secret is', () => {
+  it('is not a secret when it only gives the location of one', () => {
     expect(hidden('sh', '-c', 'mysqladmin ping -h localhost -p$MYSQL_ROOT_PASSWORD')).toEqual([]);
     expect(hidden('--no-auth', '--bind', '0.0.0.0:8080', 'db:5432', 'http://api:3000')).toEqual([]);
     expect(hidden('nginx', '-g', 'daemon off;')).toEqual([]);
