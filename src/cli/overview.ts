@@ -1,5 +1,6 @@
 import { SKEP } from '../model/commands.ts';
 import { headlineProblemOf } from '../model/status/health.ts';
+import { isLegacyReleasePause } from '../model/status/legacy-text.ts';
 import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { type Branch, branch, drawTree } from '../report/branch.ts';
@@ -31,15 +32,17 @@ export async function overview(context: CliContext): Promise<readonly string[]> 
       ? noClustersHint(specs)
       : summarizeClusters({ ...fleet, clusters: living }, { declared, unseen }, context);
   return drawTree(
-    alignCommands([...branches, branch('', 'skep help', 'all commands')]),
+    alignCommands([...branches, suggestion('skep help', 'all commands')]),
     widthOf(context.stdout, context.env),
     paintFor(context.stdout, context.env),
   );
 }
 
+const suggestion = (command: string, effect: string): Branch => ({ ...branch('', command, effect), topic: 'command' });
+
 /** Aligns the descriptions of the suggested commands in one column. */
 function alignCommands(branches: readonly Branch[]): readonly Branch[] {
-  const isCommand = ({ sign, head, tail }: Branch): boolean => sign === '' && tail !== '' && head.startsWith('skep ');
+  const isCommand = ({ topic }: Branch): boolean => topic === 'command';
   const widest = Math.max(...branches.filter(isCommand).map(({ head }) => head.length));
   return branches.map((one) => (isCommand(one) ? { ...one, head: one.head.padEnd(widest) } : one));
 }
@@ -47,8 +50,8 @@ function alignCommands(branches: readonly Branch[]): readonly Branch[] {
 /** Names the directory, because the user may simply be in the wrong one. */
 const noClustersHint = (specs: string): readonly Branch[] => [
   branch('', `No clusters in ${printable(specs)} yet.`),
-  branch('', SKEP.doctor('root@SERVER'), 'checks an existing swarm without changing it'),
-  branch('', SKEP.runDemo(), 'creates a demo cluster'),
+  suggestion(SKEP.doctor('root@SERVER'), 'checks an existing swarm without changing it'),
+  suggestion(SKEP.runDemo(), 'creates a demo cluster'),
 ];
 
 interface Names {
@@ -71,7 +74,7 @@ function summarizeClusters(fleet: Fleet, { declared, unseen }: Names, { clock }:
     }),
     ...(more > 0 ? [branch('', `and ${plural(more, 'cluster')} more`, '', 'dim')] : []),
     ...(unseen.length > 0 ? [branch('◌', `declared, but not reconciled yet: ${nameList(unseen)}`)] : []),
-    ...(away.length > 0 && declared.length > 0 ? [branch('', SKEP.run(), 'starts managing them')] : []),
+    ...(away.length > 0 && declared.length > 0 ? [suggestion(SKEP.run(), 'starts managing them')] : []),
     ...(worst && !isLeft(worst) ? [nextStep(worst, clusters.length)] : []),
   ];
 }
@@ -82,7 +85,8 @@ function summarizeClusters(fleet: Fleet, { declared, unseen }: Names, { clock }:
  */
 const predatesSpecRemoval = (file: StatusFile): boolean =>
   pendingDeletionMessage(file) === null &&
-  (file.status.phase === 'Ready' || file.status.holds.some(({ why }) => why.startsWith(`paused by ${SKEP.release()}`)));
+  (file.status.phase === 'Ready' ||
+    file.status.holds.some(({ isReleasing, why }) => isReleasing ?? isLegacyReleasePause(why)));
 
 /** The most important problem of a cluster. */
 const mainProblemOf = (file: StatusFile): string | undefined =>
@@ -98,9 +102,9 @@ const withReason = (file: StatusFile, why: string | undefined): Branch => ({
 });
 
 function nextStep(worst: StatusFile, count: number): Branch {
-  if (toneOf(worst) === 'good') return branch('', SKEP.status(), `shows ${count === 1 ? 'its' : 'their'} nodes`);
+  if (toneOf(worst) === 'good') return suggestion(SKEP.status(), `shows ${count === 1 ? 'its' : 'their'} nodes`);
   const { name } = worst.metadata;
   return worst.status.phase === 'Paused'
-    ? branch('', SKEP.resume(name), 'resumes changes')
-    : branch('', SKEP.explain(name), 'shows the cause and what to do');
+    ? suggestion(SKEP.resume(name), 'resumes changes')
+    : suggestion(SKEP.explain(name), 'shows the cause and what to do');
 }

@@ -4,7 +4,7 @@ import type { Plan } from '../model/plan.ts';
 import { describeProblem, type Problem, retryFor } from '../model/problem.ts';
 import type { StackState } from '../model/stack.ts';
 import type { StatusFile } from '../model/status/status.ts';
-import { describeDoing, describeStep, type Step } from '../model/step.ts';
+import { describeStep, isSameStep, type Step } from '../model/step.ts';
 import type { Outcome } from './loop/workers.ts';
 
 /** Requeue delay after a write conflict: soon, because the cluster has changed, but without a busy loop. */
@@ -114,8 +114,10 @@ function holdPollDelayMs({ holds }: Plan, { now }: Observed, before: StatusFile 
  * A failure that repeats from the previous reconciliation is no longer treated as a write conflict
  * (docs/contributing/safety.md, S12).
  */
-const isRepeatedFailure = (failure: Failed[number], before: StatusFile | null): boolean =>
-  before?.status.lastProblem === describeFailedStep(failure);
+function isRepeatedFailure({ step, problem }: Failed[number], before: StatusFile | null): boolean {
+  const last = before?.status.lastFailure;
+  return last?.problem === problem.kind && isSameStep(last.step, step);
+}
 
 /** A failed deletion is reported as a hold, but is still retried (docs/contributing/safety.md, S12). */
 const isRetryingDeletion = ({ batch, holds }: Plan): boolean =>
@@ -128,7 +130,7 @@ const isRetryingDeletion = ({ batch, holds }: Plan): boolean =>
 function isRepeated({ batch }: Plan, before: StatusFile | null): boolean {
   if (batch.some((s) => s.kind === 'write-record')) return false;
   const last = before?.status.plan?.nextBatch ?? [];
-  return last.length === batch.length && batch.every((s, i) => last[i]?.what === describeDoing(s));
+  return last.length === batch.length && batch.every((s, i) => isSameStep(last[i], s));
 }
 
 function heldStateOf({ holds: [hold] }: Plan): Outcome['rest'] {

@@ -1,11 +1,11 @@
 import type { EventData, EventSink } from '../base/events.ts';
 import type { Authorship } from '../model/authorship.ts';
 import { describeDuration } from '../model/cluster-spec/duration.ts';
-import type { Plan } from '../model/plan.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { StackState } from '../model/stack.ts';
 import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
+import { phaseLabelOf, untimedMessageOf } from '../model/status/summary.ts';
 import { describeStep } from '../model/step.ts';
 import type { StepResult } from './execute.ts';
 
@@ -13,7 +13,6 @@ import type { StepResult } from './execute.ts';
 const RECURRING_DRIFT_COUNT = 3;
 
 interface ReconcileSummary {
-  readonly plan: Plan;
   readonly results: readonly StepResult[];
   /** The author of the spec that this reconciliation accepted. */
   readonly author?: Authorship | null | undefined;
@@ -24,7 +23,7 @@ export function emitReconcileEvents(
   sink: EventSink,
   before: StatusFile | null,
   after: StatusFile,
-  { plan, results, author }: ReconcileSummary,
+  { results, author }: ReconcileSummary,
 ): void {
   for (const { step, result, durationMs } of results) {
     const what = `${describeStep(step)} (${step.why})`;
@@ -57,23 +56,20 @@ export function emitReconcileEvents(
     if (!known || drift.count > known.count)
       sink.emit(drift.count < RECURRING_DRIFT_COUNT ? 'SKP208' : 'SKP209', { what, count: drift.count });
   }
-  const held = (file: StatusFile | null): readonly string[] =>
-    (file?.status.holds ?? []).map((h) => `${h.reason}: ${h.what}`);
-  for (const text of held(after)) {
-    if (!held(before).includes(text))
-      sink.emit('SKP203', { what: `${text}; ${plan.holds.find((h) => text.endsWith(h.what))?.why ?? ''}` });
-  }
-  for (const text of held(before)) if (!held(after).includes(text)) sink.emit('SKP204', { what: text });
+  for (const { reason, what, why } of holdsOnlyIn(after, before))
+    sink.emit('SKP203', { what: `${reason}: ${what}; ${why}` });
+  for (const { reason, what } of holdsOnlyIn(before, after)) sink.emit('SKP204', { what: `${reason}: ${what}` });
   if (after.status.phase !== before?.status.phase) {
     sink.emit('SKP202', {
-      what: `${before?.status.phase ?? 'nothing'} → ${after.status.phase}: ${after.status.because}`,
+      what: `${before ? phaseLabelOf(before.status) : 'nothing'} → ${phaseLabelOf(after.status)}: ${untimedMessageOf(after.status)}`,
     });
   }
   const finished = after.status.history.at(-1);
   if (finished && finished.at !== before?.status.history.at(-1)?.at) {
-    const { change, durationMs, result } = finished;
+    const { change, converged, durationMs, result } = finished;
     // A duration of 0 means that the cluster existed before this controller.
-    const what = durationMs === 0 ? 'now managed' : `${completionPhrase(change)} ${describeDuration(durationMs)}`;
+    const what =
+      durationMs === 0 ? 'now managed' : `${converged ? 'reconciled' : change} in ${describeDuration(durationMs)}`;
     sink.emit('SKP207', { what, durationMs, result });
   }
   const told = before?.status.done;
@@ -92,17 +88,16 @@ export function emitReconcileEvents(
   }
 }
 
+const holdsOnlyIn = (file: StatusFile | null, other: StatusFile | null): StatusFile['status']['holds'] =>
+  (file?.status.holds ?? []).filter(
+    ({ reason, what }) => !other?.status.holds.some((hold) => hold.reason === reason && hold.what === what),
+  );
+
 /** Stack states before and after a deployment. A stack that briefly lacks tasks does not count as deployed. */
 const STATES_BEFORE_DEPLOY: readonly StackState['state'][] = ['Waiting', 'Deploying'];
 const STATES_AFTER_DEPLOY: readonly StackState['state'][] = ['Healthy', 'Failed', 'RolledBack'];
 
 const commitOf = (commit: string | null): string => (commit ? ` (commit ${commit.slice(0, 8)})` : '');
-
-/**
- * Returns `created in` or `deleted in`. After an update such as `generation 4 (Updating)`, returns `as declared after`.
- */
-const completionPhrase = (change: string): string =>
-  change.startsWith('generation ') ? 'reconciled in' : `${change} in`;
 
 /** Describes what this version of the spec changed, and its author. */
 function specAcceptedEvent(

@@ -8,7 +8,7 @@ import type { Observed } from '../model/observed.ts';
 import type { Forecast, Plan } from '../model/plan.ts';
 import type { ClusterRecord } from '../model/record.ts';
 import type { StatusFile } from '../model/status/status.ts';
-import { describeStep } from '../model/step.ts';
+import { isSameStep } from '../model/step.ts';
 import type { Provider } from '../providers/provider.ts';
 import { execute, type StepResult } from './execute.ts';
 import { look } from './gather-inputs.ts';
@@ -81,8 +81,7 @@ export async function reconcile(
     provider && desired ? execute(plan.batch, effectsOf(observed, desired, provider, pass), signal) : [];
   async function tellBatch(): Promise<void> {
     // While a step is retried, keep showing its last error.
-    const trouble = before?.status.lastProblem;
-    if (trouble && plan.batch.some((step) => trouble.startsWith(`${describeStep(step)}: `))) return;
+    if (plan.batch.some((step) => isSameStep(before?.status.lastFailure?.step, step))) return;
     forecast = foresee();
     const now = record.ok ? record.value : null;
     await tellNow(makeStatus({ ...known, before: told, forecast, failed: [], record: now, nextLookAt: clock.now() }));
@@ -104,7 +103,7 @@ export async function reconcile(
   const forgotten = declared.kind === 'absent' && before === null && !(record.ok && record.value);
   if (forgotten) return visit;
   const unwritten = await writeStatus(cluster, after, told, pass);
-  emitReconcileEvents(sink, before, after, { plan, results, author });
+  emitReconcileEvents(sink, before, after, { results, author });
   return unwritten === null ? visit : afterFailedStatusWrite(visit, unwritten);
 }
 

@@ -67,6 +67,12 @@ export interface Hold {
   readonly beginsDeletion?: true;
   /** True if an operator requested this hold, although its reason normally raises an alert. */
   readonly isWished?: true;
+  /** For `LocalDataHeld`: the machine that has the data. */
+  readonly machine?: string;
+  /** True if `skep release` paused the cluster. */
+  readonly isReleasing?: true;
+  /** For a held deletion: the part of `release` that keeps the cluster. */
+  readonly toKeep?: string;
   /** The intent that releases the hold; `release` has the command. Omitted if no intent alone releases it. */
   readonly ask?: HoldReleaseIntent;
 }

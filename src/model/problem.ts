@@ -65,9 +65,6 @@ export function retryFor(problem: Problem): Retry {
   }
 }
 
-/** The message prefix of a `no-leader` problem. */
-export const NO_LEADER = 'the swarm has no leader';
-
 /** The remote side's message, for sentences that already name the remote side. */
 export const detailOf = (problem: Problem): string => ('detail' in problem ? problem.detail : describeProblem(problem));
 
@@ -86,9 +83,9 @@ export function describeProblem(problem: Problem): string {
     case 'no-capacity':
       return `insufficient capacity: ${problem.what}`;
     case 'unreachable':
-      return `${problem.what} ${problem.isAnswer ? 'answers' : 'does not answer'}: ${problem.detail}`;
+      return `${problem.what} ${problem.isAnswer ? 'returned an error' : 'is unreachable'}: ${problem.detail}`;
     case 'no-leader':
-      return `${NO_LEADER}: ${problem.detail}`;
+      return `the swarm has no leader: ${problem.detail}`;
     case 'unreadable':
       return `${problem.what} cannot be read: ${problem.detail}`;
     case 'refused':

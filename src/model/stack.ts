@@ -8,8 +8,11 @@ export const STACK_LABEL = 'com.docker.stack.namespace';
 /** The label in which `docker stack deploy` stores a service's image as written in the file. */
 export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
 
-/** Prefix of the error for a stack whose `env` file is missing on the controller's host. It may not be in git. */
-export const MISSING_ENV_PREFIX = 'its values are missing: ';
+/**
+ * The result of reading a stack's files. `isEnvMissing`: it failed because the `env` file does not exist on this host.
+ * That file is often not in git.
+ */
+export type StackFilesResult<T> = Result<T, string> & { readonly isEnvMissing?: true };
 
 /** What the files of one stack declare. */
 export interface DeclaredStack {
@@ -119,7 +122,7 @@ export interface StackWork {
 export interface ObservedStack {
   readonly name: string;
   /** Null if the spec no longer lists the stack. A failure describes what is wrong with its files. */
-  readonly desired: Result<DeclaredStack, string> | null;
+  readonly desired: StackFilesResult<DeclaredStack> | null;
   /** Where Swarm's behavior differs from what the files specify. */
   readonly notices?: readonly string[];
   /** Settings that make requests fail during every update, with their fixes. One line each, for `skep validate`. */
@@ -201,6 +204,8 @@ export interface StackState {
   readonly recheckMs: number | null;
   /** The digest for `skep confirm NAME --change`. Omitted if nothing needs confirmation. */
   readonly change?: string;
+  /** The dependency that delays the deployment. */
+  readonly waitsFor?: 'Cluster' | 'Stacks';
   /** True if the swarm was unreachable, so this is the last known state. */
   readonly isUnseen?: true;
 }

@@ -174,16 +174,43 @@ export type StackStep = Extract<
 >;
 
 /** The reason for a record write that only persists observed state. */
-export const OBSERVATION_ONLY_REASON = 'something was learnt';
+export const OBSERVATION_ONLY_REASON = 'observed state changed';
+
+/** Identifies a step across reconciliations, regardless of its versions and its description. */
+export interface StepKey {
+  readonly kind: string;
+  /** Omitted if the step acts on the whole cluster. */
+  readonly target?: string | undefined;
+}
+
+export function stepKeyOf(step: Step): StepKey {
+  const target = targetOf(step);
+  return { kind: step.kind, ...(target !== undefined && { target }) };
+}
+
+export function isSameStep(key: StepKey | undefined, step: Step): boolean {
+  return key?.kind === step.kind && key.target === targetOf(step);
+}
+
+function targetOf(step: Step): string | undefined {
+  if ('machines' in step) return step.machines.map(({ id }) => id).join(' ');
+  if ('work' in step) return step.work.service;
+  if ('image' in step) return `${step.machine} ${step.image}`;
+  if ('machine' in step) return step.machine;
+  if ('name' in step) return step.name;
+  if ('hostname' in step) return step.hostname;
+  return 'stack' in step ? step.stack : undefined;
+}
 
 /** Describes a step in the present tense: `starts demo-web-k5ta`. Without the s, it would read as an instruction. */
-export const describeDoing = (step: Step): string => describeStep(step).replace(/^\w+/, '$&s');
+export const describeDoing = (step: Step): string =>
+  describeStep(step).replace(/^\w+/, (verb) => (verb === 'copy' ? 'copies' : `${verb}s`));
 
 /** Describes a step in the past tense: `started demo-web-k5ta`. */
 export const describeDone = (step: Step): string =>
   describeStep(step).replace(/^\w+/, (verb) => PAST[verb] ?? `${verb.replace(/e$/, '')}ed`);
 
-const PAST: Readonly<Record<string, string>> = { bring: 'brought', make: 'made', spread: 'spread', take: 'took' };
+const PAST: Readonly<Record<string, string>> = { make: 'made', take: 'took' };
 
 /** Describes a step for use after "could not": `start demo-web-k5ta`. The first word must be a verb that takes an s. */
 export function describeStep(step: Step): string {
@@ -199,7 +226,7 @@ export function describeStep(step: Step): string {
       if (step.areTheirs) return `take ${step.machines.map((m) => m.id).join(', ')} into ${step.pool}`;
       return `make ${step.machines.length} machine${step.machines.length === 1 ? '' : 's'} in ${step.pool}: ${step.machines.map((m) => m.id).join(', ')}`;
     case 'start-machine':
-      return `${step.isAnew ? 'make' : 'start'} ${step.machine}`;
+      return `${step.isAnew ? 'create' : 'start'} ${step.machine}`;
     case 'stop-machine':
       return `stop ${step.machine}`;
     case 'load-image':
@@ -239,7 +266,7 @@ export function describeStep(step: Step): string {
         : `let service ${step.name} run on ${step.hostname ?? 'all nodes'} again`;
     case 'place-service':
       if (step.to.replicas === 0) return `stop service ${step.name}`;
-      return `${step.to.replicas === undefined ? 'keep' : 'start'} service ${step.name}${step.to.home === undefined ? '' : ` on ${step.to.home}`}`;
+      return `${step.to.replicas === undefined ? 'pin' : 'start'} service ${step.name}${step.to.home === undefined ? '' : ` on ${step.to.home}`}`;
     case 'restart-service':
       return `restart the tasks of service ${step.name}`;
     case 'rebalance-service':

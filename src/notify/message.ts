@@ -1,7 +1,7 @@
 import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
-import { RELEASED_PREFIX } from '../model/status/pending-deletion.ts';
+import { isReleased } from '../model/status/summary.ts';
 import { AWAITING_CONFIRMATION, DEFAULT_ALERT_DELAY_MS } from '../model/status/troubles.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
@@ -147,7 +147,7 @@ function resolutionsOf(
 ): readonly Resolution[] {
   const rowOf = (name: string) => rows.find((row) => row.name === name);
   const ended = over.filter((name) => (rowOf(name)?.phase ?? 'Deleted') === 'Deleted');
-  const given = ended.filter((name) => rowOf(name)?.because.startsWith(RELEASED_PREFIX));
+  const given = ended.filter((name) => rows.some((row) => row.name === name && isReleased(row)));
   const gone = ended.filter((name) => !given.includes(name));
   const there = over.filter((name) => !ended.includes(name));
   const isSaved = (name: string): boolean => troubles.some((one) => one.cluster === name && isDeletion(one));

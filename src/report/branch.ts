@@ -11,6 +11,8 @@ export interface Branch {
   readonly tail: string;
   readonly tone: Tone;
   readonly children: readonly Branch[];
+  /** Lets a caller select entries without parsing their text. */
+  readonly topic?: 'command' | 'service' | 'last-problem';
 }
 
 export function branch(sign: string, head: string, tail = '', tone: Tone = 'plain', children: Branch[] = []): Branch {

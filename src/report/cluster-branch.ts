@@ -4,8 +4,8 @@ import { formatUtcTime } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
 import { isSimulated } from '../model/provider-traits.ts';
 import { countReadyNodes } from '../model/status/count-ready-nodes.ts';
-import { summaryOf } from '../model/status/health.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
+import { describeInvalidSpec, summaryOf } from '../model/status/summary.ts';
 import { activityBranches } from './activity.ts';
 import { type Branch, branch } from './branch.ts';
 import { headlineOf } from './headline.ts';
@@ -59,8 +59,10 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
 export function whyOf(status: ClusterStatus): string {
   const { complaints } = status;
   const because = summaryOf(status);
-  if (holdsOf(status).some(({ what }) => because.startsWith(`held: ${what}, because`))) return '';
-  return complaints.length === 0 ? because : because.replace(`, first at ${complaints[0]}`, '');
+  const ready = status.conditions.find(({ type }) => type === 'Ready');
+  if (holdsOf(status).some(({ reason }) => reason === ready?.reason)) return '';
+  if (complaints.length === 0 || ready?.reason !== 'SpecInvalid') return because;
+  return because.replace(ready.message, describeInvalidSpec(complaints.length, status.phase !== 'Pending'));
 }
 
 /** The holds, except those that only repeat the spec's validation errors. */
@@ -115,7 +117,7 @@ const remarkBranches = (status: ClusterStatus): Branch[] => [
   ...status.drift.map((drift) => branch('!', describeDrift(drift), '', 'warn')),
   ...status.strangers.map(({ what, why }) => branch('?', `unmanaged: ${what}`, why, 'warn')),
   ...status.warnings.map(warningBranch),
-  ...(status.notices ?? []).map(({ what, cure }) => branch('!', what, '', 'warn', [branch('', 'cure:', cure, 'good')])),
+  ...(status.notices ?? []).map(({ what, cure }) => branch('!', what, '', 'warn', [branch('', 'fix:', cure, 'good')])),
 ];
 
 /** Everything except nodes, holds and next steps, for pages that render those themselves. */
@@ -198,7 +200,7 @@ function holdBranch(hold: ClusterStatus['holds'][number], now: number): Branch {
   const age = Number.isNaN(since) ? '' : `for ${span(since, now)}`;
   return branch('!', `held: ${hold.what}`, `${hold.reason}${age === '' ? '' : `, ${age}`}`, 'warn', [
     branch('', `why: ${hold.why}`),
-    branch('', 'release:', hold.release, 'good'),
+    branch('', 'to resolve:', hold.release, 'good'),
     branch('', `see ${holdPage(hold.reason)}`),
   ]);
 }
@@ -219,7 +221,7 @@ function problem(status: ClusterStatus): Branch[] {
     because.includes(lastProblem)
   )
     return [];
-  return [branch('✗', `last problem: ${lastProblem}`, '', 'bad')];
+  return [{ ...branch('✗', `last error: ${lastProblem}`, '', 'bad'), topic: 'last-problem' }];
 }
 
 function services({ servicesBelowStrength, pendingTasks }: ClusterStatus): Branch[] {
@@ -229,7 +231,7 @@ function services({ servicesBelowStrength, pendingTasks }: ClusterStatus): Branc
       const count = reasons.filter((other) => other === reason).length;
       return branch('', `${plural(count, 'task')} waiting:`, reason);
     });
-    return branch('!', `service ${name}`, `${running} of ${declared} running`, 'warn', folded);
+    return { ...branch('!', `service ${name}`, `${running} of ${declared} running`, 'warn', folded), topic: 'service' };
   });
 }
 
@@ -237,7 +239,7 @@ function services({ servicesBelowStrength, pendingTasks }: ClusterStatus): Branc
 const unreached = ({ unreached: all = [], because }: ClusterStatus): Branch[] =>
   all
     .filter(({ what }) => !because.includes(what))
-    .map(({ what, answer }) => branch('!', what, '', 'warn', [branch('', 'cure:', answer, 'good')]));
+    .map(({ what, answer }) => branch('!', what, '', 'warn', [branch('', 'fix:', answer, 'good')]));
 
 function infrastructureBranch({ infrastructure, phase }: ClusterStatus): Branch[] {
   if (!infrastructure || infrastructure.state === 'ready' || phase === 'Pending' || phase === 'Deleted') return [];

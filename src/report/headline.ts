@@ -1,5 +1,6 @@
 import { HEALTH_SEVERITY, type HealthReason, headlineProblemOf } from '../model/status/health.ts';
 import type { ClusterStatus, Phase } from '../model/status/status.ts';
+import { isReleased } from '../model/status/summary.ts';
 import type { Tone } from './paint.ts';
 import { styleOfPhase } from './words.ts';
 
@@ -29,5 +30,7 @@ export function headlineFor(phase: Phase, reason?: HealthReason): Headline {
     : { code: `${phase},${reason}`, label: `${phase}, ${words.toLowerCase()}`, ...style };
 }
 
+const RELEASED: Headline = { ...headlineFor('Deleted'), code: 'Released', label: 'Released' };
+
 export const headlineOf = (status: ClusterStatus): Headline =>
-  headlineFor(status.phase, headlineProblemOf(status)?.reason);
+  isReleased(status) ? RELEASED : headlineFor(status.phase, headlineProblemOf(status)?.reason);

@@ -1,4 +1,4 @@
-import { NO_LEADER } from '../model/problem.ts';
+import { isLegacyNoLeader } from '../model/status/legacy-text.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 import { nameList } from './words.ts';
 
@@ -6,10 +6,13 @@ const NUMBERS = ['no', 'one', 'two', 'three', 'four'];
 
 /** Describes the impact of a lost quorum on services, for an on-call engineer. Null if no loss of quorum is known. */
 export function describeLostQuorum(status: ClusterStatus): string | null {
-  const { holds, managers, services = [], lastProblem } = status;
+  const { holds, managers, services = [], lastProblem, lastFailure } = status;
+  const hasNoLeader = lastFailure
+    ? lastFailure.problem === 'no-leader' && !lastFailure.step
+    : isLegacyNoLeader(lastProblem ?? '');
   // Unreachable servers may only be partitioned from skep, but a no-leader error from a manager is conclusive.
   const isLost = ({ reason }: ClusterStatus['holds'][number]): boolean =>
-    reason === 'QuorumLost' || (reason === 'SwarmUnreachable' && lastProblem?.startsWith(NO_LEADER) === true);
+    reason === 'QuorumLost' || (reason === 'SwarmUnreachable' && hasNoLeader);
   if (!holds.some(isLost)) return null;
   const missing = managers ? managers.quorum - managers.reachable : 0;
   const count = NUMBERS[missing] ?? String(missing);

@@ -1,9 +1,10 @@
 import type { Forecast, ForecastStep } from '../model/plan.ts';
+import { LEGACY_OBSERVATION_ONLY_REASON } from '../model/status/legacy-text.ts';
 import { OBSERVATION_ONLY_REASON } from '../model/step.ts';
 
 /** Whether a step only persists observed state. Such steps appear in `-o json`, but not in human-readable output. */
 export const isBookkeepingStep = ({ kind, why }: { readonly kind: string; readonly why: string }): boolean =>
-  kind === 'write-record' && why === OBSERVATION_ONLY_REASON;
+  kind === 'write-record' && (why === OBSERVATION_ONLY_REASON || why === LEGACY_OBSERVATION_ONLY_REASON);
 
 /**
  * The forecast without bookkeeping steps. A batch that becomes empty is dropped, and its wait is added to the next

@@ -105,7 +105,7 @@ export async function runStory(
   for (const { at, what } of story.events) {
     await until(at);
     const { what: said, undo, afterMs } = await perform(stage, what, people);
-    note(said);
+    sim.note({ kind: 'act', at: passed(), action: what.kind, what: said });
     if (undo && afterMs != null) undoings.push({ at: passed() + afterMs, undo, what: said });
   }
   await until(story.quietAt);

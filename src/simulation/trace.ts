@@ -65,6 +65,8 @@ export interface Change {
 interface ActionEntry {
   readonly kind: 'act';
   readonly at: number;
+  /** The scenario's action. Omitted for the simulation's own remarks. */
+  readonly action?: string;
   readonly what: string;
 }
 

@@ -2,9 +2,12 @@ import type { Child } from 'hono/jsx';
 import { SKEP } from '../model/commands.ts';
 import { formatUtcTime } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
-import { headlineProblemOf, summaryOf } from '../model/status/health.ts';
+import { headlineProblemOf } from '../model/status/health.ts';
+import { withoutLegacyTimes } from '../model/status/legacy-text.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
+import { untimedMessageOf, untimedSummaryOf } from '../model/status/summary.ts';
 import { isCalm } from '../report/activity.ts';
+import type { Branch } from '../report/branch.ts';
 import {
   backupBranches,
   jobBranches,
@@ -22,7 +25,6 @@ import { otherActions } from './actions.ts';
 import { ActivitySummary } from './activity-summary.tsx';
 import { badgeOfStatus } from './badge.ts';
 import type { LoggedEvent } from './dependencies.ts';
-import { stripStatusTimes } from './fleet-page.tsx';
 import { historyTextOf, path } from './history-page.tsx';
 import { ActionLink, capitalizeSentence, HoldCard } from './hold-card.tsx';
 import { Nodes } from './nodes.tsx';
@@ -53,9 +55,11 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
   // The Ready phase covers only nodes.
   const lead = lostQuorum ?? (status.phase === 'Ready' ? describeServiceImpact(status) : null);
   // Do not repeat what the lead sentences say.
-  const isSaid = (head: string): boolean =>
-    lostQuorum !== null ? /^(service|last problem)/.test(head) : status.holds.some(({ why }) => why.includes(head));
-  const others = otherBranches(status).filter(({ head }) => !isSaid(head));
+  const isSaid = ({ head, topic }: Branch): boolean =>
+    lostQuorum !== null
+      ? topic === 'service' || topic === 'last-problem'
+      : status.holds.some(({ why }) => why.includes(head));
+  const others = otherBranches(status).filter((branch) => !isSaid(branch));
   const badge = badgeOfStatus(status);
   const tabSign = badge.tone === 'bad' || badge.tone === 'warn' ? `${badge.sign} ` : '';
   const problem = headlineProblemOf(status);
@@ -105,7 +109,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
       )}
       {lead !== null && <p class="lead">{lead}</p>}
       {status.deletesAt && (
-        <PendingDeletion name={name} at={status.deletesAt} why={stripStatusTimes(status.because)} viewer={viewer} />
+        <PendingDeletion name={name} at={status.deletesAt} why={untimedMessageOf(status)} viewer={viewer} />
       )}
       {problem && status.phase !== 'Ready' && lostQuorum === null && (
         <p class="lead">{capitalizeSentence(problem.message)}</p>
@@ -115,7 +119,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
         !status.deletesAt &&
         !isRolloutProgressing(status) && (
           <p class={problem && lead === null && status.phase === 'Ready' ? 'lead' : 'because'}>
-            <Timed text={capitalizeSentence(stripStatusTimes(summaryOf(status)))} />
+            <Timed text={capitalizeSentence(untimedSummaryOf(status))} />
           </p>
         )}
       {status.holds.map((hold) => (
@@ -205,7 +209,7 @@ const RolloutProgress = ({ status }: { readonly status: ClusterStatus }) => {
       {isRolloutProgressing(status) && (
         <details>
           <summary>At the moment</summary>
-          <Timed text={capitalizeSentence(stripStatusTimes(status.because))} />
+          <Timed text={capitalizeSentence(untimedMessageOf(status))} />
         </details>
       )}
       {rollout.changes.length > 0 && (
@@ -261,7 +265,7 @@ const Events = ({ events, cluster }: { readonly events: readonly LoggedEvent[]; 
         <li class={event.level}>
           <Time at={event.at} />{' '}
           <span>
-            <Timed text={stripStatusTimes(historyTextOf(event))} />
+            <Timed text={withoutLegacyTimes(historyTextOf(event))} />
           </span>
         </li>
       ))}

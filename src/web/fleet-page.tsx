@@ -2,6 +2,7 @@ import { SKEP } from '../model/commands.ts';
 import { isSwarmWideHold } from '../model/hold.ts';
 import type { ControllerFile, IndexFile, SourceFile } from '../model/status/fleet-status.ts';
 import type { StatusFile } from '../model/status/status.ts';
+import { isReleased, untimedMessageOf } from '../model/status/summary.ts';
 import { controllerProblemBranches, directoryProblemBranches } from '../report/fleet-tree.ts';
 import { describeLostQuorum } from '../report/lost-quorum.ts';
 import type { Tone } from '../report/paint.ts';
@@ -85,6 +86,8 @@ export const FleetPage = ({
   );
   const open = rows.filter((row) => !isWell(row) && !paused.includes(row) && !(isMany && moving.includes(row)));
   const gone = query.filter === '' ? [] : look.gone.filter(matches);
+  const released = gone.filter(isReleased);
+  const deleted = gone.filter((row) => !isReleased(row));
   const isAsked = query.all || query.phase !== null || query.filter !== '';
   return (
     <Frame
@@ -127,7 +130,8 @@ export const FleetPage = ({
           isListed={isAsked || well.length <= MAX_LISTED_CLUSTERS}
         />
       )}
-      {gone.length > 0 && <Folded rows={gone} found={null} sign="·" are="deleted" isListed />}
+      {deleted.length > 0 && <Folded rows={deleted} found={null} sign="·" are="deleted" isListed />}
+      {released.length > 0 && <Folded rows={released} found={null} sign="·" are="released" isListed />}
     </Frame>
   );
 };
@@ -189,12 +193,12 @@ const ClusterCard = ({
       <p>{capitalizeSentence(row.problem.message)}</p>
     )}
     {row.deletesAt ? (
-      <PendingDeletion name={row.name} at={row.deletesAt} why={stripStatusTimes(row.because)} viewer={viewer} />
+      <PendingDeletion name={row.name} at={row.deletesAt} why={untimedMessageOf(row)} viewer={viewer} />
     ) : file && file.status.holds.length > 0 ? (
       file.status.holds.slice(0, 3).map((hold) => <HoldCard name={row.name} hold={hold} viewer={viewer} isShort />)
     ) : row.phase === 'Updating' && row.outdated ? null : (
       <p>
-        <Timed text={capitalizeSentence(stripStatusTimes(row.because))} />
+        <Timed text={capitalizeSentence(untimedMessageOf(row))} />
       </p>
     )}
     {found.length > 0 && (
@@ -204,10 +208,6 @@ const ClusterCard = ({
     )}
   </article>
 );
-
-/** Strips the times from a status message. They are shown on the cluster's own page. */
-export const stripStatusTimes = (because: string): string =>
-  because.replace(/; (not Ready since|looks again) .*$/s, '');
 
 /** The number of search matches shown per cluster. */
 const MAX_SHOWN_HITS = 3;
@@ -244,14 +244,15 @@ const Paused = ({
       <span aria-hidden="true">‖</span> {plural(rows.length, 'cluster')} paused
     </h2>
     <ul class="paused">
-      {rows.map(({ name, because }) => {
+      {rows.map((row) => {
+        const { name } = row;
         const file = look.opened.find(({ metadata }) => metadata.name === name);
         const hold = file?.status.holds.find(({ reason }) => reason === 'Paused');
         return (
           <li id={`cluster-${name}`}>
             <a href={`clusters/${name}`}>{name}</a>
             <span class="quiet">
-              <Timed text={capitalizeSentence(hold?.why ?? stripStatusTimes(because))} />{' '}
+              <Timed text={capitalizeSentence(hold?.why ?? untimedMessageOf(row))} />{' '}
               <HitList of={found?.get(name) ?? []} cluster={name} />
             </span>
             {viewer.mayAct && hold?.ask === 'resume' && <ActionLink name={name} kind="resume" />}

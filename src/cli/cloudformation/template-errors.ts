@@ -8,7 +8,10 @@ const SECTIONS: Readonly<Record<string, string>> = {
   output: 'Outputs',
 };
 
-/** Adds a file position to each template error whose message identifies one. */
+/**
+ * Adds a file position to each template error whose message identifies one. The CloudFormation API returns errors as
+ * text only, so their prefix (`Resource.Path: `, `parameter NAME`, `condition NAME`, `output NAME`) is a protocol.
+ */
 export function locateTemplateErrors(complaints: readonly string[], shown: string, written: string): readonly string[] {
   const text = indentContinued(written);
   const lines = new LineCounter();

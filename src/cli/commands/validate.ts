@@ -2,7 +2,6 @@ import { dirname, resolve, sep } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import { readWithin } from '../../base/read-within.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import { MISSING_ENV_PREFIX } from '../../model/stack.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import type { AddCommand } from '../command.ts';
@@ -113,8 +112,7 @@ async function checkStackFiles(place: LocatedSpec, root: string, context: CliCon
   const unjudged = new Set<string>();
   for (const { name: stack, desired } of looks) {
     const env = spec.spec.stacks.find((one) => one.name === stack)?.env;
-    const isMissing = desired?.ok === false && desired.problem.startsWith(MISSING_ENV_PREFIX);
-    if (isMissing && env && (await isIgnored(dirname(place.file.path), env, context))) unjudged.add(stack);
+    if (desired?.isEnvMissing && env && (await isIgnored(dirname(place.file.path), env, context))) unjudged.add(stack);
   }
   const about = (stack: string, text: string): string =>
     printable(`${locateStack(place, stack)}:1: stack ${stack}: ${text}`);

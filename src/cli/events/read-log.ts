@@ -76,7 +76,7 @@ async function fromStatuses(statusDir: string, { cluster, limit }: LogQuery): Pr
     .filter(({ metadata }) => cluster === null || metadata.name === cluster)
     .flatMap(({ metadata, status }) =>
       status.history.map(({ at, change, durationMs, result }): LogEntry => {
-        const text = `${change}: ${result} after ${describeDuration(durationMs)}`;
+        const text = `${result === 'Deleted' ? change : `${change}: ${result}`} after ${describeDuration(durationMs)}`;
         return { at: Date.parse(at), cluster: metadata.name, code: '', text };
       }),
     );

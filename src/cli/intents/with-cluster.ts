@@ -6,6 +6,7 @@ import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { phaseLabelOf } from '../../model/status/summary.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
@@ -48,7 +49,7 @@ export async function withCluster<T>(
       `no status for ${name} in ${paths.status}: check that the cluster is declared and that a controller has run`,
     );
   const { provider: kind } = status.status;
-  if (kind === null) throw new Refusal(`${name} does not exist (${status.status.phase}).`);
+  if (kind === null) throw new Refusal(`${name} does not exist (${phaseLabelOf(status.status)}).`);
   if (!isReadOnly && !isAlive(await readController(paths.status), context.clock.now())) {
     throw new Refusal(
       `No controller is running here, and only a controller may change a cluster. Start one: ${SKEP.run()}`,

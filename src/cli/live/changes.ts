@@ -1,6 +1,6 @@
 import { isSimulated } from '../../model/provider-traits.ts';
-import { summaryOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { untimedSummaryOf } from '../../model/status/summary.ts';
 import { nodesReady, SIMULATED } from '../../report/cluster-branch.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { printableDeep } from '../../report/printable.ts';
@@ -34,8 +34,8 @@ function clusterChanges(before: StatusFile | null, after: StatusFile, nodes: boo
 /** `  Creating  3 of 5 nodes ready: waits for …` */
 function clusterText({ status }: StatusFile): string {
   const mark = isSimulated(status.provider) ? ` ${SIMULATED}` : '';
-  if (status.phase === 'Deleted') return `${mark}  Deleted`;
-  const summary = summaryOf(status).replace(/; looks again .*$/, '');
+  if (status.phase === 'Deleted') return `${mark}  ${headlineOf(status).label}`;
+  const summary = untimedSummaryOf(status);
   const because = summary === '' ? '' : `: ${summary}`;
   return `${mark}  ${headlineOf(status).label}  ${nodesReady(status)}${because}`;
 }

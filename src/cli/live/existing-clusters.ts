@@ -36,7 +36,8 @@ export async function findExistingClusters(
   );
   const kept = lists.flatMap(({ list }) => (list.ok ? list.value.map(({ cluster }) => cluster) : []));
   const problem = lists.flatMap(({ kind, list }) => (TRAITS[kind].needsOwnEngine && !list.ok ? [list.problem] : []))[0];
-  const isSilent = problem !== undefined && ((await hadClusters(paths.state)) || !isNoEngine(problem));
+  const isSilent =
+    problem !== undefined && ((await hadClusters(paths.state)) || !isNoEngine(problem, context.env.DOCKER_HOST));
   return { clusters: kept, silent: isSilent ? describeProblem(problem) : null };
 }
 
@@ -51,5 +52,6 @@ const hadClusters = (state: string): Promise<boolean> =>
  * Whether Docker is missing or inaccessible to this user. That is common on hosts where people try skep, and such users
  * have no local clusters.
  */
-const isNoEngine = (problem: Problem): boolean =>
-  problem.kind === 'unreachable' && /ENOENT|EACCES|permission denied|is no unix:/i.test(problem.detail);
+const isNoEngine = (problem: Problem, dockerHost: string | undefined): boolean =>
+  problem.kind === 'unreachable' &&
+  (/ENOENT|EACCES|permission denied/i.test(problem.detail) || !(dockerHost || 'unix://').startsWith('unix://'));

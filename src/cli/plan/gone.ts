@@ -1,5 +1,5 @@
-import { orDelete } from '../../controller/plan/lifecycle/may-be-deleted.ts';
 import type { Declared, Suspicion } from '../../model/declared.ts';
+import { withoutLegacyDeleteAdvice } from '../../model/status/legacy-text.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 
 /** Treats a cluster without a spec as if its deletion grace period had expired, because a plan looks ahead. */
@@ -11,7 +11,5 @@ export const declaredAsAbsent = (file: StatusFile | null): Declared => ({
 /** Only the controller saw the spec disappear, so any suspicion is taken from the hold that it wrote to the status. */
 function suspicionIn(file: StatusFile | null): Suspicion | null {
   const hold = file?.status.holds.find(({ reason }) => reason === 'DeletionHeld');
-  return hold && file
-    ? { why: hold.why, cure: hold.release.replace(orDelete(file.metadata.name, file.status.provider), '') }
-    : null;
+  return hold ? { why: hold.why, cure: hold.toKeep ?? withoutLegacyDeleteAdvice(hold.release) } : null;
 }

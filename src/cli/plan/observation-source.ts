@@ -5,7 +5,7 @@ import type { Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Problem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { MISSING_ENV_PREFIX, type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
+import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
@@ -153,7 +153,6 @@ async function stacksOf(
 }
 
 /** The controller may still have the env file: CI checkouts lack files that git ignores. */
-const lacksValues = ({ desired }: ObservedStack): boolean =>
-  desired?.ok === false && desired.problem.startsWith(MISSING_ENV_PREFIX);
+const lacksValues = ({ desired }: ObservedStack): boolean => desired?.isEnvMissing === true;
 const VALUES_MISSING = 'its env file is not available here, so this plan cannot show changes to the stack';
 const NOT_COMPARED = 'there is no docker client here, so this plan cannot show changes to the stack';

@@ -1,4 +1,5 @@
 import { isWaiting } from '../../controller/store/inbox.ts';
+import { untimedMessageOf } from '../../model/status/summary.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
@@ -30,8 +31,8 @@ export async function followIntent<T>(
   const { clock, signal } = context;
   let last = '';
   for (;;) {
-    const because = (await readStatus(paths.status, name))?.status.because ?? '';
-    const line = printable(because.replace(/; looks again .*$/, ''));
+    const file = await readStatus(paths.status, name);
+    const line = printable(file ? untimedMessageOf(file.status) : '');
     if (line !== last) say(context, `${timeOfDay(clock.now())} ${name}  ${line}`);
     last = line;
     // Read the inbox before the record, so that an intent that moves from one to the other in between does not appear

@@ -3,7 +3,9 @@ import { holdPage } from '../../model/hold.ts';
 import { formatUtcTime, fromIsoTime } from '../../model/iso-time.ts';
 import { isSimulated, TRAITS, usesExistingMachines } from '../../model/provider-traits.ts';
 import { healthProblemsOf } from '../../model/status/health.ts';
+import { legacyConvergence } from '../../model/status/legacy-text.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { phaseLabelOf } from '../../model/status/summary.ts';
 import { holdsOf, nodesReady, SIMULATED, whyOf } from '../../report/cluster-branch.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { describeLostQuorum } from '../../report/lost-quorum.ts';
@@ -62,7 +64,7 @@ const section = (title: string, texts: readonly string[]): Line[] =>
 function headlineLines({ metadata, status }: StatusFile, { alive }: ExplainFacts): Line[] {
   const mark = isSimulated(status.provider) ? ` ${SIMULATED}` : '';
   const { label, tone } = headlineOf(status);
-  const state = label === status.phase ? ` is ${label}` : `: ${label}`;
+  const state = label === phaseLabelOf(status) ? ` is ${label}` : `: ${label}`;
   const why = describeLostQuorum(status) ?? whyOf(status);
   const lines = [line(`${metadata.name}${mark}${state}, ${nodesReady(status)}.`, tone), line(why)];
   if (!alive)
@@ -77,7 +79,7 @@ function problemLines({ status }: StatusFile): string[] {
     ...status.complaints,
     ...(managers && managers.margin < 0
       ? [
-          `quorum is lost: ${managers.reachable} of ${managers.members} managers answer, ${managers.quorum} are required`,
+          `quorum is lost: ${managers.reachable} of ${managers.members} managers are reachable, ${managers.quorum} are required`,
         ]
       : []),
     ...sick.map((node) => `node ${node.name} is ${node.state}${node.message ? `: ${node.message}` : ''}`),
@@ -142,12 +144,11 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
     list.push(`start Docker; to see what is missing on this host: ${SKEP.doctor()}`);
   if (!alive) list.push(`start the controller: ${SKEP.run()}`);
   if (status.phase === 'Ready') {
-    list.push(`use it: ${SKEP.docker(name, 'node ls')}`);
+    if (!isSimulated(status.provider)) list.push(`use it: ${SKEP.docker(name, 'node ls')}`);
     if (status.endpoints.length > 0) list.push(`reach it at ${nameList(status.endpoints)}`);
   }
-  const isOfNoUse = (text: string): boolean =>
-    text.endsWith(SKEP.explain(name)) || (isSimulated(status.provider) && text.startsWith('use it'));
-  return list.filter((text) => !isOfNoUse(text));
+  // Do not advise the command that is printing this.
+  return list.filter((text) => !text.endsWith(SKEP.explain(name)));
 }
 
 function stackRemediation(
@@ -159,14 +160,16 @@ function stackRemediation(
 }
 
 const historyLines = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
-  status.history.map(({ at, change, result }) => {
-    const end = result === 'AsDeclared' ? '' : `: ${result}`;
-    return `${ago(Date.parse(at), now)}: ${describeChange(change)}${end}`;
+  status.history.map((entry) => {
+    const end = entry.result === 'AsDeclared' || entry.result === 'Deleted' ? '' : `: ${entry.result}`;
+    return `${ago(Date.parse(entry.at), now)}: ${describeChange(entry)}${end}`;
   });
 
-/** The history entry `generation 4 (Updating)` means that the cluster converged to the fourth version of its spec. */
-function describeChange(change: string): string {
-  const [, generation, reason] = /^generation (\d+) \((\w+)\)$/.exec(change) ?? [];
-  if (generation === undefined) return change;
-  return reason === 'Updating' ? `updated to version ${generation} of the spec` : `Ready again, after ${reason}`;
+function describeChange({
+  change,
+  converged = legacyConvergence(change),
+}: StatusFile['status']['history'][number]): string {
+  if (!converged) return change;
+  const { generation, after } = converged;
+  return after === 'Updating' ? `updated to version ${generation} of the spec` : `Ready again, after ${after}`;
 }

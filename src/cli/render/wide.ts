@@ -1,6 +1,6 @@
 import { isSimulated } from '../../model/provider-traits.ts';
-import { summaryOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { summaryOf } from '../../model/status/summary.ts';
 import { nodesReady, SIMULATED } from '../../report/cluster-branch.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { printableDeep } from '../../report/printable.ts';

@@ -1,6 +1,7 @@
 import type { Paths } from '../../model/paths.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { isReleased } from '../../model/status/summary.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
@@ -24,6 +25,7 @@ export async function openProvider(name: string, paths: Paths, context: CliConte
     );
   const { provider: kind, phase } = status.status;
   if (isSimulated(kind)) throw new Refusal(`${name} is simulated: there is no engine to connect to.`);
+  if (isReleased(status.status)) throw new Refusal(`${name} was released, so skep no longer manages it.`);
   if (kind === null || phase === 'Deleted') throw new Refusal(`${name} does not exist (${phase}).`);
   return { provider: await context.provider(kind, await ownerOf(status, paths, context), paths), file: status };
 }

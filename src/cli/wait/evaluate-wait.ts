@@ -1,4 +1,5 @@
 import type { StatusFile } from '../../model/status/status.ts';
+import { untimedMessageOf } from '../../model/status/summary.ts';
 import { unrequestedRestores } from './awaited-restores.ts';
 
 export interface WaitTarget {
@@ -85,12 +86,13 @@ function evaluateReady(file: StatusFile | null, specHash: string | null): WaitRe
   if (status.phase === 'Orphaned') return failed(`the cluster has no spec: ${status.because}`);
   const stop = blockedReasonOf(file);
   if (stop !== null) return failed(stop);
-  if (status.phase === 'Deleting') return waiting(status.because);
-  if (status.observedSpecHash !== wanted) return waiting(`this version is not applied yet: ${status.because}`);
-  if (metadata.generation !== status.observedGeneration) return waiting(status.because);
+  if (status.phase === 'Deleting') return waiting(untimedMessageOf(status));
+  if (status.observedSpecHash !== wanted)
+    return waiting(`this version is not applied yet: ${untimedMessageOf(status)}`);
+  if (metadata.generation !== status.observedGeneration) return waiting(untimedMessageOf(status));
   const isTrue = (type: string) => status.conditions.some((c) => c.type === type && c.status === 'True');
   const isReady = status.phase === 'Ready' && isTrue('Ready') && !isTrue('Reconciling');
-  return isReady ? { kind: 'done' } : waiting(status.because);
+  return isReady ? { kind: 'done' } : waiting(untimedMessageOf(status));
 }
 
 /** Why an operator must act, if the cluster is stalled, held or paused. Otherwise null. */
@@ -109,11 +111,11 @@ function evaluateDeleted(file: StatusFile | null): WaitResult {
   if (hold) return failed(`its deletion is held: ${hold.why}; what ends it: ${hold.release}`);
   if (status.phase === 'Deleting') {
     const stop = blockedReasonOf(file);
-    return stop === null ? waiting(status.because) : failed(stop);
+    return stop === null ? waiting(untimedMessageOf(status)) : failed(stop);
   }
   return waiting(
     status.specHash === null
-      ? status.because
+      ? untimedMessageOf(status)
       : 'the cluster spec is still there, or the controller has not noticed its removal yet',
   );
 }

@@ -63,9 +63,7 @@ export async function waitFor(
     }
     const isWell = stay.wellSince !== null;
     const goal = isWell ? ` for the next ${describeDuration(wellForMs)}` : '';
-    tell(
-      `${file ? headlineOf(file.status).label : 'waiting'}  ${judgement.because.replace(/; looks again .*$/, '')}${goal}`,
-    );
+    tell(`${file ? headlineOf(file.status).label : 'waiting'}  ${judgement.because}${goal}`);
     if (looks === 0) await warnIfNoController(statusDir, context);
     if (signal.aborted) return EXIT.trouble;
     if (!isWell && leftMs <= 0) {

@@ -2,13 +2,13 @@ import { createHash, scrypt } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import { promisify } from 'node:util';
-import { fail, ok, type Result } from '../../base/result.ts';
+import { fail, ok } from '../../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../../base/run-program.ts';
 import { decodeText, isText } from '../../base/text-file.ts';
 import { redactVariableValues } from '../../docker/redact-values.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../../model/hash.ts';
-import { type DeclaredSpec, type DeclaredStack, MISSING_ENV_PREFIX } from '../../model/stack.ts';
+import type { DeclaredSpec, DeclaredStack, StackFilesResult } from '../../model/stack.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
 import { labelWarnings } from './label-warnings.ts';
@@ -44,7 +44,7 @@ export interface Renderer {
     stack: StackDeclaration,
     document: string,
     signal: AbortSignal,
-  ): Promise<Result<Rendered, string>>;
+  ): Promise<StackFilesResult<Rendered>>;
   /** The keys whose files have changed since they were rendered. */
   changed(): Promise<readonly string[]>;
   forget(key: string): void;
@@ -54,7 +54,7 @@ interface CachedStack {
   readonly asked: string;
   /** Path → stamp, of each file that was read. */
   readonly stamps: ReadonlyMap<string, string>;
-  readonly result: Result<Rendered, string>;
+  readonly result: StackFilesResult<Rendered>;
 }
 
 /**
@@ -69,7 +69,7 @@ export function createRenderer(specs: string, run: RunProgram, unseal: DecryptFi
     folder: string,
     stamps: Map<string, string>,
     signal: AbortSignal,
-  ): Promise<Result<Rendered, string>> {
+  ): Promise<StackFilesResult<Rendered>> {
     const root = folder.startsWith(specs + sep) ? specs : folder;
     async function note(path: string): Promise<void> {
       stamps.set(path, await stampOf(path));
@@ -94,6 +94,10 @@ export function createRenderer(specs: string, run: RunProgram, unseal: DecryptFi
     }
     const remarks: string[] = [];
     const values = stack.env === null ? {} : await readEnv(resolve(folder, stack.env));
+    if (values === null) {
+      const problem = `the env file ${resolve(folder, stack.env ?? '')} does not exist`;
+      return { ...fail(problem), isEnvMissing: true };
+    }
     const config = await stackConfig({ folder, files, env: stack.env, values, read }, run, signal);
     if (!config.ok) return config;
     const { file } = config.value;
@@ -131,11 +135,13 @@ export function createRenderer(specs: string, run: RunProgram, unseal: DecryptFi
       values,
     });
 
-    async function readEnv(path: string): Promise<Readonly<Record<string, string>>> {
+    /** Returns null if the file does not exist. */
+    async function readEnv(path: string): Promise<Readonly<Record<string, string>> | null> {
       const bytes = await read(path).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== 'ENOENT') throw error;
-        throw new Error(`${MISSING_ENV_PREFIX}there is no file ${path}`);
+        return null;
       });
+      if (bytes === null) return null;
       return readEnvFile(isSopsEncrypted(bytes) ? await unseal(path, signal) : bytes, path, (text) =>
         remarks.push(text),
       );

@@ -2,11 +2,11 @@ import { resolve } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import { createGate } from '../../base/gate.ts';
 import { createHints } from '../../base/hints.ts';
-import { ok, type Result } from '../../base/result.ts';
+import { ok } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import type { ObservedStack, StackRecord, StackWork, WorkResult } from '../../model/stack.ts';
+import type { ObservedStack, StackFilesResult, StackRecord, StackWork, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import type { StackStepExecutor, StackStepExecutorOptions } from './execute.ts';
@@ -84,7 +84,7 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
     name: string,
     noted: RecordedStacks,
     signal: AbortSignal,
-  ): Promise<Result<Rendered, string> | null> {
+  ): Promise<StackFilesResult<Rendered> | null> {
     const declared = spec.spec.stacks?.find((stack) => stack.name === name);
     if (!declared) return null;
     const key = keyOf(cluster, name);

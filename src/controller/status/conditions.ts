@@ -49,10 +49,11 @@ const SOON_MS = 2_000;
  * The one-sentence summary that every command shows for a cluster: what skep is doing or waiting for, since when, and
  * when it reconciles next.
  */
-export function becauseOf(verdict: Verdict, ask: StatusInput): string {
-  if (verdict.ready) return `${verdict.message}.`;
+export function messagesOf(verdict: Verdict, ask: StatusInput): Pick<ClusterStatus, 'because' | 'summary'> {
+  if (verdict.ready) return { because: `${verdict.message}.` };
   const since = formatUtcTime(fromIsoTime(readyCondition(verdict, ask).lastTransitionTime));
-  return `${verdict.message}; not Ready since ${since}; looks again ${describeNextReconcile(ask)}.`;
+  const because = `${verdict.message}; not Ready since ${since}; next check ${describeNextReconcile(ask)}.`;
+  return { because, summary: verdict.message };
 }
 
 export function describeNextReconcile({ nextLookAt, observed }: StatusInput): string {

@@ -11,7 +11,7 @@ export function historyOf(verdict: Verdict, { before, observed, record }: Status
   const past = before?.status.history ?? [];
   if (!verdict.ready) return past;
   const last = before?.status.conditions.find((c) => c.type === 'Ready');
-  const isNew = past.length === 0 || past.at(-1)?.change === 'deleted';
+  const isNew = past.length === 0 || past.at(-1)?.result === 'Deleted';
   // Every swarm that skep created has a founder. An adopted swarm has none.
   const isTheirs = record?.founder === null;
   if (isNew && record?.firstReadyAt && (isTheirs || !before)) {
@@ -20,13 +20,13 @@ export function historyOf(verdict: Verdict, { before, observed, record }: Status
   }
   if (last?.status !== 'False') return past;
   const durationMs = Math.max(0, Math.round(observed.now - fromIsoTime(last.lastTransitionTime)));
-  const change =
-    verdict.phase === 'Deleted'
-      ? 'deleted'
-      : isNew && record?.firstReadyAt !== null
-        ? 'created'
-        : `generation ${record?.generation ?? 0} (${last.reason})`;
-  return [...past, { at: isoTime(observed.now), change, durationMs, result: verdict.reason }].slice(
-    -MAX_HISTORY_ENTRIES,
-  );
+  const entry = { at: isoTime(observed.now), ...describe(last.reason), durationMs, result: verdict.reason };
+  return [...past, entry].slice(-MAX_HISTORY_ENTRIES);
+
+  function describe(after: string): Pick<ClusterStatus['history'][number], 'change' | 'converged'> {
+    if (verdict.phase === 'Deleted') return { change: verdict.released ? 'released' : 'deleted' };
+    if (isNew && record?.firstReadyAt !== null) return { change: 'created' };
+    const generation = record?.generation ?? 0;
+    return { change: `generation ${generation} (${after})`, converged: { generation, after } };
+  }
 }

@@ -1,5 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import { legacySkippedRuns } from '../../model/status/legacy-text.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
@@ -18,12 +19,12 @@ export function jobsOf({ plan, before }: StatusInput): Jobs {
 
 /** Reports missed runs, which would otherwise go unnoticed. */
 export const jobNotices = (cluster: string, jobs: Jobs): Notice[] =>
-  jobs.flatMap(({ service, state, because }) =>
+  jobs.flatMap(({ service, state, because, skipped }) =>
     state === 'Missed'
       ? [
           {
             kind: 'JobMissed',
-            what: `job ${service}: ${because.split('; ')[0]}`,
+            what: `job ${service}: ${skipped ?? legacySkippedRuns(because)}`,
             cure: `${SKEP.retry(cluster)} runs it now`,
           },
         ]

@@ -9,12 +9,12 @@ import { healthProblemsOf } from '../../model/status/health.ts';
 import { lastDiskContentsIn } from '../../model/status/last-disk-contents.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { toStoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
-import { describeDoing, describeStep, type Step } from '../../model/step.ts';
+import { describeDoing, describeStep, type Step, stepKeyOf } from '../../model/step.ts';
 import { formatValidationError } from '../../model/validation-error.ts';
 import { backupRequestsOf } from './backup-requests.ts';
 import { backupNotices, backupsOf, missingRepositoryNotices } from './backups.ts';
 import { changeOf } from './change.ts';
-import { becauseOf, conditionsOf } from './conditions.ts';
+import { conditionsOf, messagesOf } from './conditions.ts';
 import { doneOf } from './done.ts';
 import { endpointsOf } from './endpoints.ts';
 import { generationsOf } from './generation.ts';
@@ -74,7 +74,8 @@ export function makeStatus(ask: StatusInput): StatusFile {
       provider,
       ...(isSimulated(provider) ? { simulated: true as const } : {}),
       phase: verdict.phase,
-      because: becauseOf(verdict, ask),
+      ...messagesOf(verdict, ask),
+      ...(verdict.released && { released: true as const }),
       conditions: conditionsOf(verdict, stacks, problems, ask),
       holds: holdsOf(ask),
       warnings: [...(desired?.warnings ?? [])],
@@ -102,7 +103,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
       ...doneOf(ask),
       ...upcomingOf(ask),
       nextLookAt: ask.nextLookAt === null ? null : isoTime(ask.nextLookAt),
-      lastProblem: lastProblem(ask),
+      ...lastFailureOf(ask),
       observation: {
         now: observed.now,
         record: withoutSecrets(observed.record),
@@ -190,15 +191,22 @@ function planStatus({ plan, forecast, before }: StatusInput): ClusterStatus['pla
   const steps = forecast.batches.flat().slice(0, SHOWN_STEPS);
   return {
     digest: forecast.digest,
-    nextBatch: plan.batch.map(said),
+    nextBatch: plan.batch.map((step) => ({ ...said(step), ...stepKeyOf(step) })),
     road: steps.map((step) => ({ ...said(step), ...step.note, blinks: [...step.note.blinks] })),
     estimate: { ...forecast.estimate, isCut: forecast.isCut },
   };
 }
 
-function lastProblem({ failed, observed }: StatusInput): string | null {
-  const step = failed[0];
-  if (step) return `${describeStep(step.step)}: ${describeProblem(step.problem)}`;
+function lastFailureOf({ failed, observed }: StatusInput): Pick<ClusterStatus, 'lastProblem' | 'lastFailure'> {
+  const [first] = failed;
+  if (first) {
+    const { step, problem } = first;
+    return {
+      lastProblem: `${describeStep(step)}: ${describeProblem(problem)}`,
+      lastFailure: { problem: problem.kind, step: stepKeyOf(step) },
+    };
+  }
   const look = [observed.record, observed.infrastructure, observed.swarm].find((l) => !l.ok);
-  return look && !look.ok ? describeProblem(look.problem) : null;
+  if (!look || look.ok) return { lastProblem: null };
+  return { lastProblem: describeProblem(look.problem), lastFailure: { problem: look.problem.kind } };
 }

@@ -6,7 +6,10 @@ import type { StatusInput } from './status-input.ts';
 /** How long a status shows the last known state while throttled. Equals the default timeout for an unreachable node. */
 const MAX_THROTTLED_STATUS_MS = 300_000;
 
-type CarriedOverStatus = Pick<ClusterStatus, 'phase' | 'because' | 'conditions' | 'holds' | 'drift' | 'staleSince'>;
+type CarriedOverStatus = Pick<
+  ClusterStatus,
+  'phase' | 'because' | 'summary' | 'conditions' | 'holds' | 'drift' | 'staleSince'
+>;
 
 /**
  * The status fields to carry over while the provider throttles requests, which is not a problem of the cluster.
@@ -23,8 +26,9 @@ export function statusWhileThrottled(ask: StatusInput): CarriedOverStatus | null
   if (!isSame || observed.now - fromIsoTime(staleSince) >= MAX_THROTTLED_STATUS_MS) return null;
   const known = conditions.find(({ type }) => type === 'Ready')?.message ?? phase;
   const [who = 'skep is being rate limited'] = problems.flatMap((p) => ('what' in p && p.what) || []);
-  const because = `${known}, as last observed; waiting because ${who}; looks again ${describeNextReconcile(ask)}.`;
-  return { phase, because, conditions: conditions.map(unverified), holds, drift, staleSince };
+  const summary = `${known}, as last observed; waiting because ${who}`;
+  const because = `${summary}; next check ${describeNextReconcile(ask)}.`;
+  return { phase, because, summary, conditions: conditions.map(unverified), holds, drift, staleSince };
 
   function unverified(condition: Condition): Condition {
     if (condition.type !== 'Healthy' || condition.status !== 'True') return condition;

@@ -8,8 +8,9 @@ import { describeProblem, type Problem } from '../../model/problem.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { describeHealth, type HealthProblem } from '../../model/status/health.ts';
-import { DOCUMENT_MISSING, RELEASED_PREFIX } from '../../model/status/pending-deletion.ts';
+import { DOCUMENT_MISSING } from '../../model/status/pending-deletion.ts';
 import type { ClusterStatus, Phase } from '../../model/status/status.ts';
+import { describeInvalidSpec, isReleased } from '../../model/status/summary.ts';
 import { describeDoing, describeStep, type Step } from '../../model/step.ts';
 import { PAUSED_WHOLE } from '../plan/lifecycle/effective-spec.ts';
 import { describeRetained } from './retained.ts';
@@ -24,6 +25,8 @@ export interface Verdict {
   readonly ready: boolean;
   readonly reconciling: boolean;
   readonly stalled: boolean;
+  /** The phase is `Deleted`, but the swarm keeps running. */
+  readonly released?: true;
 }
 
 export interface VerdictInput {
@@ -37,7 +40,7 @@ export interface VerdictInput {
 
 /** The relevant fields of the previous status. */
 type Before = Pick<ClusterStatus, 'phase' | 'observedGeneration'> &
-  Partial<Pick<ClusterStatus, 'provider' | 'conditions' | 'deletesAt' | 'pools'>>;
+  Partial<Pick<ClusterStatus, 'provider' | 'conditions' | 'deletesAt' | 'pools' | 'because' | 'released'>>;
 
 /** @param problems affect only the message: the phase describes nodes */
 export function evaluateCluster(
@@ -68,7 +71,8 @@ export function evaluateCluster(
   const going = plan.waits.find(({ deletesAt }) => deletesAt !== undefined);
   if (going) return reconcilingVerdict('Deleting', DOCUMENT_MISSING, going.what);
   if (broken.length > 0) {
-    const message = `the spec file has errors (${broken.length}), first at ${broken[0]?.path}:${broken[0]?.line}:${broken[0]?.column}: ${broken[0]?.message}${record ? '; the last valid spec remains in effect' : ''}; what ends it: correct the file`;
+    const first = `${broken[0]?.path}:${broken[0]?.line}:${broken[0]?.column}: ${broken[0]?.message}`;
+    const message = describeInvalidSpec(broken.length, record !== null, first);
     return { ...NO_CONDITIONS, phase: record ? 'Held' : 'Pending', reason: 'SpecInvalid', message, stalled: true };
   }
   const paused = plan.holds.find((h) => h.reason === 'Paused' && h.what === PAUSED_WHOLE);
@@ -166,19 +170,27 @@ function deletingVerdict(told: VerdictInput): Verdict {
 function deletedVerdict(plan: Plan, before: Before | null, last: ClusterRecord | null): Verdict {
   const wait = plan.waits[0]?.what;
   if (wait) return reconcilingVerdict('Pending', 'Looking', wait);
-  return { ...NO_CONDITIONS, phase: 'Deleted', reason: 'Deleted', message: deletedMessage(before, last), ready: true };
+  return { ...NO_CONDITIONS, phase: 'Deleted', reason: 'Deleted', ...outcomeOfRemoval(before, last), ready: true };
 }
 
+const RELEASED = {
+  message: 'released: the swarm keeps running, and skep no longer manages it',
+  released: true,
+} as const;
+
 /** A record can also be removed without a deletion: `skep release` removes it and leaves the swarm running. */
-function deletedMessage(before: Before | null, last: ClusterRecord | null): string {
-  const said = before?.phase === 'Deleted' && before.conditions?.find(({ type }) => type === 'Ready')?.message;
-  if (said) return said;
+function outcomeOfRemoval(before: Before | null, last: ClusterRecord | null): Pick<Verdict, 'message' | 'released'> {
+  if (before && isReleased({ because: '', ...before })) return RELEASED;
+  const previous = before?.phase === 'Deleted' && before.conditions?.find(({ type }) => type === 'Ready')?.message;
+  if (previous) return { message: previous };
   const isTheirs = usesExistingMachines(before?.provider ?? last?.spec.spec.provider ?? null);
   const isEnded = last?.deletion != null || (before?.phase === 'Deleting' && before.deletesAt === undefined);
-  if (!isTheirs) return 'deleted; no resources remain';
-  return isEnded
-    ? 'deleted: the swarm ended with its services, secrets and configs; the servers and the volumes on their disks remain'
-    : `${RELEASED_PREFIX}: the swarm keeps running, and skep no longer manages it`;
+  if (!isTheirs) return { message: 'deleted; no resources remain' };
+  if (!isEnded) return RELEASED;
+  return {
+    message:
+      'deleted: the swarm was removed with its services, secrets and configs; the servers and their volumes remain',
+  };
 }
 
 const holdMessage = (hold: Hold): string => `held: ${hold.what}, because ${hold.why}; what ends it: ${hold.release}`;
@@ -195,7 +207,7 @@ function describeActivity({ plan, failed, observed }: VerdictInput): string | nu
   for (const look of [observed.record, observed.infrastructure, observed.swarm]) {
     // When the swarm is unreachable, a wait is more informative than the observation error.
     if (look === observed.swarm && plan.waits.length > 0) break;
-    if (!look.ok && plan.batch.length === 0) return `observation failed: ${describeProblem(look.problem)}; looks again`;
+    if (!look.ok && plan.batch.length === 0) return `observation failed: ${describeProblem(look.problem)}; retrying`;
   }
   const steps = plan.batch.filter((s) => s.kind !== 'write-record');
   if (steps.length > 0) return listed(steps.map(describeDoing));

@@ -73,6 +73,15 @@ export function nestedIn(properties: JsonMap, nested: Bundle['nested']): Bundle 
   return (path !== undefined && nested[path]) || null;
 }
 
+/** Whether the template of any nested stack, at any depth, was not found. */
+export function lacksNestedTemplate({ text, nested }: Bundle): boolean {
+  const { Resources = {} } = parseTemplateStructure(text, () => {}) ?? {};
+  return (
+    Object.values(Resources).some(({ Type, Properties = {} }) => Type === NESTED && !nestedIn(Properties, nested)) ||
+    Object.values(nested).some(lacksNestedTemplate)
+  );
+}
+
 /** The validation error for a nested stack whose template was not found. */
 export const missingTemplateMessage = (properties: JsonMap): string =>
   `there is no file ${fileOf(properties)} beside the template`;

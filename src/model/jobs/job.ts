@@ -37,6 +37,8 @@ export interface JobState {
   readonly state: (typeof JOB_STATES)[number];
   /** The reason and remediation. Empty if healthy. */
   readonly because: string;
+  /** For the state `Missed`: `because` without the remediation. */
+  readonly skipped?: string;
   /** The last finished run. Null if skep observed none. */
   readonly last: { readonly due: number; readonly endedAt: number } | null;
   /** Null if there is no next run, or it is unknown. */

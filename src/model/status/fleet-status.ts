@@ -24,6 +24,8 @@ export const indexFileSchema = z.strictObject({
         declared: z.int().describe('Desired nodes'),
         ready: z.int().describe('Nodes that are ready'),
         because: z.string().describe("As in the cluster's status"),
+        summary: z.string().optional().describe("As in the cluster's status"),
+        released: z.literal(true).optional().describe("As in the cluster's status"),
         problem: z
           .strictObject({
             reason: z.enum(HEALTH_REASONS).describe('See docs/reference/status.md'),

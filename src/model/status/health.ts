@@ -131,10 +131,3 @@ export function headlineProblemOf(status: Workloads & Pick<ClusterStatus, 'phase
   const [worst] = healthProblemsOf(status);
   return worst && (status.phase === 'Ready' || HEALTH_SEVERITY[worst.reason] === 'error') ? worst : undefined;
 }
-
-/** `because`, corrected for files of earlier versions, which reported "everything is as declared" for ready nodes alone. */
-export function summaryOf(status: ClusterStatus): string {
-  if (status.phase !== 'Ready' || status.conditions.some(({ type }) => type === 'Healthy')) return status.because;
-  const problems = healthProblemsOf(status);
-  return problems.length === 0 ? status.because : `${describeHealth(problems)}.`;
-}

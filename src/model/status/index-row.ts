@@ -1,7 +1,8 @@
 import { countReadyNodes } from './count-ready-nodes.ts';
 import type { IndexFile } from './fleet-status.ts';
-import { headlineProblemOf, summaryOf } from './health.ts';
+import { headlineProblemOf } from './health.ts';
 import type { StatusFile } from './status.ts';
+import { isReleased, summaryOf } from './summary.ts';
 import { troublesOf } from './troubles.ts';
 
 /** The entry of a cluster in `index.json`. */
@@ -23,6 +24,8 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
     declared: status.pools.reduce((sum, pool) => sum + pool.declared, 0),
     ready: countReadyNodes(status.pools),
     because: summaryOf(status),
+    ...(status.summary !== undefined && { summary: status.summary }),
+    ...(isReleased(status) && { released: true as const }),
     ...(problem && { problem }),
     outdated: status.pools.reduce((sum, pool) => sum + pool.outdated, 0),
     margin: status.managers?.margin ?? null,

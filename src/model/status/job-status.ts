@@ -8,6 +8,7 @@ export const jobSchema = z.strictObject({
   schedule: z.string().describe('The schedule, from the service label'),
   state: z.enum(JOB_STATES).describe('State of the last run'),
   because: z.string().describe('Reason and suggested action; empty: healthy'),
+  skipped: z.string().optional().describe('For the state Missed: which runs were skipped, and why'),
   last: z
     .strictObject({ at: time('Scheduled time of the run'), endedAt: time('When the run finished') })
     .nullable()

@@ -57,6 +57,9 @@ export const holdSchema = z.strictObject({
     .optional()
     .describe('Present only if clearing the hold starts the grace period before skep deletes the cluster'),
   isWished: z.literal(true).optional().describe('Present only if an operator requested the hold, e.g. with skep abort'),
+  isReleasing: z.literal(true).optional().describe('Present only if skep release paused the cluster'),
+  machine: z.string().optional().describe('For LocalDataHeld: the machine that has the data'),
+  toKeep: z.string().optional().describe('For a held deletion: the part of `release` that keeps the cluster'),
 });
 
 const drift = z.strictObject({
@@ -131,6 +134,10 @@ const stack = z.strictObject({
   commit: z.string().nullable().describe('Git commit that was deployed; null: not known'),
   since: time('When the state last changed'),
   change: z.string().optional().describe('The value for skep confirm NAME --change; missing: nothing to confirm'),
+  waitsFor: z
+    .enum(['Cluster', 'Stacks'])
+    .optional()
+    .describe('The dependency that delays the deployment: the cluster, or the stacks in `after`; missing: none'),
 });
 
 const move = z.strictObject({
@@ -151,6 +158,8 @@ const plannedStep = z.strictObject({
   what: z.string().describe('Human-readable summary'),
   why: z.string().describe('Purpose of the step'),
 });
+
+const stepTarget = z.string().optional().describe('What the step acts on, e.g. a machine or a service');
 
 /** Fields that older versions did not write are optional. */
 export const forecastStep = plannedStep.extend({
@@ -198,6 +207,11 @@ const clusterStatus = z.strictObject({
   simulated: z.literal(true).optional().describe('Present only if the cluster is simulated'),
   phase: z.enum(PHASES).describe('State of the cluster, in one word'),
   because: z.string().describe('What skep does or waits for, since when, what releases it, and when skep looks again'),
+  summary: z.string().optional().describe('`because` without its timestamps; missing: it has none'),
+  released: z
+    .literal(true)
+    .optional()
+    .describe('Present only if the phase is Deleted because of skep release: the swarm still runs'),
   conditions: z.array(condition).describe('Machine-readable cluster state: see kstatus'),
   holds: z.array(holdSchema).describe('Steps that are blocked until an operator confirms or something changes'),
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
@@ -259,7 +273,7 @@ const clusterStatus = z.strictObject({
   plan: z
     .strictObject({
       digest: z.string().describe('The same plan has the same digest'),
-      nextBatch: z.array(plannedStep).describe('Steps started in this reconciliation'),
+      nextBatch: z.array(plannedStep.extend({ target: stepTarget })).describe('Steps started in this reconciliation'),
       road: z.array(forecastStep).describe('All forecast steps; the first 200'),
       estimate: forecastEstimate.optional().describe('How long these steps take'),
     })
@@ -286,6 +300,13 @@ const clusterStatus = z.strictObject({
       z.strictObject({
         at: time('When the change finished'),
         change: z.string().describe('What changed'),
+        converged: z
+          .strictObject({
+            generation: z.int().describe('The spec generation that the cluster reached'),
+            after: z.string().describe('The reason of the Ready condition until then'),
+          })
+          .optional()
+          .describe('Missing: the cluster was created, adopted, released or deleted'),
         durationMs: z.int().describe('How long the cluster was not ready, ms'),
         result: z.string().describe('The outcome'),
       }),
@@ -302,6 +323,16 @@ const clusterStatus = z.strictObject({
     .nullable()
     .describe('When skep next observes the cluster without an event; null: at the next resync'),
   lastProblem: z.string().nullable().describe('Error of the last failed step or observation'),
+  lastFailure: z
+    .strictObject({
+      problem: z.string().describe('The error type, e.g. unreachable or no-leader'),
+      step: z
+        .strictObject({ kind: plannedStep.shape.kind, target: stepTarget })
+        .optional()
+        .describe('The step that failed; missing: an observation failed'),
+    })
+    .optional()
+    .describe('`lastProblem` in machine-readable form; missing: none'),
   observation: z
     .unknown()
     .describe('What `plan --observed` needs: machines, members, services, tasks; no environment, no secret'),

@@ -1,6 +1,6 @@
 import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import { DISABLE_LIVE_RESTORE, manualJoinHint, ON_CONTROLLER_HOST } from '../../model/commands.ts';
+import { DISABLE_LIVE_RESTORE, manualJoinHint, ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import type { SshMachine, SshMachines } from '../../model/hosts/ssh-machines.ts';
 import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
 import type { MachinePreflight } from '../../model/hosts/survey.ts';
@@ -64,8 +64,9 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
         level: 'trouble',
         saw: why,
         cure:
-          /skep trust .*/.exec(why)?.[0] ??
-          `make sure this works: ${ON_CONTROLLER_HOST.askEngine(sshCommandLine(sshTargetOf(place)))}`,
+          info.problem.kind === 'unreachable' && info.problem.silence?.kind === 'host-key-changed'
+            ? SKEP.trust(metadata.name, name)
+            : `make sure this works: ${ON_CONTROLLER_HOST.askEngine(sshCommandLine(sshTargetOf(place)))}`,
       };
     }
     const { Name, ServerVersion, Swarm, ContainersRunning = 0, LiveRestoreEnabled } = info.value;

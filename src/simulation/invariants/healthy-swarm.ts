@@ -22,7 +22,7 @@ const isSameRequest = (change: Change, last: Change | undefined): boolean =>
 
 const isLaterReadopted = (trace: Trace, { cluster, at, before, cause }: Change): boolean =>
   cause === 'write-record' &&
-  trace.entries.some((e) => e.kind === 'act' && e.at <= at && e.what.startsWith('skep recover')) &&
+  trace.entries.some((e) => e.kind === 'act' && e.at <= at && e.action === 'recover') &&
   changesOf(trace, 'write-record').some(
     (later) => later.cluster === cluster && later.at > at && later.after?.record?.swarmId === before?.record?.swarmId,
   );

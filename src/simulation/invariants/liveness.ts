@@ -46,9 +46,9 @@ function reasonNotSettled(name: ClusterName, end: End): string | null {
 function findNeedlessDataHold(
   name: ClusterName,
   { worlds }: End,
-  holds: readonly { readonly reason: string; readonly what: string }[],
+  holds: readonly { readonly reason: string; readonly machine?: string | undefined }[],
 ): string | undefined {
-  const kept = holds.flatMap(({ reason, what }) => (reason === 'LocalDataHeld' ? [what.split(' ').at(-1)] : []));
+  const kept = holds.flatMap(({ reason, machine }) => (reason === 'LocalDataHeld' ? [machine] : []));
   const world = worlds.find(({ cluster }) => cluster === name);
   const writers = (world?.swarms ?? []).flatMap(({ services, tasks }) => {
     const keepers = new Set(services.filter(({ localData = [] }) => localData.length > 0).map(({ id }) => id));

@@ -126,7 +126,8 @@ export const L4: Invariant = (trace) =>
       const said = status.stacks?.find((one) => one.name === name);
       const say = (why: string): Violation[] => [{ invariant: 'L4', at, why: `${cluster}: stack ${name} ${why}` }];
       if (!said) return say('is declared, and nothing is said of it');
-      if (isStackProgressing(said) && !isHeldBack(said.because)) return say(`still is ${said.state}: ${said.because}`);
+      if (isStackProgressing(said) && said.waitsFor === undefined)
+        return say(`still is ${said.state}: ${said.because}`);
       if (said.state !== 'Healthy') return said.because === '' ? say(`is ${said.state} without a reason`) : [];
       const desired = desiredFrom(name, fileOf(compose)).services;
       const there = servicesIn(world).filter(({ labels }) => labels[STACK_LABEL] === name);
@@ -138,6 +139,3 @@ export const L4: Invariant = (trace) =>
       return surplus ? say(`is Healthy, and still has ${surplus.name}`) : [];
     });
   });
-
-/** Whether the stack depends on another that is waiting for an operator. */
-const isHeldBack = (because: string): boolean => because.startsWith('it is deployed when ');

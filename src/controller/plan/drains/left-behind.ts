@@ -84,6 +84,7 @@ export function leftBehindHold(
   return {
     reason: 'LocalDataHeld',
     what,
+    ...(node.machine && { machine: node.machine.id }),
     why: left
       .map(
         ({ service, data }) =>

@@ -41,6 +41,7 @@ export function localDataHold(
   return {
     reason: 'LocalDataHeld',
     what: `${intent} ${machine.id}`,
+    machine: machine.id,
     why:
       kept.length > 0
         ? `its disk has data that no other node has: ${describeProtectedData(kept)}`

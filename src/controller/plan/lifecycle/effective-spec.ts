@@ -118,7 +118,14 @@ function pauseOf(declared: Declared, force: Desired, record: ClusterRecord, now:
   if (!pause) return null;
   const end = pause.until === null ? '' : ` until ${formatUtcTime(pause.until)}`;
   const why = `paused by ${pause.by}${end}${pause.reason ? `: ${pause.reason}` : ''}`;
-  return { reason: 'Paused', what: PAUSED_WHOLE, why, release: SKEP.resume(record.cluster), ask: 'resume' };
+  return {
+    reason: 'Paused',
+    what: PAUSED_WHOLE,
+    why,
+    release: SKEP.resume(record.cluster),
+    ask: 'resume',
+    ...(pause.by === SKEP.release() && { isReleasing: true }),
+  };
 }
 
 export const specPause = (desired: Desired): Hold => ({

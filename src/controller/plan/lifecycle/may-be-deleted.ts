@@ -18,7 +18,7 @@ export type DeletionVerdict =
 /**
  * The suffix of a hold's release text. The effect precedes each command, because operators tend to paste the command.
  */
-export const orDelete = (cluster: string, provider: string | null): string =>
+const orDelete = (cluster: string, provider: string | null): string =>
   usesExistingMachines(provider)
     ? `; or stop managing the swarm and leave it running: ${SKEP.release(cluster)}; or delete it with its services, secrets and configs: ${SKEP.confirm(cluster)}`
     : `; or delete the cluster: ${SKEP.confirm(cluster)}`;
@@ -95,6 +95,6 @@ function held({ cluster, spec }: ClusterRecord, why: string, cure: string, mayCo
   if (!mayConfirm) return { kind: 'held', hold };
   return {
     kind: 'held',
-    hold: { ...hold, release: `${cure}${orDelete(cluster, spec.spec.provider)}`, ask: 'confirm' },
+    hold: { ...hold, release: `${cure}${orDelete(cluster, spec.spec.provider)}`, toKeep: cure, ask: 'confirm' },
   };
 }

@@ -71,7 +71,8 @@ export function evaluatePendingDeployment(
   if (doing?.kind === 'deploy' && doing.hash === desired.hash)
     return { state: 'Deploying', because: 'Docker is updating the services', recheckMs: STACK_RECHECK_MS };
   const unready = declared.after.filter((name) => !isSettled(before.find((other) => other.name === name)));
-  if (unready.length > 0) return { state: 'Waiting', because: `it is deployed when ${unready.join(', ')} is healthy` };
+  if (unready.length > 0)
+    return { state: 'Waiting', because: `it is deployed when ${unready.join(', ')} is healthy`, waitsFor: 'Stacks' };
   const isTheirs = !note && seen.length > 0 && seen.every(({ labels }) => labels[LABEL.deployed] === undefined);
   if (isTheirs) {
     const held = takeover(one);

@@ -1,13 +1,7 @@
 import { servicesInMove } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Drift } from '../../../model/plan.ts';
-import {
-  filesHashOf,
-  MISSING_ENV_PREFIX,
-  type ObservedStack,
-  type StackRecord,
-  type StackState,
-} from '../../../model/stack.ts';
+import { filesHashOf, type ObservedStack, type StackRecord, type StackState } from '../../../model/stack.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isStoppedByMove } from '../moves/move.ts';
@@ -52,7 +46,7 @@ export function planStacks(at: Situation, isBorn: boolean, beside: readonly Step
   const states: StackState[] = [];
   const verdicts = at.stacks.map((look) => {
     const verdict = isBorn ? evaluateStack(look, at, states, beside) : AWAITING_CLUSTER;
-    const { note, state, because, recheckMs = null, change, isUnseen } = verdict;
+    const { note, state, because, recheckMs = null, change, waitsFor, isUnseen } = verdict;
     if (note === null) delete notes[look.name];
     else if (note) notes[look.name] = note;
     const strength = isLive(at) ? taskCountsOf(servicesOf(look.name, at.swarm), at.swarm) : { running: 0, declared: 0 };
@@ -63,6 +57,7 @@ export function planStacks(at: Situation, isBorn: boolean, beside: readonly Step
     const more = {
       ...(change && { change }),
       ...(rolledBack.length > 0 && { rolledBack }),
+      ...(waitsFor && { waitsFor }),
       ...(isUnseen && { isUnseen }),
       ...(notices.length > 0 && { notices }),
     };
@@ -87,7 +82,11 @@ const rolledBackIn = (services: readonly ServiceView[], note: StackRecord | unde
     return isAutomatic || note?.rolledBack?.[name] !== undefined ? name : [];
   });
 
-const AWAITING_CLUSTER: StackPlan = { state: 'Waiting', because: 'it is deployed when the cluster is Ready' };
+const AWAITING_CLUSTER: StackPlan = {
+  state: 'Waiting',
+  because: 'it is deployed when the cluster is Ready',
+  waitsFor: 'Cluster',
+};
 
 function evaluateStack(
   look: ObservedStack,
@@ -102,7 +101,7 @@ function evaluateStack(
   if (!look.desired.ok) {
     const { problem } = look.desired;
     const rest = seen.length > 0 ? '; until then its services run unchanged' : '';
-    return problem.startsWith(MISSING_ENV_PREFIX)
+    return look.desired.isEnvMissing
       ? { state: 'Held', because: `${problem}; the file may be ignored by git: copy it there${rest}` }
       : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${rest}` };
   }

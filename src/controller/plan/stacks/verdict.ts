@@ -18,6 +18,7 @@ export interface StackPlan {
   readonly because: string;
   readonly recheckMs?: number;
   readonly change?: string;
+  readonly waitsFor?: NonNullable<StackState['waitsFor']>;
   readonly isUnseen?: true;
   readonly steps?: readonly StackStep[];
   /** True if the steps retry a failure or repeat a reverted correction, which increases the backoff. */

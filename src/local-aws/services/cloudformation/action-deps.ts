@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Random } from '../../../base/random.ts';
 import { type Caller, ServiceError, validationError } from '../../protocol/service.ts';
+import { lacksNestedTemplate } from '../../template/bundle.ts';
 import { type StackContext, uuid } from '../../template/resource-type.ts';
 import { summarise } from '../../template/summary.ts';
 import { type Plan, type PlanOptions, planStack } from './plan.ts';
@@ -52,7 +53,7 @@ export function plan(
   const planned = planStack(record, revision, { ...room, staysOnFailure, gone, all: all.list() });
   if (!planned.ok) {
     const { problem } = planned;
-    const isLost = revision.url === null && problem.some((each) => each.endsWith('beside the template'));
+    const isLost = revision.url === null && lacksNestedTemplate(revision.template);
     throw validationError([...problem, ...(isLost ? [NESTED_TEMPLATE_HINT] : [])].join('\n'));
   }
   const isAllowed = (needed: string): boolean =>

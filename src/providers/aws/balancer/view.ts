@@ -121,7 +121,8 @@ function differenceOf(ref: ClusterRef, sweep: Sweep, open: readonly string[], ow
   if (!desired) return stack ? `${stack.name} is no longer declared` : null;
   if (!stack) return `${desired.name}: the stack does not exist yet`;
   const [difference] = differencesFrom(stack, desired);
-  if (difference) return difference.includes(TAG.template) ? `${stack.name} differs from the spec` : difference;
+  if (difference)
+    return stack.tags[TAG.template] === desired.tags[TAG.template] ? difference : `${stack.name} differs from the spec`;
   const ours = [...targetsIn(stack).values()];
   const astray = groupsOf(ref, sweep).find(({ group, isLedTo }) =>
     ours.some((arn) => group.targetGroups.includes(arn) !== isLedTo),

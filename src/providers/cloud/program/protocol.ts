@@ -156,15 +156,18 @@ export type ProgramAnswer =
   | { readonly about: About }
   | { readonly done: Done };
 
-export const NO_JSON = 'the response is not valid JSON';
-
-/** Parses the output of a plugin that exited with 0. Anything but a complete response is `unclear`. */
-export function parseAnswer(request: Request['do'], text: string): ProgramAnswer {
+/**
+ * Parses the output of a plugin that exited with 0. Anything but a complete response is `unclear`.
+ * @param excerpt returns the start of the output without secrets, for the error message
+ */
+export function parseAnswer(request: Request['do'], text: string, excerpt: () => string): ProgramAnswer {
   let said: unknown;
   try {
     said = JSON.parse(text);
   } catch {
-    return unclear(text.trim() === '' ? 'the response is empty' : NO_JSON);
+    return unclear(
+      text.trim() === '' ? 'the response is empty' : `the response is not valid JSON, and begins with: ${excerpt()}`,
+    );
   }
   if (typeof said !== 'object' || said === null || Array.isArray(said))
     return unclear('the response is not a JSON object');

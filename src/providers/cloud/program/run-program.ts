@@ -3,15 +3,7 @@ import { started } from '../../../base/assert-spawned.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { SLEEP_CANCELLED } from '../../../base/clock.ts';
 import { withOutboundSettings } from '../../../base/http/trust.ts';
-import {
-  type Asker,
-  NO_JSON,
-  type ProgramAnswer,
-  parseAnswer,
-  type Request,
-  requestText,
-  unclear,
-} from './protocol.ts';
+import { type Asker, type ProgramAnswer, parseAnswer, type Request, requestText, unclear } from './protocol.ts';
 import { failureReasonOf, withoutSecrets } from './without-secrets.ts';
 
 /** A cloud query takes seconds, but creating or deleting a machine may take minutes. */
@@ -121,9 +113,7 @@ async function run(
   if (isLate) return unclear(`the plugin did not respond within ${limitMs / 1_000} s`);
   const reason = failureReasonOf(said, env);
   if (failure !== null) return unclear(reason === null ? failure : `${failure}: ${reason}`);
-  const answer = parseAnswer(request.do, out);
+  const answer = parseAnswer(request.do, out, () => withoutSecrets(out, env).slice(0, EXCERPT_LENGTH));
   if (!('error' in answer)) return answer;
-  if (answer.error.kind === 'unclear' && answer.error.message === NO_JSON)
-    return unclear(`${NO_JSON}, and begins with: ${withoutSecrets(out, env).slice(0, EXCERPT_LENGTH)}`);
   return { error: { ...answer.error, message: withoutSecrets(answer.error.message, env) } };
 }

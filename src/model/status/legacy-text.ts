@@ -1,0 +1,37 @@
+/**
+ * Released versions recorded some facts only in the text of their status files and events. This module is the only
+ * place that parses that text, as a fallback for files that lack the typed field. The patterns are frozen: they must
+ * not follow later changes of wording.
+ */
+
+/** Replaced by `summary`. */
+export const withoutLegacyTimes = (because: string): string =>
+  because.replace(/; (not Ready since|looks again) .*$/s, '');
+
+/** Replaced by `released`. */
+export const isLegacyRelease = (because: string): boolean => because.startsWith('given back');
+
+/** Replaced by `holds[].isReleasing`. */
+export const isLegacyReleasePause = (why: string): boolean => why.startsWith('paused by skep release');
+
+/** Replaced by `holds[].toKeep`. */
+export const withoutLegacyDeleteAdvice = (release: string): string =>
+  release.replace(/; or (delete the cluster|take the swarm back as it is)\b.*$/s, '');
+
+/** Replaced by `lastFailure.problem`. */
+export const isLegacyNoLeader = (lastProblem: string): boolean => lastProblem.startsWith('the swarm has no leader');
+
+/** Replaced by `jobs[].skipped`. */
+export const legacySkippedRuns = (because: string): string => because.split('; ')[0] ?? because;
+
+/** Replaced by `done[].target`. */
+export const isLegacyActionOn = (what: string, target: string): boolean => what.endsWith(` ${target}`);
+
+/** Replaced by `history[].converged`. */
+export function legacyConvergence(change: string): { readonly generation: number; readonly after: string } | undefined {
+  const [, generation, after] = /^generation (\d+) \((\w+)\)$/.exec(change) ?? [];
+  return after === undefined ? undefined : { generation: Number(generation), after };
+}
+
+/** Replaced by `OBSERVATION_ONLY_REASON`. */
+export const LEGACY_OBSERVATION_ONLY_REASON = 'something was learnt';
