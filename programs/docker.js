@@ -26,7 +26,7 @@ class Trouble extends Error {
 async function docker(...args) {
   const child = spawn('docker', args, { stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = new Promise((resolve, reject) => {
-    child.once('error', ({ message }) => reject(new Trouble('refused', `docker cannot be run here: ${message}`)));
+    child.once('error', ({ message }) => reject(new Trouble('refused', `cannot run docker: ${message}`)));
     child.once('close', resolve);
   });
   const [out, said, code] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
@@ -61,7 +61,7 @@ const machineOf = ({ Id, Name, Created, State, Config, NetworkSettings }) => ({
 /** Whether this owner has a machine of this name. Refuses when another container has the name. */
 async function hasOurs(owner, name) {
   const there = await inspect(name);
-  if (there && !isOf(owner, there)) throw new Trouble('refused', `another container has the name ${name}`);
+  if (there && !isOf(owner, there)) throw new Trouble('refused', `the container name ${name} is already in use`);
   return there !== null;
 }
 
@@ -115,7 +115,7 @@ const DO = {
   /** Switches a stopped machine on. */
   async start({ owner, machine: { id } }) {
     const there = await inspect(id);
-    if (there === null || !isOf(owner, there)) throw new Trouble('refused', 'there is no such machine of this owner');
+    if (there === null || !isOf(owner, there)) throw new Trouble('refused', 'no such machine belongs to this owner');
     await docker('start', id);
     return {};
   },
@@ -123,7 +123,7 @@ const DO = {
 
 async function answer(request) {
   if (request.v !== 1 || !Object.hasOwn(DO, request.do))
-    return { error: { kind: 'unsupported', message: `this program knows ${Object.keys(DO).join(', ')}` } };
+    return { error: { kind: 'unsupported', message: `unknown request (supported: ${Object.keys(DO).join(', ')})` } };
   try {
     return await DO[request.do](request);
   } catch (error) {

@@ -39,7 +39,7 @@ function token() {
   } catch {
     // The message below says where a token belongs.
   }
-  throw new Trouble('denied', 'there is no token in HCLOUD_TOKEN, nor in a file that HCLOUD_TOKEN_FILE names');
+  throw new Trouble('denied', 'no API token: set HCLOUD_TOKEN, or HCLOUD_TOKEN_FILE to a file that contains it');
 }
 
 /** Asks the API. Throws its errors. */
@@ -49,7 +49,7 @@ async function call(method, path, body) {
   const [status, said] = await fetch(`${API}/${path}`, request)
     .then(async (answer) => [answer.status, answer.status === 204 ? {} : await answer.json()])
     .catch(({ message, code, cause }) => {
-      throw new Trouble('busy', `no answer from ${API}: ${cause?.message || message || code}`);
+      throw new Trouble('busy', `no response from ${API}: ${cause?.message || message || code}`);
     });
   if (status < 300) return said;
   const { code = status, message = 'no reason given' } = said.error ?? {};
@@ -88,10 +88,7 @@ async function ensure(kind, body) {
       throw error;
     }));
   if (there.labels['skep-owner'] === body.labels['skep-owner']) return there;
-  throw new Trouble(
-    'refused',
-    `something of another owner has the name ${body.name} among the ${kind} of this project`,
-  );
+  throw new Trouble('refused', `the name ${body.name} is used by another owner among the ${kind} of this project`);
 }
 
 /** Undefined: there is no such server. Refuses one of another owner. */
@@ -169,10 +166,10 @@ const DO = {
       if (!['string', 'number'].includes(typeof value))
         throw new Trouble('refused', `spec.cloud.machine.${key} is missing`);
     for (const key of Object.keys(others))
-      throw new Trouble('refused', `spec.cloud.machine.${key} is unknown: there are type, image and keys`);
+      throw new Trouble('refused', `spec.cloud.machine.${key} is unknown (allowed: type, image, keys)`);
     const location = zone ?? LOCATION;
     const { locations } = await call('GET', `locations?name=${location}`);
-    if (locations.length === 0) throw new Trouble('refused', `there is no location ${location}`);
+    if (locations.length === 0) throw new Trouble('refused', `location ${location} does not exist`);
     const cluster = tags['skep-cluster'];
     const shared = { name: `skep-${cluster}`, labels: { 'skep-owner': owner, 'skep-cluster': cluster } };
     const subnet = { type: 'cloud', ip_range: NETWORK, network_zone: locations[0].network_zone };
@@ -211,7 +208,7 @@ const DO = {
   /** Switches a stopped server on. */
   async start({ owner, machine }) {
     const server = await serverOf(owner, machine);
-    if (!server) throw new Trouble('refused', 'there is no such server');
+    if (!server) throw new Trouble('refused', 'server not found');
     await call('POST', `servers/${server.id}/actions/poweron`);
     return {};
   },
@@ -233,7 +230,7 @@ const DO = {
 
 async function answer(request) {
   if (request.v !== 1 || !Object.hasOwn(DO, request.do))
-    return { error: { kind: 'unsupported', message: `this program knows ${Object.keys(DO).join(', ')}` } };
+    return { error: { kind: 'unsupported', message: `unknown request (supported: ${Object.keys(DO).join(', ')})` } };
   try {
     return await DO[request.do](request);
   } catch (error) {

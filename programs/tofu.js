@@ -35,7 +35,7 @@ const DO = {
 
 async function answer(request) {
   if (request.v !== 1 || !Object.hasOwn(DO, request.do))
-    return { error: { kind: 'unsupported', message: `this program knows ${Object.keys(DO).join(', ')}` } };
+    return { error: { kind: 'unsupported', message: `unknown request (supported: ${Object.keys(DO).join(', ')})` } };
   try {
     enterModule(process.argv[2]);
     return await DO[request.do](request);

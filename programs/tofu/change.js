@@ -72,7 +72,7 @@ async function changeTo(folder, seen, requests) {
 
   const whyNot = (key) => {
     const own = errors.find(({ address }) => address?.endsWith(`[${JSON.stringify(key)}]`));
-    return troubleOf((own ?? errors[0])?.message ?? 'OpenTofu did not do it, and did not say why').answer;
+    return troubleOf((own ?? errors[0])?.message ?? 'OpenTofu did not apply the change, and reported no error').answer;
   };
   for (const each of decided.values()) {
     const { make, remove: keys } = each;
@@ -112,7 +112,8 @@ function decide({ state, listed, plan, begun }, { do: what, owner, settings, mac
   if (what === 'create') {
     const { name, zone, userData, tags } = machine;
     const there = listed.find((each) => each.name === name && each.state !== 'deleting');
-    if (there) return { answer: isOurs(there) ? { id: there.id } : refusal(`another machine has the name ${name}`) };
+    if (there)
+      return { answer: isOurs(there) ? { id: there.id } : refusal(`the machine name ${name} is already in use`) };
     const known = state.find(({ key }) => key === name);
     // The list is late; or it lost the machine, which skep then deletes by this id.
     if (known && !begun.has(name)) return { answer: { id: known.id } };

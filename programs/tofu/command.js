@@ -49,7 +49,7 @@ process.on('SIGTERM', () => {
 export async function tofu(folder, ...args) {
   const files = [join(folder, 'stdout'), join(folder, 'stderr')];
   for (const command of COMMANDS) {
-    if (isStopped) throw new Trouble('busy', 'it was stopped');
+    if (isStopped) throw new Trouble('busy', 'the command was interrupted');
     const outputs = files.map((file) => openSync(file, 'w'));
     const env = { ...process.env, TF_IN_AUTOMATION: '1', TF_INPUT: '0', CHECKPOINT_DISABLE: '1' };
     running = spawn(command, args, { stdio: ['ignore', ...outputs], env, detached: true });
@@ -62,10 +62,10 @@ export async function tofu(folder, ...args) {
     if (ended.error?.code === 'ENOENT') continue;
     if (ended.error) throw ended.error;
     const [out, said] = files.map((file) => readFileSync(file, 'utf8'));
-    if (ended.signal) throw new Error(`${command} ${args[0]} was ended by ${ended.signal}`);
+    if (ended.signal) throw new Error(`${command} ${args[0]} was killed by ${ended.signal}`);
     return { out, errors: ended.code === 0 ? [] : errorsIn(out, said) };
   }
-  throw new Trouble('refused', `neither ${COMMANDS.join(' nor ')} is in the PATH of skep`);
+  throw new Trouble('refused', `neither ${COMMANDS.join(' nor ')} is in skep's PATH`);
 }
 
 /** What it wrote to standard output. Throws why it failed. */
@@ -80,7 +80,8 @@ export async function outputOf(...command) {
 function errorsIn(out, said) {
   const lines = out.split('\n').filter((line) => line.startsWith('{"@level":"error"'));
   const found = lines.map((line) => JSON.parse(line).diagnostic).filter(Boolean);
-  if (found.length === 0) return [{ message: said.replace(/[╷│╵]/g, '').trim() || 'it failed and did not say why' }];
+  if (found.length === 0)
+    return [{ message: said.replace(/[╷│╵]/g, '').trim() || 'the command failed without an error message' }];
   return found.map(({ summary, detail, address }) => ({
     message: [summary, detail].filter(Boolean).join(': '),
     address,

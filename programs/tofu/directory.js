@@ -9,13 +9,12 @@ const IS_MODULE_FILE = /\.(tf|tofu)(\.json)?$/;
 
 /** Works in the module's directory from now on: paths are short there, which sockets need. */
 export function enterModule(directory) {
-  if (!directory)
-    throw new Trouble('refused', 'name the directory of a module instead of tofu: see docs/guides/clouds.md');
+  if (!directory) throw new Trouble('refused', 'specify a module directory instead of tofu: see docs/guides/clouds.md');
   process.chdir(directory);
   try {
     mkdirSync('.skep', { recursive: true });
   } catch ({ message }) {
-    throw new Trouble('refused', `skep keeps files beside those of the module: ${message}`);
+    throw new Trouble('refused', `skep must be able to write to the module directory: ${message}`);
   }
 }
 

@@ -43,6 +43,6 @@ function listOf(plan) {
   const hasUnknown = ({ id, name, tags } = {}) => JSON.stringify([id, name, tags]).includes('true');
   if (unknown === true || (Array.isArray(unknown) && unknown.some((each) => each === true || hasUnknown(each))))
     throw new Trouble('refused', objection(plan) ?? 'the output "machines" of the module is not known before an apply');
-  if (!Array.isArray(value)) throw new Trouble('refused', 'the output "machines" of the module is no list');
+  if (!Array.isArray(value)) throw new Trouble('refused', 'the output "machines" of the module is not a list');
   return value.filter(({ tags }) => tags?.['skep-owner']);
 }

@@ -86,10 +86,10 @@ export function objection({ shown, machines }, made = NOBODY, gone = NOBODY) {
     const does = actions.includes('delete') && actions.length > 1 ? 'replace' : actions[0];
     if (name === MACHINE && does !== 'no-op' && !(does === 'create' && made.has(index))) {
       const cure = does === 'create' ? 'an import block' : '"lifecycle { ignore_changes = all }"';
-      return `the module would ${does} ${address}, which is there and for skep to replace: give the resource ${cure}`;
+      return `the module would ${does} ${address}, an existing machine that only skep may replace: add ${cure} to the resource`;
     }
     if (does === 'delete' || does === 'replace')
-      return `the module would ${does} ${address}: read the plan of "tofu apply" in ${process.cwd()}, and apply it yourself`;
+      return `the module would ${does} ${address}: review the plan of "tofu apply" in ${process.cwd()}, and apply it manually`;
   }
   return null;
 }

@@ -55,7 +55,9 @@ export function createMembership(
     if (end === 'kept') settled = pair;
     if (end !== 'left') return;
     sink.emit('SKP604', {
-      what: founding.swarm ? `swarm ${founding.swarm} counts` : 'another node was chosen to initialize the swarm',
+      what: founding.swarm
+        ? `swarm ${founding.swarm} is the published one`
+        : 'another node was chosen to initialize the swarm',
     });
     onDone();
   }

@@ -14,7 +14,7 @@ export interface Clock {
  * The abort reason for a sleep that is no longer needed. Shared, because an abort without a reason allocates a new
  * error with a stack trace.
  */
-export const SLEEP_CANCELLED = new Error('no longer waited for');
+export const SLEEP_CANCELLED = new Error('the wait was canceled');
 
 /** 24.8 days. Node fires a longer timer after 1 ms. */
 const MAX_TIMER_MS = 2 ** 31 - 1;

@@ -30,7 +30,7 @@ export async function hedge<C, T, P>(
     return (await firstSuccess(asked, problems, null)) ?? fail(problems);
   } finally {
     signal.removeEventListener('abort', onAbort);
-    rest.abort(new Error('another one answered'));
+    rest.abort(new Error('another request completed first'));
     for (const each of asked) each.catch(() => {}); // aborted by the line above
   }
 }

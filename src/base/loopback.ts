@@ -18,7 +18,7 @@ export interface Server {
 export async function serveOnLoopback(app: Hono, secret: string, port: number): Promise<Server> {
   const { fetch } = new Hono({ strict: false })
     .route(`/${secret}`, app)
-    .notFound((c) => c.text('This is not the whole address. skep cloudformation serve prints it.\n', 404));
+    .notFound((c) => c.text('This URL is incomplete. Use the one that skep cloudformation serve prints.\n', 404));
   const server = createAdaptorServer({ fetch, overrideGlobalObjects: false }) as HttpServer;
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);

@@ -14,6 +14,6 @@ export function readWithin(directory: string, from: string, file: string): Resul
     return ok(decodeText(readFileSync(path)));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return fail(code === 'ENOENT' ? `there is no such file in ${dirname(path)}` : message);
+    return fail(code === 'ENOENT' ? `the file does not exist in ${dirname(path)}` : message);
   }
 }

@@ -83,7 +83,7 @@ function resolveOnPath(program: string): string {
   return program; // spawn will report that it is missing
 }
 
-export const NO_CLIENT = 'there is no docker binary on the PATH where skep runs: install docker-cli';
+export const NO_CLIENT = "the docker client is not in skep's PATH: install docker-cli";
 
 /** Whether the error means that the Docker CLI is not installed. */
 export const isNoClient = (error: unknown): boolean => {

@@ -55,7 +55,7 @@ export function groupedHelp(program: Command): readonly string[] {
       ...Object.entries(group).map(([name, does]) => `  ${name.padEnd(9)}${does}`),
     ]),
     '',
-    'For pipelines, programs and rare cases:',
+    'For pipelines, scripts and advanced use:',
     ...wrap(others.join(' '), 76).map((line) => `  ${line}`),
     '',
     'Run skep help COMMAND for one command, or skep --help for all.',

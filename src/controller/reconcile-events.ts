@@ -111,7 +111,7 @@ function specAcceptedEvent(
   const lines = isKnown && change.lines.length > 0 ? `: ${change.lines.join('; ')}` : '';
   const whose =
     author === 'by hand'
-      ? 'edited by hand, not in a commit'
+      ? 'edited manually, not committed'
       : author
         ? `“${author.subject}” by ${author.author}${commitOf(author.commit)}`
         : `generation ${generation}${commitOf(source?.commit ?? null)}`;

@@ -64,7 +64,7 @@ export async function openManagerSocket(
 }
 
 async function proxyConnection(socket: Socket, dial: Dial, options: SocketOptions, signal: AbortSignal): Promise<void> {
-  const { trouble = 'no manager can be reached', onRequest, onLost } = options;
+  const { trouble = 'no manager is reachable', onRequest, onLost } = options;
   const answer = await dial(signal);
   if (!answer.ok) return refuse(socket, `${trouble}: ${describeProblem(answer.problem)}`);
   const stream = answer.value;

@@ -47,7 +47,7 @@ export async function* firstFileOf(tar: AsyncIterable<Buffer>, maxBytes: number)
     while (remaining === null && pending.length >= skip + BLOCK) {
       const size = Number.parseInt(pending.toString('latin1', skip + 124, skip + 136), 8);
       const isFile = pending.toString('latin1', skip + 156, skip + 157) === '0';
-      if (!(size <= (isFile ? maxBytes : 1_000_000))) throw new Error('the archive does not hold the expected file');
+      if (!(size <= (isFile ? maxBytes : 1_000_000))) throw new Error('the archive does not contain the expected file');
       pending = pending.subarray(skip + BLOCK);
       if (isFile) remaining = size;
       else skip = Math.ceil(size / BLOCK) * BLOCK;

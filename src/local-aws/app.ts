@@ -49,10 +49,10 @@ export function createRegionApp(
     const body = await req.text();
     try {
       if (!scope) throw new ServiceError('MissingAuthenticationToken', 'The request is not signed.');
-      if (!served) throw new ServiceError('InvalidAction', `There is no ${scope.service} here.`);
+      if (!served) throw new ServiceError('InvalidAction', `The service ${scope.service} is not emulated.`);
       const { action, input } = protocol === 'json' ? parseJsonRequest(target ?? '', body) : parseQueryRequest(body);
       const act = Object.hasOwn(served.service, action) ? served.service[action] : undefined;
-      if (!act) throw new ServiceError('InvalidAction', `${scope.service} has no ${action} here.`);
+      if (!act) throw new ServiceError('InvalidAction', `${scope.service} ${action} is not emulated.`);
       return successResponse(protocol, action, await act(input, scope.caller, req.raw.signal), id);
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
@@ -71,7 +71,7 @@ function parseJsonRequest(target: string, body: string): ParsedRequest {
   try {
     return { action: target.split('.')[1] ?? '', input: JSON.parse(body || '{}') };
   } catch {
-    throw new ServiceError('SerializationException', 'The request is no JSON.');
+    throw new ServiceError('SerializationException', 'The request is not valid JSON.');
   }
 }
 

@@ -25,7 +25,7 @@ export async function findRegion(place: OpenRegionOptions, needs: RegionNeeds, s
       held ??= await holdRegion(place, needs, signal);
       url = held?.url ?? (await readAddress(place));
     }
-    throw new Refusal(`Another process has the stacks in ${place.directory}, and does not answer.`);
+    throw new Refusal(`Another process is using the stacks in ${place.directory}, and does not respond.`);
   }
 
   return {

@@ -83,7 +83,7 @@ function expectSameEngine(store: Store, host: string, { directory }: OpenRegionO
   if (before !== host && hasResources(store))
     throw new Refusal(
       `The stacks in ${directory} are on the Docker engine ${before}, but docker now uses ${host}.\n` +
-        `To go on with these stacks: export DOCKER_HOST=${before}\nIf that engine is permanently gone, delete ${directory}.`,
+        `To continue with these stacks: export DOCKER_HOST=${before}\nIf that engine is permanently gone, delete ${directory}.`,
     );
   shelf.put('', host);
 }
@@ -92,7 +92,7 @@ function expectSameEngine(store: Store, host: string, { directory }: OpenRegionO
 async function expectEngine(engine: Engine, host: string, signal: AbortSignal): Promise<void> {
   await engine.call({ method: 'GET', path: '/version', limitMs: 10_000 }, signal).catch((error) => {
     signal.throwIfAborted();
-    throw new Refusal(`Docker does not answer here, so nothing was done: ${describeError(error)} (${host})`);
+    throw new Refusal(`Docker is unreachable, so nothing was done: ${describeError(error)} (${host})`);
   });
 }
 

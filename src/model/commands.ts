@@ -225,7 +225,7 @@ export const ON_SERVER = {
 } as const;
 
 /** The option must be set to false: if the line is only removed, a reloaded engine retains the old value. */
-export const DISABLE_LIVE_RESTORE = `write "live-restore": false into /etc/docker/daemon.json, then run there: ${ON_SERVER.reloadEngine()}`;
+export const DISABLE_LIVE_RESTORE = `set "live-restore": false in /etc/docker/daemon.json, then run on that server: ${ON_SERVER.reloadEngine()}`;
 
 /** Commands for the Docker engine and the tools on the controller's host. */
 export const ON_CONTROLLER_HOST = {
@@ -295,4 +295,4 @@ export const onManager = (text: string): string => text.replaceAll(/skep docker 
 
 /** Tells the user to join a server that already runs containers. skep itself claims only unused servers. */
 export const manualJoinHint = (server: string, cluster: string): string =>
-  `bring ${server} into the swarm yourself, with the command that this prints: ${withName(REMEDIATION_COMMANDS.showJoinCommand(), cluster)}`;
+  `join ${server} to the swarm manually, with the command that this prints: ${withName(REMEDIATION_COMMANDS.showJoinCommand(), cluster)}`;

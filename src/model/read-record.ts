@@ -124,10 +124,10 @@ const recordSchema = z.object({
  */
 export function readRecord(cluster: ClusterName, stored: unknown): Result<ClusterRecord, Problem> {
   const unreadable = (detail: string) =>
-    fail<Problem>({ kind: 'unreadable', what: `the record of ${cluster}`, detail });
+    fail<Problem>({ kind: 'unreadable', what: `the cluster record of ${cluster}`, detail });
   const value = typeof stored === 'string' ? parseJson(stored) : stored;
   const frame = recordHeaderSchema.safeParse(value);
-  if (!frame.success) return unreadable('it is no record of skep');
+  if (!frame.success) return unreadable('it is not a skep cluster record');
   const { format, writer } = frame.data;
   if (format !== FORMAT)
     return unreadable(`written by skep ${writer} in format ${format}, but this version reads format ${FORMAT}`);

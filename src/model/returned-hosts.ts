@@ -64,13 +64,13 @@ export function withReturned(
   const isOff = (id: MachineId): boolean => returned.some((one) => one.id === id && one.as === 'stopped');
   function whyNot(id: MachineId): string {
     if (swarm && isOff(id))
-      return `it was given up as lost, and skep keeps its Docker stopped to prevent a second swarm. skep starts Docker when the swarm answers; if that swarm is lost, ${SKEP.recover(cluster)} continues with ${id}`;
+      return `it was declared lost, and skep keeps its Docker stopped to prevent a second swarm. skep starts Docker once the swarm is reachable; if that swarm is lost, ${SKEP.recover(cluster)} continues with ${id}`;
     const trouble = away.get(id);
-    const now = trouble ? `, and does not answer (${trouble})` : '';
+    const now = trouble ? `, and is unreachable (${trouble})` : '';
     const next = swarm
       ? 'it rejoins as a new node as soon as it is reachable'
-      : 'skep takes its old swarm back when it answers with it';
-    return `it was given up as lost${now}; ${next}`;
+      : 'skep discards its old swarm state once it is reachable';
+    return `it was declared lost${now}; ${next}`;
   }
   return {
     ...view,

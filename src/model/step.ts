@@ -216,15 +216,15 @@ const PAST: Readonly<Record<string, string>> = { make: 'made', take: 'took' };
 export function describeStep(step: Step): string {
   switch (step.kind) {
     case 'write-record':
-      return 'write the record';
+      return 'update the cluster record';
     case 'ensure-carriers':
       return 'provision the cluster infrastructure';
     case 'follow-ports':
       if (step.ports.length === 0) return 'update port forwarding to the nodes';
       return `forward published ports to the nodes: ${step.ports.map((port) => port.split('@')[0]).join(', ')}`;
     case 'grow-pool':
-      if (step.areTheirs) return `take ${step.machines.map((m) => m.id).join(', ')} into ${step.pool}`;
-      return `make ${step.machines.length} machine${step.machines.length === 1 ? '' : 's'} in ${step.pool}: ${step.machines.map((m) => m.id).join(', ')}`;
+      if (step.areTheirs) return `add ${step.machines.map((m) => m.id).join(', ')} to pool ${step.pool}`;
+      return `create ${step.machines.length} machine${step.machines.length === 1 ? '' : 's'} in ${step.pool}: ${step.machines.map((m) => m.id).join(', ')}`;
     case 'start-machine':
       return `${step.isAnew ? 'create' : 'start'} ${step.machine}`;
     case 'stop-machine':
@@ -232,26 +232,26 @@ export function describeStep(step: Step): string {
     case 'load-image':
       return `load ${step.image} into ${step.machine}`;
     case 'init-swarm':
-      return `start the swarm on ${step.machine}`;
+      return `initialize the swarm on ${step.machine}`;
     case 'force-new-cluster':
       return `make ${step.machine} the only manager of its swarm`;
     case 'set-swarm':
-      return 'set the options of the swarm';
+      return 'update the swarm options';
     case 'join':
       return `join ${step.machine} to the swarm as a worker`;
     case 'set-node':
-      if (step.availability === 'active') return `make ${step.hostname} active, with its labels`;
+      if (step.availability === 'active') return `set ${step.hostname} to Active, with its labels`;
       return `${step.availability} ${step.hostname}`;
     case 'promote':
       return `promote ${step.hostname}`;
     case 'demote':
       return `demote ${step.hostname}`;
     case 'leave':
-      return `take ${step.machine} out of the swarm`;
+      return `remove ${step.machine} from the swarm`;
     case 'remove-machine':
       return step.isTheirs ? `take ${step.machine} out of service` : `remove machine ${step.machine}`;
     case 'remake-machine':
-      return `bring ${step.machine} up to date`;
+      return `upgrade ${step.machine} in place`;
     case 'restart-machine':
       return `restart ${step.machine}`;
     case 'mend-way':
@@ -259,7 +259,7 @@ export function describeStep(step: Step): string {
     case 'remove-images':
       return `remove ${step.images.length} unused image${step.images.length === 1 ? '' : 's'} from ${step.machine}`;
     case 'remove-member':
-      return `remove member ${step.hostname}${step.force ? ' by force' : ''}`;
+      return `remove swarm node ${step.hostname}${step.force ? ' (forced)' : ''}`;
     case 'constrain-service':
       return step.on
         ? `move service ${step.name} off ${step.hostname ?? step.node}`
@@ -294,7 +294,7 @@ export function describeStep(step: Step): string {
     case 'destroy-carriers':
       return 'remove the cluster infrastructure';
     case 'forget-record':
-      return 'remove the record';
+      return 'remove the cluster record';
     default:
       return never(step);
   }

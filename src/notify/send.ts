@@ -43,9 +43,9 @@ export async function send(
     const why = `responded with HTTP ${status}${isElsewhere ? ', and skep does not follow redirects: correct the URL' : ''}`;
     return { ok: false, why, waitMs: status === GONE ? Number.POSITIVE_INFINITY : retryAfterMs(told, now) };
   } catch (error) {
-    const { code = 'the request could not be made' } = error as NodeJS.ErrnoException;
+    const { code = 'the request could not be sent' } = error as NodeJS.ErrnoException;
     const way = proxy ? ` through proxy ${proxy.host}` : '';
-    const why = limit.aborted ? `no answer within ${SEND_TIMEOUT_MS / 1000} s` : `cannot connect${way} (${code})`;
+    const why = limit.aborted ? `no response within ${SEND_TIMEOUT_MS / 1000} s` : `cannot connect${way} (${code})`;
     return { ok: false, why, waitMs: 0 };
   }
 }

@@ -161,7 +161,7 @@ export const jobBranches = ({ jobs = [] }: ClusterStatus, said: (at: number) => 
   jobs.map(({ service, schedule, state, because, last, nextAt }) => {
     const { sign, tone } = styleOfJob(state);
     const parts = [
-      last ? `last run ended ${said(Date.parse(last.endedAt))}` : '',
+      last ? `last run finished ${said(Date.parse(last.endedAt))}` : '',
       because,
       nextAt === null ? '' : `next ${formatUtcTime(Date.parse(nextAt))}`,
     ];

@@ -34,7 +34,7 @@ type ServiceTaskCount = Pick<NonNullable<ClusterStatus['services']>[number], 'na
 
 function describeUnderReplicated(weak: readonly ServiceTaskCount[], all: number): string {
   const names = weak.map(({ name, running, declared }) =>
-    running === 0 ? `${name} does not run` : `${name} runs ${running} of ${declared} tasks`,
+    running === 0 ? `${name} is down` : `${name} has ${running} of ${declared} tasks running`,
   );
   return `${nameList(names, 4)}${weak.length < all ? '; all other services are running' : ''}.`;
 }

@@ -34,7 +34,7 @@ function poolSummary(pool: ClusterStatus['pools'][number], { managers }: Cluster
   if (pool.machines !== pool.declared) parts.push(plural(pool.machines, 'machine'));
   if (pool.outdated > 0) parts.push(`${pool.outdated} outdated`);
   if (pool.role === 'manager' && managers) {
-    parts.push(managers.margin < 0 ? 'quorum lost' : `quorum ${managers.quorum}, margin ${managers.margin}`);
+    parts.push(managers.margin < 0 ? 'quorum lost' : `quorum ${managers.quorum}, fault tolerance ${managers.margin}`);
   }
   return parts.join(', ');
 }
@@ -65,7 +65,7 @@ function nodeBranch(alike: readonly NodeStatus[], tone: Tone): Branch {
   if (!first) return branch('', '');
   const look = styleOfNode(first);
   const state = first.state === 'leader' ? 'ready' : first.state;
-  const names = nameList(alike.map((node) => (node.state === 'leader' ? `${node.name} (leads)` : node.name)));
+  const names = nameList(alike.map((node) => (node.state === 'leader' ? `${node.name} (leader)` : node.name)));
   const bar = look.stage === null ? '' : `${progressBar(look.stage)} `;
   const outdated = first.outdated ? ', outdated' : '';
   const message = first.message ? [branch('', first.message)] : [];

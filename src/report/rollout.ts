@@ -50,7 +50,7 @@ export const isRolloutProgressing = (
 /** Progress from the counts alone, as stored in the index. */
 export function rolloutProgress(declared: number, outdated: number): Omit<Rollout, 'changes'> {
   const renewed = Math.max(0, declared - outdated);
-  return { renewed, declared, text: `${renewed} of ${plural(declared, 'node')} renewed` };
+  return { renewed, declared, text: `${renewed} of ${plural(declared, 'node')} updated` };
 }
 
 type Estimate = NonNullable<NonNullable<ClusterStatus['plan']>['estimate']>;

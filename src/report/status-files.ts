@@ -36,7 +36,7 @@ export async function readFleet(statusDir: string): Promise<Fleet> {
   const unreadable: string[] = [];
   for (const [i, look] of looks.entries()) {
     if (look !== null && isStatusFile(look.value)) clusters.push(look.value);
-    else if (look !== null) unreadable.push(`${names[i]}: ${look.why ?? 'not a status file of skep/v1alpha1'}`);
+    else if (look !== null) unreadable.push(`${names[i]}: ${look.why ?? 'not a skep/v1alpha1 status file'}`);
   }
   const [source, controller] = await Promise.all([
     readFileOfKind<SourceFile>(statusDir, '_source.json', 'SourceStatus'),
@@ -58,8 +58,8 @@ export async function readStatus(statusDir: string, name: string): Promise<Statu
 /** Any file that holds a status, e.g. one saved from another machine. */
 export async function readStatusFile(path: string): Promise<StatusFile | { readonly why: string }> {
   const look = await readJson(path);
-  if (look === null) return { why: 'there is no such file' };
-  return isStatusFile(look.value) ? look.value : { why: look.why ?? 'not a status file of skep/v1alpha1' };
+  if (look === null) return { why: 'file not found' };
+  return isStatusFile(look.value) ? look.value : { why: look.why ?? 'not a skep/v1alpha1 status file' };
 }
 
 export async function readFileOfKind<T>(dir: string, name: string, kind: string): Promise<T | null> {
@@ -88,6 +88,6 @@ async function readJson(path: string): Promise<{ readonly value: unknown; readon
   try {
     return { value: JSON.parse(text), why: null };
   } catch {
-    return { value: null, why: 'not JSON' };
+    return { value: null, why: 'not valid JSON' };
   }
 }

@@ -43,7 +43,7 @@ export function faultOf({ how, ms }: CallFault, call: Call): Fault | null {
   switch (how) {
     case 'refuse':
       return isWrite(call)
-        ? refuse({ kind: 'refused', field: null, detail: 'not now' })
+        ? refuse({ kind: 'refused', field: null, detail: 'try again later' })
         : refuse({ kind: 'unreachable', what, detail: 'no route' });
     case 'unreachable':
       return refuse({ kind: 'unreachable', what, detail: 'no route' });

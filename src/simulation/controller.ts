@@ -107,7 +107,8 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
   );
 }
 
-const rejectSubprocess = (): Promise<never> => Promise.reject(new Error('a simulated controller starts no program'));
+const rejectSubprocess = (): Promise<never> =>
+  Promise.reject(new Error('a simulated controller cannot start processes'));
 
 function reconcileAndTrace(
   sim: Simulation,
@@ -183,7 +184,7 @@ function busyLoopBreaker({ clock, entries }: Simulation, cluster: ClusterName): 
   const isCircling =
     entries.at(-MAX_RECONCILES_PER_INSTANT)?.at === now &&
     countReconcilesAt(entries, cluster, now) > MAX_RECONCILES_PER_INSTANT;
-  const wait = { what: 'the simulation ends a circle in which no time passes', recheckMs: 1_000 };
+  const wait = { what: 'the simulation stopped a loop in which no time passes', recheckMs: 1_000 };
   return (plan) => (isCircling ? { ...plan, batch: [], waits: [wait] } : plan);
 }
 

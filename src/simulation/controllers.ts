@@ -77,20 +77,20 @@ export function createControllers(sim: Simulation): Controllers {
       }
       if (act.kind === 'move-folder') {
         const isKept = sim.worlds.list().some((name) => sim.worlds.read(name)?.record);
-        if (!isKept) return { what: 'skep keeps nothing yet, and stays in its folder' };
+        if (!isKept) return { what: 'skep manages nothing yet, and stays in its directory' };
         startAs(MOVED_OWNER);
-        return { what: `skep starts in another folder, as owner ${MOVED_OWNER}` };
+        return { what: `skep starts in another directory, as owner ${MOVED_OWNER}` };
       }
       if (act.kind === 'lease-gone') {
         sim.lease.takeAway();
         return { what: 'the lease file is removed' };
       }
       const process = processes[Math.floor(act.roll * processes.length)];
-      if (!process) return { what: 'no controller runs' };
+      if (!process) return { what: 'no controller is running' };
       if (act.kind === 'die') {
         downMs.set(process.id, act.downMs);
         process.doom(act.calls, act.side, act.on);
-        return { what: `${process.id} is to die ${act.side} its ${act.calls}th call${act.on ? ` of ${act.on}` : ''}` };
+        return { what: `${process.id} will crash ${act.side} its ${act.calls}th call${act.on ? ` of ${act.on}` : ''}` };
       }
       process.pause();
       const resume = async (): Promise<void> => process.resume();

@@ -30,21 +30,21 @@ function lineOf(entry: Entry): string | null {
     case 'harm':
       return `        ${entry.what}`;
     case 'followed':
-      return `        the operator types: ${entry.command}${entry.refusal === null ? '' : `, and reads: ${entry.refusal}`}`;
+      return `        the operator runs: ${entry.command}${entry.refusal === null ? '' : `, and gets: ${entry.refusal}`}`;
     case 'old-form':
       return `        an old form of ${entry.cluster} is accepted: ${entry.named}`;
     case 'life':
       return `${entry.by}: ${entry.what}`;
     case 'call':
-      return entry.fault === null ? null : `${entry.by}: ${entry.method} ${entry.about} meets: ${entry.fault}`;
+      return entry.fault === null ? null : `${entry.by}: ${entry.method} ${entry.about} hits the fault: ${entry.fault}`;
     case 'look': {
       const { batch, holds, waits } = entry.plan;
       const parts = [
         ...batch.map((step) => `→ ${describeStep(step)} (${step.why})`),
         ...holds.map((hold) => `held ${hold.reason}: ${hold.what}`),
-        ...(batch.length + holds.length === 0 ? waits.map((wait) => `waits: ${wait.what}`) : []),
+        ...(batch.length + holds.length === 0 ? waits.map((wait) => `waiting: ${wait.what}`) : []),
       ];
-      const lies = entry.lies.length > 0 ? ` [looks: ${entry.lies.join(', ')}]` : '';
+      const lies = entry.lies.length > 0 ? ` [observations: ${entry.lies.join(', ')}]` : '';
       return parts.length === 0 ? null : `${entry.by} t${entry.term} ${entry.cluster}${lies}: ${parts.join('; ')}`;
     }
     case 'change':

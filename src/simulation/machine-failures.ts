@@ -51,7 +51,7 @@ export async function performOnMachines(
   }
   if (act.kind === 'joins') {
     Object.assign(sim.joins, { named: act.named, left: act.machines });
-    return { what: `the next ${act.machines} joins are pending for ever` };
+    return { what: `the next ${act.machines} joins stay pending forever` };
   }
   if (act.kind === 'restart-all') {
     await acts.stopAll(c);
@@ -59,7 +59,7 @@ export async function performOnMachines(
   }
   if (act.kind === 'infrastructure') {
     await acts.damageInfrastructure(c, 'the network lost a label');
-    return { what: `${c}: an operator damages what carries the machines` };
+    return { what: `${c}: an operator damages the cluster infrastructure` };
   }
   if (act.kind === 'zone') return onZone(acts, c, world, act);
   const role = 'role' in act ? act.role : 'any';
@@ -69,24 +69,24 @@ export async function performOnMachines(
   switch (act.kind) {
     case 'kill':
       await acts.killMachine(c, id);
-      return { what: `${id} loses its power` };
+      return { what: `${id} loses power` };
     case 'stop':
       await acts.stopMachine(c, id);
       return { what: `an operator shuts ${id} down` };
     case 'destroy':
       await acts.removeMachine(c, id);
-      return { what: `${id} goes with its disk` };
+      return { what: `${id} is destroyed with its disk` };
     case 'announce': {
       const at = act.cause === 'spot' ? (world?.at ?? 0) + SPOT_MS : null;
       await acts.announce(c, id, { cause: act.cause, at });
-      return { what: `${id} will be taken away (${act.cause})` };
+      return { what: `${id} will be reclaimed (${act.cause})` };
     }
     case 'freeze':
       await acts.freeze(c, id);
       return { what: `${id} hangs`, undo: () => acts.thaw(c, id), afterMs: act.ms };
     case 'cut':
       await acts.cutOff(c, id);
-      return { what: `${id} is cut off`, undo: () => acts.heal(c, id), afterMs: act.ms };
+      return { what: `${id} is partitioned from the network`, undo: () => acts.heal(c, id), afterMs: act.ms };
     case 'lock':
       await acts.lock(c, id);
       return { what: `${id} waits for its unlock key`, undo: () => acts.unlock(c, id), afterMs: act.ms };
@@ -107,10 +107,14 @@ async function onZone(
   if (zone === undefined) return { what: `${c}: there is no zone to lose` };
   if (how === 'dark') {
     await acts.loseZone(c, zone);
-    return { what: `${c}: zone ${zone} goes dark`, undo: () => acts.restoreZone(c, zone), afterMs: ms };
+    return { what: `${c}: zone ${zone} loses power`, undo: () => acts.restoreZone(c, zone), afterMs: ms };
   }
   await acts.cutOffZone(c, zone);
-  return { what: `${c}: zone ${zone} is cut off`, undo: () => acts.healZone(c, zone), afterMs: ms };
+  return {
+    what: `${c}: zone ${zone} is partitioned from the network`,
+    undo: () => acts.healZone(c, zone),
+    afterMs: ms,
+  };
 }
 
 export function pickTargetMachine(world: World | null, role: TargetRole, roll: number): WorldMachine | null {

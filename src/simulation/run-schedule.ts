@@ -113,7 +113,7 @@ export async function runStory(
   sim.boots.left = 0;
   sim.joins.left = 0;
   await until(undoings.reduce((last, { at }) => Math.max(last, at), passed()));
-  note('from here on nothing goes wrong any more');
+  note('no more faults are injected');
   await until(crew.allWell());
   const end = await runUntilSettled(sim, documents, story.patienceMs);
   await people?.end();
@@ -169,7 +169,7 @@ async function perform(
       return { what: `${name}: service ${act.service.name} is deployed, ${act.service.replicas} tasks` };
     case 'change-leader':
       await acts.changeLeader(name);
-      return { what: `${name}: the leader hands over` };
+      return { what: `${name}: the Raft leader changes` };
     case 'rotate-root':
       await acts.rotateRoot(name, act.ms);
       return { what: `${name}: an operator rotates the root certificate` };
@@ -183,7 +183,7 @@ async function perform(
       sim.faults.add(act.fault);
       return { what: `next ${act.fault.calls} × ${act.fault.on}: ${act.fault.how}` };
     default:
-      if (!people) throw new Error(`nobody is there for ${act.kind}`);
+      if (!people) throw new Error(`no simulated user handles ${act.kind}`);
       return people.perform(name, act);
   }
 }

@@ -84,18 +84,18 @@ export const ActionPage = ({ file, kind, change, mayAct, formKey, id, seen, refu
             </form>
           ) : (
             <p>
-              You may look here, not act.{' '}
+              You have read-only access.{' '}
               <a href={`token?next=${encodeURIComponent(actionPath(name, kind, change))}`}>Enter a token</a>, or use the
               command.
             </p>
           )}
           <p class="quiet">
-            The same from a terminal: <Code text={command} />
+            Equivalent command: <Code text={command} />
           </p>
         </>
       ) : (
         <p>
-          Nothing waits for this any more. <a href={`clusters/${name}`}>See how {name} is now</a>
+          This action is no longer pending. <a href={`clusters/${name}`}>See the current state of {name}</a>
         </p>
       )}
     </Frame>
@@ -105,16 +105,16 @@ export const ActionPage = ({ file, kind, change, mayAct, formKey, id, seen, refu
 const PauseFields = ({ reason }: Pick<ActionPageProps, 'reason'>) => (
   <>
     <label>
-      For how long
+      Duration
       <select name="for">
-        <option value="">until somebody resumes</option>
+        <option value="">until resumed</option>
         <option value="1h">1 hour</option>
         <option value="4h">4 hours</option>
         <option value="24h">24 hours</option>
       </select>
     </label>
     <label>
-      Why, for your colleagues
+      Reason, for other operators
       <input name="reason" maxlength={200} value={reason} />
     </label>
   </>

@@ -55,7 +55,7 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
           ]
         : beginsDeletion('resume', file)
           ? [
-              `This begins the deletion of ${file.metadata.name}. skep waits for the grace period shown above.`,
+              `This starts the deletion of ${file.metadata.name}. skep waits for the grace period shown above.`,
               'Until then you can restore the cluster spec, or pause the cluster again. To delete it sooner, resume and then type its name.',
             ]
           : [`skep resumes managing ${file.metadata.name}: it heals nodes and reconciles the cluster with its spec.`],
@@ -70,7 +70,7 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
     ],
   },
   retry: {
-    label: 'Try again',
+    label: 'Retry',
     command: 'retry',
     effects: () => ['skep retries the failed steps now and resets the attempt count.'],
   },

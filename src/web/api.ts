@@ -19,7 +19,7 @@ const FORM = /^\s*($|(application\/x-www-form-urlencoded|multipart\/form-data|te
 export function addApi(app: Hono<WebEnv>, needs: WebDependencies, cache: PageCache): void {
   const { paths } = needs;
 
-  async function file(c: Context<WebEnv>, name: string, none = { error: `there is no ${name}` }): Promise<Response> {
+  async function file(c: Context<WebEnv>, name: string, none = { error: `${name} does not exist` }): Promise<Response> {
     const path = join(paths.status, name);
     const read = () => readFile(path, 'utf8').catch(() => '');
     const page = await cache(path, () => stampOf(path), read);
@@ -89,4 +89,4 @@ export function addApi(app: Hono<WebEnv>, needs: WebDependencies, cache: PageCac
   });
 }
 
-const unknown = (name: string) => ({ error: `there is no cluster ${name}` });
+const unknown = (name: string) => ({ error: `cluster ${name} does not exist` });

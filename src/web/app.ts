@@ -53,16 +53,17 @@ export function createApp(needs: WebDependencies, findOtherEnd = createFindPeerP
   app.onError((error, c) => {
     if (error instanceof HTTPException) return c.json({ error: error.message || 'refused' }, error.status);
     needs.sink.emit('SKP504', { what: `${c.req.method} ${c.req.path}: ${describeError(error)}` });
-    return c.json({ error: 'skep could not handle the request: its log says why' }, 500);
+    return c.json({ error: 'skep could not handle the request: see the controller log' }, 500);
   });
   app.notFound((c) => {
     const { path } = c.req;
     const takes = path.startsWith('/api/') && path.endsWith('/intents') ? ['POST'] : ['GET', 'HEAD'];
     // Pages also accept form posts.
     const isTaken = takes.includes(c.req.method) || (c.req.method === 'POST' && !path.startsWith('/api/'));
-    if (!isTaken) return c.json({ error: `${path} takes ${takes.join(' and ')}` }, 405, { Allow: takes.join(', ') });
+    if (!isTaken)
+      return c.json({ error: `${path} accepts only ${takes.join(' and ')}` }, 405, { Allow: takes.join(', ') });
     if (path.startsWith('/api/'))
-      return c.json({ error: `there is no ${path}: /api/openapi.json lists the available endpoints` }, 404);
+      return c.json({ error: `${path} does not exist: /api/openapi.json lists the available endpoints` }, 404);
     // Relative, like all links, because only the proxy knows the path prefix.
     const [, last] = /([^/]+)\/$/.exec(path) ?? [];
     if (c.req.method === 'GET' && last !== undefined) return c.redirect(`../${last}`, 308);

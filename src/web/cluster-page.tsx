@@ -127,7 +127,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
       ))}
       {others.length > 0 && (
         <section>
-          <h2>To know</h2>
+          <h2>Notices</h2>
           <Branches of={others} />
         </section>
       )}
@@ -208,7 +208,7 @@ const RolloutProgress = ({ status }: { readonly status: ClusterStatus }) => {
       <Progress {...rollout} />
       {isRolloutProgressing(status) && (
         <details>
-          <summary>At the moment</summary>
+          <summary>In progress</summary>
           <Timed text={capitalizeSentence(untimedMessageOf(status))} />
         </details>
       )}
@@ -235,7 +235,7 @@ const Next = ({ status: { plan, phase } }: { readonly status: ClusterStatus }) =
   return (
     <section>
       <h2>
-        What comes next{' '}
+        Next steps{' '}
         {estimate && estimate.totalMs >= 2_000 && (
           <span class="quiet">
             {estimate.isCut ? 'more than' : 'about'} {span(0, Math.round(estimate.totalMs / 1_000) * 1_000)}
@@ -246,7 +246,7 @@ const Next = ({ status: { plan, phase } }: { readonly status: ClusterStatus }) =
         {steps.slice(0, MAX_LISTED_STEPS).map(({ what, why, blinks = [] }) => (
           <li>
             <b>{what}</b> <span class="quiet">{why}</span>
-            {blinks.length > 0 && <span class="warn"> {nameList(blinks, 4)} blinks</span>}
+            {blinks.length > 0 && <span class="warn"> {nameList(blinks, 4)} interrupts</span>}
           </li>
         ))}
       </ol>
@@ -259,7 +259,7 @@ const Next = ({ status: { plan, phase } }: { readonly status: ClusterStatus }) =
 
 const Events = ({ events, cluster }: { readonly events: readonly LoggedEvent[]; readonly cluster: string }) => (
   <section>
-    <h2>What happened</h2>
+    <h2>Recent events</h2>
     <ul class="events">
       {events.map((event) => (
         <li class={event.level}>
@@ -271,7 +271,7 @@ const Events = ({ events, cluster }: { readonly events: readonly LoggedEvent[]; 
       ))}
     </ul>
     <p class="quiet">
-      <a href={path({ cluster, all: true, before: null })}>Each step, and what was before</a>. In a terminal:{' '}
+      <a href={path({ cluster, all: true, before: null })}>Full history</a>. In a terminal:{' '}
       <Sentence text={SKEP.events(cluster)} />
     </p>
   </section>

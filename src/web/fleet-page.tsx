@@ -120,7 +120,7 @@ export const FleetPage = ({
         />
       ))}
       {paused.length > 0 && <Paused rows={paused} look={look} found={found} viewer={viewer} />}
-      {isMany && <Folded rows={moving} found={found} sign="◐" are="on their way" isListed={isAsked} />}
+      {isMany && <Folded rows={moving} found={found} sign="◐" are="in progress" isListed={isAsked} />}
       {well.length > 0 && (
         <Folded
           rows={well}
@@ -146,7 +146,7 @@ export const FleetProblems = ({ look, now }: { readonly look: FleetSnapshot; rea
   ];
   if (troubles.length === 0) return null;
   return (
-    <section class="banner" aria-label="Troubles of the fleet">
+    <section class="banner" aria-label="Fleet problems">
       <Branches of={troubles} />
     </section>
   );
@@ -185,7 +185,7 @@ const ClusterCard = ({
     ) : null}
     {row.staleSince && !row.troubles?.some(isSwarmWideHold) && (
       <p>
-        skep cannot look at it since <Time at={row.staleSince} />: this is how it was.
+        skep has been unable to observe this cluster since <Time at={row.staleSince} />. This is its last known state.
       </p>
     )}
     {file && describeLostQuorum(file.status) !== null && <p>{describeLostQuorum(file.status)}</p>}
@@ -297,7 +297,7 @@ const EmptyFleet = ({ directory }: { readonly directory: string | undefined }) =
   <section class="empty">
     <h2>No clusters yet</h2>
     <p>
-      Put a ClusterSpec into {directory ? <code>{directory}</code> : 'the specs directory'}, or type{' '}
+      Put a ClusterSpec into {directory ? <code>{directory}</code> : 'the specs directory'}, or run{' '}
       <code>{SKEP.upSimulated()}</code>
     </p>
   </section>

@@ -49,7 +49,7 @@ export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) =>
     >
       <nav class="path">
         <a href="./">All clusters</a>
-        {cluster !== null && <a href={path({ ...query, cluster: null, before: null })}>History of all</a>}
+        {cluster !== null && <a href={path({ ...query, cluster: null, before: null })}>History of all clusters</a>}
       </nav>
       <h1>{cluster === null ? 'History' : `History of ${cluster}`}</h1>
       <p>
@@ -65,7 +65,7 @@ export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) =>
       </p>
       {events === null && <p class="banner warn">The history cannot be read now.</p>}
       {events?.length === 0 && (
-        <p class="empty">Nothing happened{cluster !== null && ` to ${cluster}`}, as far as skep remembers: 30 days.</p>
+        <p class="empty">No events{cluster !== null && ` for ${cluster}`} in the last 30 days.</p>
       )}
       {events !== null && events.length > 0 && (
         <section>

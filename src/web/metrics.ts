@@ -49,7 +49,7 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
   const nodes = gauge('cluster_nodes', 'Nodes of the cluster: declared, ready, outdated', 'cluster', 'state');
   const margin = gauge(
     'cluster_margin',
-    'Manager failures that the cluster can tolerate; absent when no manager leads',
+    'Manager failures that the cluster can tolerate; absent when the swarm has no leader',
     'cluster',
   );
   const sign = gauge('node_sign', '1 while a server has this host condition', 'cluster', 'node', 'sign');

@@ -62,11 +62,11 @@ const Margin = ({ managers }: { readonly managers: NonNullable<ClusterStatus['ma
   if (margin < 0) {
     return (
       <strong class="bad">
-        quorum lost: {reachable} answer, {quorum} are needed
+        quorum lost: {reachable} reachable, {quorum} required
       </strong>
     );
   }
-  return <span class={margin === 0 ? 'warn' : 'quiet'}>{margin === 0 ? 'none' : margin} may be lost</span>;
+  return <span class={margin === 0 ? 'warn' : 'quiet'}>{margin === 0 ? 'none' : margin} can fail</span>;
 };
 
 const toneOf = (node: NodeStatus) => styleOfNode(node).tone;
@@ -141,7 +141,7 @@ const Tile = ({ node, cluster, isZoned }: TileProps) => {
   const prefix = node.name.startsWith(own) ? own : '';
   const { sign } = styleOfNode(node);
   const words = [
-    node.state === 'leader' ? 'leads' : node.state,
+    node.state,
     ...(node.outdated ? ['outdated'] : []),
     ...(isZoned && node.zone ? [`zone\u00a0${node.zone}`] : []),
   ];

@@ -99,7 +99,7 @@ export function openApiDocument(version: string): object {
             400: error('Invalid request'),
             ...DENIED,
             403: error('The token is read-only'),
-            404: error('There is no such cluster'),
+            404: error('The cluster does not exist'),
             409: error('No hold matches this request, or its expiry time is in the past'),
             413: error('The request is too large'),
             415: error('The content type is not JSON'),

@@ -99,7 +99,7 @@ export const Frame = ({
           )}
           {here !== undefined && (
             <a class="quiet" href={`token?next=${encodeURIComponent(here)}`}>
-              {byToken ? 'Your token' : 'Enter a token to act'}
+              {byToken ? 'Your token' : 'Enter a token to make changes'}
             </a>
           )}
         </header>
@@ -125,7 +125,7 @@ export const Badge = ({ of: { sign, tone, label } }: { readonly of: Headline }) 
 /** A progress bar with its caption. */
 export const Progress = ({ renewed, declared, text }: Omit<Rollout, 'changes'>) => (
   <p class="progress">
-    <progress value={renewed} max={declared} aria-label="Nodes renewed" /> {text}
+    <progress value={renewed} max={declared} aria-label="Nodes updated" /> {text}
   </p>
 );
 
@@ -155,13 +155,13 @@ interface NoSuchPageProps {
 /** The 404 page. */
 export const NoSuchPage = ({ path, why, cluster }: NoSuchPageProps) => (
   <Frame depth={path.split('/').length - 2}>
-    <h1>There is no such page</h1>
+    <h1>Page not found</h1>
     <p>
       {why} <a href="./">All clusters</a>
     </p>
     {cluster && (
       <p>
-        <a href={`history?cluster=${cluster}`}>What happened to {cluster}</a>
+        <a href={`history?cluster=${cluster}`}>History of {cluster}</a>
       </p>
     )}
   </Frame>

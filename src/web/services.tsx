@@ -31,7 +31,7 @@ export const Services = ({ file: { metadata, status } }: { readonly file: Status
       </h2>
       {staleSince && (
         <p class="warn">
-          As they were at <Time at={staleSince} />, without the tasks of nodes that are gone since.
+          Last observed at <Time at={staleSince} />, excluding tasks on nodes that have since disappeared.
         </p>
       )}
       <ul class="services">

@@ -14,28 +14,28 @@ interface TokenProps {
 
 /** The login page. It is public, so it reveals only the fleet's name. */
 export const TokenPage = ({ isWrong = false, depth, next, asker, isKept = false }: TokenProps) => (
-  <Frame title="Token" depth={depth}>
-    <h1>Who are you?</h1>
+  <Frame title="Sign in" depth={depth}>
+    <h1>Sign in</h1>
     {isWrong && (
       <p class="banner warn" role="alert">
-        This token is not known here.
+        This token is not valid.
       </p>
     )}
     {asker && (
       <p>
         {asker.name ? (
           <>
-            You are <b>{asker.name}</b>
+            You are signed in as <b>{asker.name}</b>
           </>
         ) : (
           'You are not identified'
         )}
-        , and you may {asker.mayAct ? 'look and act' : 'look'} here.
+        , with {asker.mayAct ? 'read-write' : 'read-only'} access.
       </p>
     )}
     <p>
-      skep wrote a token into <code>web-token</code> in its state directory. Whoever has one may look, and act if it
-      says so.
+      skep wrote a token to <code>web-token</code> in its state directory. Every token grants read access, and tokens
+      marked act also allow changes.
     </p>
     <form method="post" class="ask" action="token">
       <input type="hidden" name="next" value={next} />
@@ -45,14 +45,14 @@ export const TokenPage = ({ isWrong = false, depth, next, asker, isKept = false 
       </label>
       <div>
         <button type="submit" class="main">
-          Go on
+          Sign in
         </button>
       </div>
     </form>
     {isKept && (
       <form method="post" class="ask" action="token">
         <div>
-          <button type="submit">Log out</button>
+          <button type="submit">Sign out</button>
         </div>
       </form>
     )}

@@ -87,7 +87,8 @@ export function createTermination(options: TerminationOptions): Termination {
     }
     if (!isTerminating(notice)) return;
     const engine = await readEngine(signal);
-    if (engine.ok && engine.value.isManager) tell('leaving raft', await stepDown(options, engine.value, signal));
+    if (engine.ok && engine.value.isManager)
+      tell('leaving the Raft cluster', await stepDown(options, engine.value, signal));
     await tellHook(engine.ok ? engine.value : null, signal);
   }
 

@@ -73,7 +73,7 @@ export async function release(
     if (silent.length > 0)
       print(
         context,
-        `${silent.join(', ')} did not respond and may still have empty volumes of skep. To remove them, run there: ${ON_SERVER.removeOurVolumes()}`,
+        `${silent.join(', ')} did not respond and may still have empty volumes that skep created. To remove them, run there: ${ON_SERVER.removeOurVolumes()}`,
       );
     if ((record.restarts ?? []).length > 0)
       print(context, `Servers that skep rebooted still have reboot state in ${HOST_STATE_DIR}. You can delete it.`);

@@ -31,7 +31,7 @@ export async function trust(
   const unknown = asked.filter((each) => lines.every((line) => line.name !== each));
   if (unknown.length > 0)
     throw badInput(
-      `spec.hosts.machines has no entry named ${unknown.join(', ')} (there are: ${lines.map((line) => line.name).join(', ')})`,
+      `spec.hosts.machines has no entry named ${unknown.join(', ')} (found: ${lines.map((line) => line.name).join(', ')})`,
     );
   const wanted = asked.length > 0 ? asked : lines.map((line) => line.name);
 

@@ -28,7 +28,7 @@ export async function assertCanStop(
 /** Chooses the manager whose engine to stop: a follower that the quorum does not need, or the only manager. */
 export function chooseManager({ record, infrastructure, swarm }: ClusterView): ChosenManager {
   const name = record.cluster;
-  if (!swarm.ok) throw new Refusal(`the swarm of ${name} does not answer (${describeProblem(swarm.problem)}).`);
+  if (!swarm.ok) throw new Refusal(`the swarm of ${name} is unreachable (${describeProblem(swarm.problem)}).`);
   if (swarm.value === null) throw new Refusal(`${name} has no swarm.`);
   const managers = nodesOf(infrastructure, swarm.value).filter(({ member }) => member?.manager);
   const [only] = managers;
@@ -36,10 +36,10 @@ export function chooseManager({ record, infrastructure, swarm }: ClusterView): C
   const reachable = managers.filter(({ member }) => member?.manager?.reachability === 'reachable');
   if (reachable.length < managers.length || reachable.length - majority(managers.length) < 1) {
     throw new Refusal(
-      `${name}: ${reachable.length} of ${managers.length} managers are reachable, so skep can stop none of them for a backup.`,
+      `${name}: only ${reachable.length} of ${managers.length} managers are reachable, so skep cannot stop one for a backup.`,
     );
   }
   const spared = reachable.find(({ member }) => member?.manager?.leader === false);
-  if (spared === undefined) throw new Refusal(`${name}: every manager says that it leads. Try again.`);
+  if (spared === undefined) throw new Refusal(`${name}: every manager reports that it is the leader. Try again.`);
   return { machine: spared.machine, swarm: swarm.value, isOutage: false };
 }

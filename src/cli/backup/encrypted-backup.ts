@@ -89,7 +89,7 @@ export async function openEncryptedBackup(path: string, key: Buffer): Promise<En
     for await (const chunk of plain()) if (begin.length < MAX_METADATA_BYTES) begin = Buffer.concat([begin, chunk]);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error;
-    throw new Refusal(`${path} was made with another key, or it was damaged or changed.`);
+    throw new Refusal(`Cannot decrypt ${path}: it was encrypted with another key, or it is corrupt.`);
   }
   const length = 4 + begin.readUInt32BE(0);
   const about = backupMetadataSchema.parse(JSON.parse(begin.subarray(4, length).toString()));
@@ -113,7 +113,7 @@ async function frameOf(path: string): Promise<{ readonly head: Buffer; readonly 
       await file.read(tag, 0, TAG, size - TAG);
     }
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      throw new Refusal(`${path} is not a backup that this skep can read.`);
+      throw new Refusal(`${path} is not a backup that this version of skep can read.`);
     }
     return { head, tag, end: size - TAG };
   } finally {

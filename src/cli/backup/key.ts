@@ -12,6 +12,6 @@ export async function readKey(path: string): Promise<Buffer> {
   if (/^[0-9a-fA-F]{64}$/.test(text)) return Buffer.from(text, 'hex');
   if (/^[A-Za-z0-9+/]{43}=?$/.test(text)) return Buffer.from(text, 'base64');
   throw badInput(
-    `${path} holds no key (allowed: 32 bytes, or 64 hexadecimal digits, or 32 bytes in base64; make one with: openssl rand -hex 32)`,
+    `${path} does not contain a valid key (allowed: 32 bytes, or 64 hexadecimal digits, or 32 bytes in base64; generate one with: openssl rand -hex 32)`,
   );
 }

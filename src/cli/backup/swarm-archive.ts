@@ -6,20 +6,20 @@ const BLOCK = 512;
 /** The files that an engine needs to restore the swarm (moby: daemon/cluster; swarmkit: node, manager/state/raft). */
 const REQUIRED_FILES: readonly (readonly [what: string, path: RegExp])[] = [
   ['swarm/docker-state.json', /^swarm\/docker-state\.json$/],
-  ['the certificate of its manager', /^swarm\/certificates\/swarm-node\.crt$/],
-  ['the key of its manager', /^swarm\/certificates\/swarm-node\.key$/],
-  ['the raft log', /^swarm\/raft\/wal[^/]*\/[^/]+\.wal$/],
+  ["the manager's certificate", /^swarm\/certificates\/swarm-node\.crt$/],
+  ["the manager's key", /^swarm\/certificates\/swarm-node\.key$/],
+  ['the Raft log', /^swarm\/raft\/wal[^/]*\/[^/]+\.wal$/],
 ];
 
 /** Reads the whole tar of a swarm's state. Returns why it is not restorable, or null if it is. */
 export async function validateSwarmArchive(state: Readable): Promise<string | null> {
   const missing = new Map(REQUIRED_FILES);
   for await (const path of filesIn(state)) {
-    if (path === null) return 'it is no whole tar';
+    if (path === null) return 'the tar archive is truncated';
     for (const [what, pattern] of missing) if (pattern.test(path)) missing.delete(what);
   }
   const [what] = missing.keys();
-  return what === undefined ? null : `it lacks ${what}`;
+  return what === undefined ? null : `the archive lacks ${what}`;
 }
 
 /** Yields the paths of non-empty files, and finally null if the tar is corrupt or truncated. */

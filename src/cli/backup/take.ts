@@ -37,12 +37,12 @@ export async function takeBackup(
       { id: asked, until },
       ({ infrastructure }, isOver) => {
         if (isOver)
-          throw new Refusal(`${id} was not stopped, so there is no backup. To see why: ${SKEP.explain(opened.name)}`);
+          throw new Refusal(`Backup failed: ${id} was not stopped. To see why, run: ${SKEP.explain(opened.name)}`);
         return infrastructure.machines.find((m) => m.id === id)?.state === 'stopped' ? true : null;
       },
       context,
     );
-    say(context, `${id} is stopped. skep reads its swarm state.`);
+    say(context, `${id} is stopped. Reading its swarm state.`);
     const state = await opened.provider.infrastructure.readSwarmState(opened.ref, id, signal);
     if (!state.ok) throw new Refusal(`${id}: ${describeProblem(state.problem)}`);
     const about = {
@@ -72,7 +72,9 @@ async function* wrapReadErrors(state: AsyncIterable<Buffer>, from: MachineId): A
   try {
     yield* state;
   } catch (error) {
-    throw new Refusal(`There is no backup: the swarm state of ${from} did not come whole (${describeError(error)}).`);
+    throw new Refusal(
+      `Backup failed: the swarm state of ${from} was not transferred completely (${describeError(error)}).`,
+    );
   }
 }
 
@@ -81,5 +83,5 @@ async function verifyBackupFile({ path, key }: { readonly path: string; readonly
   const flaw = await validateSwarmArchive((await openEncryptedBackup(path, key)).state());
   if (flaw === null) return;
   await rm(path, { force: true });
-  throw new Refusal(`There is no backup: no swarm could be restored from what skep read on ${from} (${flaw}).`);
+  throw new Refusal(`Backup failed: the swarm state read from ${from} could not be used for a restore (${flaw}).`);
 }

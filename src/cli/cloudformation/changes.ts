@@ -11,7 +11,7 @@ export function changeLine(change: ResourceChange): string {
   return `  ${loss && '! '}${name} is ${what}${loss}`;
 }
 
-const ACTION_VERBS: Readonly<Record<string, string>> = { Add: 'made', Remove: 'removed' };
+const ACTION_VERBS: Readonly<Record<string, string>> = { Add: 'created', Remove: 'removed' };
 
 /** Resource types that hold no data. */
 const STATELESS_TYPES = /::(VPC|VolumeAttachment|LifecycleHook|Listener|ListenerRule|WaitCondition)$/;

@@ -25,8 +25,7 @@ export async function runStackDown(
   if (!isAgreed) await confirmStackDeletion(name, region, context);
   const begin = () => region.ask('DeleteStack', { StackName: StackId, RetainResources: kept });
   const { status, cause, retained } = await followStack(StackId, region, context, begin);
-  if (retained.length > 0)
-    say(context, printable(`These resources were retained and are still there: ${retained.join(', ')}`));
+  if (retained.length > 0) say(context, printable(`These resources were retained: ${retained.join(', ')}`));
   if (status === 'DELETE_COMPLETE') return EXIT.asWanted;
   const left = (await resourcesOf(StackId, region)).filter(
     ({ ResourceStatus }) => ResourceStatus !== 'DELETE_COMPLETE',

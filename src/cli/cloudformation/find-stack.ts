@@ -20,7 +20,7 @@ export async function requireStack(name: string, region: Region): Promise<Stack>
   const all = await listStacks(region);
   const found = all.find(({ StackName }) => StackName === name);
   if (found) return found;
-  throw badInput(`there is no stack ${name} (found: ${all.map(({ StackName }) => StackName).join(', ') || 'none'})`);
+  throw badInput(`stack ${name} does not exist (found: ${all.map(({ StackName }) => StackName).join(', ') || 'none'})`);
 }
 
 /** The resources of a stack and of its nested stacks. */

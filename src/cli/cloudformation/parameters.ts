@@ -36,7 +36,7 @@ export function readPairs(pairs: readonly string[], where = ''): Values {
 export async function readParameterFile(file: string, cwd: string): Promise<Values> {
   const bytes = await readFile(resolve(cwd, file.replace(/^file:\/\//, ''))).catch(
     ({ code, message }: NodeJS.ErrnoException) => {
-      throw badInput(`${file}: ${code === 'ENOENT' ? 'there is no such file' : message}`);
+      throw badInput(`${file}: ${code === 'ENOENT' ? 'file not found' : message}`);
     },
   );
   const text = decodeText(bytes);

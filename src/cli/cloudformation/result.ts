@@ -52,10 +52,10 @@ export async function showResult(
     tell(error.message); // e.g. no docker client; the stack itself is fine
     return { manager: null, other: null, trouble: null };
   });
-  if (manager !== null) tell(`The swarm answers: ${ON_CONTROLLER_HOST.listNodesOf(manager)}`);
+  if (manager !== null) tell(`The swarm is up: ${ON_CONTROLLER_HOST.listNodesOf(manager)}`);
   else if (other !== null)
     tell(
-      `${trouble === null ? '' : NO_MANAGER_MESSAGES[trouble]}What ${other} did: ${ON_CONTROLLER_HOST.showBoot(other)}`,
+      `${trouble === null ? '' : NO_MANAGER_MESSAGES[trouble]}To see the boot log of ${other}: ${ON_CONTROLLER_HOST.showBoot(other)}`,
     );
   if (region.isHere && resources.some(({ ResourceType }) => NEEDS_RUNNING_REGION.test(ResourceType)))
     tell(

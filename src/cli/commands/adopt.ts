@@ -24,7 +24,7 @@ export const addAdopt: AddCommand = ({ program, context, action }) => {
         'SSH destination of any swarm manager. With --stacks, a cluster name is also accepted',
       ).argParser(parseServer),
     )
-    .option('--name <name>', 'the name for the cluster', 'swarm');
+    .option('--name <name>', 'the name of the new cluster', 'swarm');
   withSshOptions(command)
     .option(
       '--stacks',

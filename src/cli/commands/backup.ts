@@ -58,7 +58,7 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
         if (chosen.isOutage) {
           const steps = [
             `skep stops the engine of ${id}, the only manager. For a few seconds, everything on ${id} is down, and the swarm cannot update or restart any task`,
-            `skep reads its swarm state into ${path}`,
+            `skep copies its swarm state to ${path}`,
             'skep starts the engine again',
           ];
           await confirmSteps({ name, steps, said: flags.yesIKnow }, context);

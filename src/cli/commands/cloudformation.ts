@@ -90,7 +90,7 @@ function addUp(group: Command, { context, action }: CommandSetup): void {
       } = flags;
       const path = resolve(context.cwd, template);
       const bytes = await readFile(path).catch(({ code, message }: NodeJS.ErrnoException) => {
-        throw badInput(`${template}: ${code === 'ENOENT' ? 'there is no such file' : message}`);
+        throw badInput(`${template}: ${code === 'ENOENT' ? 'file not found' : message}`);
       });
       const text = decodeText(bytes);
       const filed = flags.parameters === undefined ? [] : await readParameterFile(flags.parameters, context.cwd);
@@ -201,7 +201,7 @@ function addServe(group: Command, { context, action }: CommandSetup): void {
           `export AWS_ENDPOINT_URL=${url} AWS_REGION=${name} AWS_DEFAULT_REGION=${name}`,
           `export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${accessKey} AWS_SESSION_TOKEN=`,
         ]);
-        say(context, 'Type these lines in the shell where you use aws, an SDK or skep. Open until you press Ctrl-C.');
+        say(context, 'Run these lines in the shell where you use aws, an SDK or skep. Serving until you press Ctrl-C.');
         await once(context.signal, 'abort');
         return EXIT.asWanted;
       };

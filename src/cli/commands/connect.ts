@@ -40,7 +40,7 @@ async function offerContext(name: string, socket: string, statusDir: string, con
   try {
     print(context, [ON_CONTROLLER_HOST.listNodes(contextName(name)), `or: export DOCKER_HOST=unix://${socket}`]);
     say(context, 'Open until you press Ctrl-C.');
-    if (await untilDeleted(name, statusDir, context)) say(context, `${name} was deleted.`);
+    if (await untilDeleted(name, statusDir, context)) say(context, `${name} was deleted or released.`);
   } finally {
     await removeContext(name, context);
   }

@@ -27,7 +27,12 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
         'SSH destination of a manager; a cluster name; or a spec file or directory to check against this host (default: the demo that npm start creates)',
       ),
     )
-    .addArgument(new Argument('[servers...]', 'more servers, in no swarm yet: check whether all of them can form one'))
+    .addArgument(
+      new Argument(
+        '[servers...]',
+        'additional servers that are not in a swarm yet: check whether they can form one together',
+      ),
+    )
     .addOption(outputOption('text', 'json'));
   withPaths(withSshOptions(command), 'specs', 'status', 'state').action(
     action(async (asked: string | undefined, more: readonly string[], flags: Flags) => {

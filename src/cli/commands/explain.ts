@@ -22,7 +22,7 @@ export const addExplain: AddCommand = ({ program, context, action }) => {
         throw badInput(
           isDeclared
             ? `${name} is declared, but no controller has observed it yet. Start one: ${SKEP.run()}`
-            : `there is no cluster ${name}: no spec in ${specs}, no status in ${status}`,
+            : `cluster ${name} not found: no spec in ${specs}, no status in ${status}`,
         );
       }
       const alive = isAlive(await readController(status), clock.now());

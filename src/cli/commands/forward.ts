@@ -12,7 +12,7 @@ export const addForward: AddCommand = ({ program, context, action }) => {
     )
     .argument('<name>', 'the cluster')
     .argument('<task>', 'a service, or one of its tasks: shop_db.1')
-    .argument('<ports...>', 'task port; HERE:THERE to listen on another one locally')
+    .argument('<ports...>', 'task port, or LOCAL:REMOTE to listen on a different local port')
     .option('--node <name>', 'only a task on this node');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, ports: readonly string[], flags: PathFlags & { node?: string }) => {

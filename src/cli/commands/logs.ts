@@ -20,10 +20,10 @@ export const addLogs: AddCommand = ({ program, context, action }) => {
     .option('-p, --previous', 'show the last task of each replica that exited, even if a new one is running')
     .option('--details', 'show extra details that the logging driver keeps')
     .option('-f, --follow', 'keep printing new output until the tasks exit')
-    .option('--since <time>', 'only lines after this time, e.g. 2026-12-21T13:23:37Z, or 42m ago')
+    .option('--since <time>', 'only lines after this timestamp or relative time, e.g. 2026-12-21T13:23:37Z or 42m')
     .option('-n, --tail <lines>', 'only the last lines of each task')
     .option('-t, --timestamps', 'show timestamps')
-    .option('--until <time>', 'only lines before this time');
+    .option('--until <time>', 'only lines before this timestamp or relative time');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, flags: Flags) => {
       const [{ openProvider }, { showLogs }] = await Promise.all([

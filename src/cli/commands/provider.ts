@@ -38,7 +38,7 @@ function addTest(group: CommandSetup['program'], { context, action }: CommandSet
         const trial = await context.programTrial({ program, settings, zone, logsIn });
         if (trial === null)
           throw badInput(
-            `${program}: there is no such plugin, or it is not executable. A path must contain a /, as in ./mine`,
+            `${program}: the plugin was not found, or is not executable. A path must contain a /, as in ./mine`,
           );
         print(context, `Testing ${program} creates machines that may incur charges:`);
         await confirmSteps({ name: program, steps: await trial.steps(context.signal), said }, context);

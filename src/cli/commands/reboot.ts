@@ -20,7 +20,7 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
       'Drain and reboot your own servers one at a time, ignoring maintenance windows. Reboots the named servers, or all that need a reboot.',
     )
     .argument('<name>', 'the cluster')
-    .argument('[server...]', 'the names of servers (default: all that need a restart)')
+    .argument('[server...]', 'server names (default: all that require a reboot)')
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, servers: readonly string[], flags: Flags) => {
@@ -44,18 +44,18 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
           : `as of ${controller ? dayAndTime(Date.parse(controller.beatAt)) : 'the last status'}`;
         print(
           context,
-          `${name}: no server needed a restart ${asOf}. To check again now: ${SKEP.retry(name)}. To restart a server anyway, specify its name.`,
+          `${name}: no server needed a reboot ${asOf}. To check again now: ${SKEP.retry(name)}. To reboot a server anyway, specify its name.`,
         );
         return EXIT.asWanted;
       }
-      const steps = machines.map((machine) => `drain ${machine}, restart it, and make it active again`);
+      const steps = machines.map((machine) => `drain ${machine}, reboot it, and set it to Active again`);
       const { members = 0, reachable = 0 } = status.managers ?? {};
       const first =
         reachable < members ? [`wait until all managers are reachable (${reachable} of ${members} are)`] : [];
       await confirmSteps({ name, steps: [...first, ...steps], said: flags.yesIKnow }, context);
       const until = context.clock.now() + REBOOT_REQUEST_TTL_MS;
       await submitIntent(name, { kind: 'reboot', reason: null, until, machines }, paths, context);
-      print(context, `${name}: restarts requested. If a server does not come back, skep restarts no others.`);
+      print(context, `${name}: reboots requested. If a server does not come back, skep reboots no others.`);
       return EXIT.asWanted;
     }),
   );

@@ -28,7 +28,7 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
     .argument('<name>', 'the cluster')
     .option('--survivor <machine>', 'the manager to recover the swarm from (default: the first reachable one)')
     .option('--from <file>', 'when all managers are lost: restore this backup into a new manager')
-    .option('--key-file <file>', 'the key of that backup')
+    .option('--key-file <file>', "the file with that backup's encryption key")
     .option('--unlock-key-file <file>', 'when autolock is on: a file with the unlock key (SWMKEY-1-…)')
     .option('--start-over', 'when all managers are lost: create a new swarm, and discard everything in the old one')
     .option(
@@ -50,7 +50,7 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
         await runRecovery(opened, flags, context);
         const outcome = flags.startOver
           ? 'the old swarm is abandoned, and skep is creating a new one'
-          : 'its swarm is back, and skep replaces what is still missing';
+          : 'the swarm is recovered, and skep is replacing the missing nodes';
         print(context, `${name}: ${outcome}. To wait for completion: ${SKEP.waitUntilReady(name)}`);
         return EXIT.asWanted;
       });

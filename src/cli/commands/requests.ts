@@ -84,7 +84,7 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
   },
   {
     kind: 'rollout',
-    does: 'Go on with the rollout in progress immediately, even outside maintenance windows or after skep abort, without waiting for each node to settle.',
+    does: 'Continue the rollout immediately, even outside maintenance windows or after skep abort, without waiting for each node to settle.',
     options: (command) =>
       command.requiredOption('--now', 'required; applies until the rollout completes or the spec changes'),
     isOfDocument: true,

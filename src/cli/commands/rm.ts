@@ -79,7 +79,7 @@ async function confirmDeletion(
 }
 
 const retainedMessage = (name: string, place: LocatedSpec | null): string => {
-  const kept = 'its deletionPolicy is Retain, so it goes on running, but skep no longer manages it.';
+  const kept = 'its deletionPolicy is Retain, so it keeps running, but skep no longer manages it.';
   const isTheirs = usesExistingMachines(place?.document.spec?.spec.provider ?? null);
   return isTheirs ? `${kept} To also remove what skep added to the swarm: ${SKEP.release(name)}` : kept;
 };

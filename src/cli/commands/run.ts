@@ -53,7 +53,7 @@ export const addRun: AddCommand = ({ program, context, action }) => {
     )
     .option(
       '--max-deletions <n>',
-      'delete at most this many clusters in an hour; others wait for skep confirm (SKEP_MAX_DELETIONS, default 1)',
+      'delete at most this many clusters per hour; further deletions wait for skep confirm (SKEP_MAX_DELETIONS, default 1)',
       parseCount,
     )
     .option('--workers <n>', 'clusters to reconcile concurrently (SKEP_WORKERS, default 8)', parsePositive)
@@ -91,7 +91,7 @@ export const addRun: AddCommand = ({ program, context, action }) => {
       const options = await runOptions(flags, context);
       if (!flags.demo) {
         return context.runController(options, context.signal, (link) => {
-          if (link !== null && context.stdout.isTTY) print(context, `Web page: ${link}`);
+          if (link !== null && context.stdout.isTTY) print(context, `Web UI: ${link}`);
         });
       }
       const { runDemo } = await import('../live/run-demo.ts');

@@ -50,7 +50,7 @@ function filterToCluster(fleet: Fleet, name: string, statusDir: string): Fleet {
   if (clusters.length > 0) return { ...fleet, clusters, source: null, unreadable: [] };
   expectComplete(fleet, statusDir);
   const known = fleet.clusters.map((file) => file.metadata.name).join(', ') || 'none';
-  throw badInput(`no status of ${name} in ${statusDir} (found: ${known})`);
+  throw badInput(`no status for ${name} in ${statusDir} (found: ${known})`);
 }
 
 async function show(

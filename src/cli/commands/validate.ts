@@ -62,10 +62,10 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
       for (const { document } of documents)
         for (const warning of document.warnings) say(context, `${document.name}: ${warning}`);
       if (wrong.length > 0) {
-        say(context, `${plural(wrong.length, 'complaint')}; ${plural(files.length, 'file')} read.`);
+        say(context, `${plural(wrong.length, 'error')}; ${plural(files.length, 'file')} read.`);
         return EXIT.badInput;
       }
-      print(context, `${plural(documents.length, 'document')} in ${plural(files.length, 'file')}: good.`);
+      print(context, `${plural(documents.length, 'cluster spec')} in ${plural(files.length, 'file')}: valid.`);
       return EXIT.asWanted;
     }),
   );

@@ -34,7 +34,7 @@ export const addWait: AddCommand = ({ program, context, action }) => {
       'Wait until a cluster is Ready with its current spec, or is deleted. Fails immediately if the cluster is stalled or held.',
     )
     .argument('[name]', 'the cluster')
-    .option('-f, --file <file>', 'wait for every cluster of this file, in exactly this version')
+    .option('-f, --file <file>', 'wait until every cluster in this file has reached exactly this version of its spec')
     .addOption(
       new Option('--for <state>', 'Ready: the nodes; StacksReady: the stacks; Deployed: both')
         .choices(['Ready', 'StacksReady', 'Deployed', 'Deleted'])
@@ -136,7 +136,7 @@ async function nameTarget(
   const [place] = specsNamed(await readSpecDirectory(specs), name);
   if (place) return targetFor(place, flags, context);
   if (flags.for !== 'Deleted' && (await readStatus(status, name)) === null) {
-    throw badInput(`there is no cluster ${name}: no spec in ${specs}, no status in ${status}`);
+    throw badInput(`cluster ${name} not found: no spec in ${specs}, no status in ${status}`);
   }
   return { name, target: { for: flags.for, specHash: null } };
 }

@@ -27,12 +27,7 @@ function checkSubnet({ cluster, local }: LocalCluster, taken: readonly UsedRange
   const met = local.subnet === null ? null : firstOverlap(local.subnet, taken);
   if (met === null) return null;
   const cure = 'choose another spec.local.subnet, or omit it to let skep find a free subnet';
-  return trouble(
-    'addresses',
-    `spec.local.subnet ${local.subnet} overlaps with ${met.what} (${met.text})`,
-    cure,
-    cluster,
-  );
+  return trouble('addresses', `spec.local.subnet ${local.subnet} overlaps ${met.what} (${met.text})`, cure, cluster);
 }
 
 /** Checks the overlay address pools. Tasks cannot reach an external network that overlaps their overlay network. */

@@ -28,25 +28,25 @@ export function checkEngine(answer: EngineAnswer, wanted: readonly LocalCluster[
 
 function engineFinding({ operatingSystem, version, place, swarm }: EngineFacts): Finding {
   const name = operatingSystem === '' ? '' : ` (${operatingSystem})`;
-  const saw = `Docker ${version} answers${name} at ${place}`;
+  const saw = `Docker ${version} is running${name} at ${place}`;
   return swarm === null
     ? ok('engine', saw)
     : warning(
         'engine',
         `${saw}, and ${describeMembership(swarm)}: local clusters compete with the swarm's services for memory and disk`,
-        'use an engine that is in no swarm',
+        'use an engine that is not part of a swarm',
       );
 }
 
 export const describeMembership = ({ nodes }: NonNullable<EngineFacts['swarm']>): string =>
-  `is in a swarm${nodes === null ? '' : ` of ${plural(nodes, 'node')}`}`;
+  `is part of a swarm${nodes === null ? '' : ` of ${plural(nodes, 'node')}`}`;
 
 const NO_ENGINE_HINT =
   'only local clusters need an engine; provider simulated, validate and plan --observed work without one';
 
 function unreachableFinding({ why, refusesOurVersion }: Extract<EngineAnswer, { answers: false }>): Finding {
   if (refusesOurVersion)
-    return trouble('api', `the Docker engine refuses every API version of skep (${why})`, 'use a newer skep');
+    return trouble('api', `the Docker engine rejects every API version that skep supports (${why})`, 'upgrade skep');
   const cure = /EACCES|permission denied/i.test(why)
     ? `grant this user access to the socket (${ON_SERVER.allowDocker('$USER')}, then log in again)`
     : 'start Docker, or set DOCKER_HOST to the unix:// socket of an engine';
@@ -61,7 +61,7 @@ function checkApiVersion({ api: theirs, ourApi: ours }: EngineFacts): Finding {
   if (minor(theirs.highest) < minor(ours.lowest))
     return trouble('api', `the engine is too old: ${ranges}`, 'use Docker 20.10 or later');
   if (minor(theirs.lowest) > minor(ours.highest))
-    return trouble('api', `the engine is too new: ${ranges}`, 'use a newer skep');
+    return trouble('api', `the engine is too new: ${ranges}`, 'upgrade skep');
   const spoken = minor(theirs.highest) < minor(ours.highest) ? theirs.highest : ours.highest;
   return ok('api', `skep uses API ${spoken} (${ranges})`);
 }

@@ -111,7 +111,7 @@ function checkSwarmPorts(engines: readonly FreeEngine[]): readonly Finding[] {
       );
       return trouble(
         'network',
-        `no answer on TCP ${port} of ${closed.hostname} when probed from ${listed(by.map(({ hostname }) => hostname))}`,
+        `no response on TCP ${port} of ${closed.hostname} when probed from ${listed(by.map(({ hostname }) => hostname))}`,
         `on ${closed.hostname}, as a fix until the next reboot: ${typed}; then permanently open TCP 2377, TCP and UDP 7946 and UDP 4789 between the servers`,
       );
     });
@@ -123,7 +123,7 @@ function checkSwarmPorts(engines: readonly FreeEngine[]): readonly Finding[] {
     return [...found, warning('network', saw, 'install bash or nc there, and run this command again')];
   }
   if (found.length > 0) return found;
-  return [ok('network', 'TCP 2377 and 7946 of each server answer the others')];
+  return [ok('network', 'TCP 2377 and 7946 are open between all servers')];
 }
 
 const portsOf = ({ unanswered }: FreeEngine, { address }: FreeEngine): readonly number[] =>

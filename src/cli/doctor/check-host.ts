@@ -68,7 +68,7 @@ function checkDisk({ disk: room }: HostFacts, dataRoot: string, nodes: number): 
   const saw = `${inGb(room.free)} of ${inGb(room.total)} free at ${room.at ?? dataRoot}`;
   const cure = `free up disk space: ${ON_SERVER.showDiskUse()} shows the usage`;
   if (room.free < MIN_FREE_DISK) return trouble('disk', saw, cure);
-  if (room.free < needed) return warning('disk', `${saw}; ${nodes} nodes may take ${inGb(needed)}`, cure);
+  if (room.free < needed) return warning('disk', `${saw}; ${nodes} nodes may need ${inGb(needed)}`, cure);
   return ok('disk', saw);
 }
 

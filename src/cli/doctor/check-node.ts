@@ -8,7 +8,7 @@ export function checkTestNode(trial: NodeTestResult, { cluster, local }: LocalCl
   switch (trial.kind) {
     case 'runs':
       return Object.keys(trial.further).length === 0
-        ? ok('node', `a node runs (${trial.imageOrigin})`, cluster)
+        ? ok('node', `a test node started (${trial.imageOrigin})`, cluster)
         : unprivilegedOnlyFinding(trial.further, cluster);
     case 'fails':
       return trouble(

@@ -31,11 +31,11 @@ export function parseChanges(assignments: readonly Assignment[], place?: Located
         `${path} cannot change. To recreate the cluster under another name, run ${SKEP.create(value, place.file.path)}, then: ${SKEP.rm(place.document.name)}`,
       );
     if (path === 'metadata.name') throw badInput(`${path} is set by the first argument of create`);
-    if (path === 'apiVersion' || path === 'kind') throw badInput(`${path} cannot change`);
+    if (path === 'apiVersion' || path === 'kind') throw badInput(`${path} cannot be changed`);
     try {
       return { path, value: parse(value, { logLevel: 'error' }) as unknown };
     } catch (error) {
-      throw badInput(`--set ${path}: the value is not YAML: ${yamlProblem(error as Error)}`);
+      throw badInput(`--set ${path}: the value is not valid YAML: ${yamlProblem(error as Error)}`);
     }
   });
 }
@@ -82,7 +82,7 @@ export function sizeChange({ spec }: ClusterSpec, count: PoolCount, pool: string
   if (pool === 'managers') return { path: 'spec.managers.count', value: count };
   const names = spec.workers.map(({ name }) => name);
   const index = pool === null ? 0 : names.indexOf(pool);
-  if (index < 0) throw badInput(`there is no pool ${pool} (pools: ${['managers', ...names].join(', ')})`);
+  if (index < 0) throw badInput(`pool ${pool} does not exist (pools: ${['managers', ...names].join(', ')})`);
   if (names.length === 0) return { path: 'spec.workers', value: [{ name: 'default', count }] };
   return { path: `spec.workers[${index}].count`, value: count };
 }

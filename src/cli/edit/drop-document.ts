@@ -11,7 +11,7 @@ export async function dropDocument({ file, document }: LocatedSpec): Promise<'fi
   const spans = documentSpans(file.text);
   const span = spans.find(({ name }) => name === document.name);
   if (span === undefined)
-    throw badInput(`${file.shown}: metadata.name is not plain text; remove the cluster spec by hand`);
+    throw badInput(`${file.shown}: metadata.name is not plain text; remove the cluster spec manually`);
   const there = specText(await readFile(file.path));
   if (there !== file.text)
     throw new Refusal(`${file.shown} changed while this command ran. Nothing was done: try again.`);

@@ -35,7 +35,7 @@ export function resolvePath(document: Document, path: string): readonly PathSegm
     const index = typeof step === 'number' ? step : /^\d+$/.test(step) ? Number(step) : names.indexOf(step);
     if (index < 0 || index >= parent.items.length) {
       const known = names.filter((name) => name !== undefined).join(', ');
-      throw badInput(`${path}: there is no ${step} (available: ${known || `0 to ${parent.items.length - 1}`})`);
+      throw badInput(`${path}: ${step} does not exist (available: ${known || `0 to ${parent.items.length - 1}`})`);
     }
     resolved.push(index);
   }

@@ -58,13 +58,13 @@ export async function readSpecArgument(asked: string, cwd: string, root = cwd): 
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code !== 'ENOENT') throw badInput(`${asked}: ${message}`);
-    throw badInput(asked === root ? noneDeclared(asked) : `${asked}: there is no such file or directory`);
+    throw badInput(asked === root ? noneDeclared(asked) : `${asked}: no such file or directory`);
   }
 }
 
 /** The user is either new to skep or in the wrong directory. */
 const noneDeclared = (specs: string): string =>
-  `no cluster is declared here: there is no ${specs}. For an existing swarm, ${SKEP.adopt('root@SERVER', 'NAME')} writes the spec; ${SKEP.runDemo()} creates a demo cluster`;
+  `no cluster is declared here: ${specs} does not exist. For an existing swarm, ${SKEP.adopt('root@SERVER', 'NAME')} writes the spec; ${SKEP.runDemo()} creates a demo cluster`;
 
 /** Compose files contain no cluster specs, which is not an error. */
 const isEmpty = ({ path, documents, complaints }: SpecFile): boolean =>
@@ -74,7 +74,7 @@ const emptyFileError = ({ shown: path }: SpecFile): SpecValidationError => ({
   path,
   line: 1,
   column: 1,
-  message: 'there is no cluster spec in this file (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)',
+  message: 'this file contains no cluster spec (expected apiVersion skep/v1alpha1 and kind ClusterSpec)',
 });
 
 /** All spec files under the specs directory. Empty if the directory does not exist. */

@@ -53,7 +53,7 @@ export async function currentSpecHash(name: string, { specs }: Paths): Promise<s
 export async function expectKnown(name: string, { specs, status }: Paths): Promise<void> {
   if ((await readStatus(status, name)) !== null) return;
   if (specsNamed(await readSpecDirectory(specs), name).length > 0) return;
-  throw badInput(`there is no cluster ${name}: no spec in ${specs}, no status in ${status}`);
+  throw badInput(`cluster ${name} not found: no spec in ${specs}, no status in ${status}`);
 }
 
 /** Rejects a change digest that is no longer held: the operator reviewed an outdated change. */

@@ -88,7 +88,7 @@ async function waitForEngines(look: ClusterSession['look'], { clock, signal }: C
 }
 
 function toClusterView(name: string, observed: Observed | null): ClusterView {
-  if (observed === null) throw new Refusal(`${name} has no record: it does not exist.`);
+  if (observed === null) throw new Refusal(`${name} does not exist: it has no cluster record.`);
   const { record, infrastructure, swarm } = observed;
   if (!record.ok) throw new Refusal(describeProblem(record.problem));
   if (!infrastructure.ok) throw new Refusal(describeProblem(infrastructure.problem));

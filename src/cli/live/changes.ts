@@ -51,5 +51,5 @@ function nodeChanges(before: StatusFile, after: StatusFile): string[] {
     const step = old === undefined || old.state === node.state ? node.state : `${old.state} → ${node.state}`;
     return [`${name}  node ${node.name}  ${step}${message}`];
   });
-  return [...lines, ...[...was.keys()].map((gone) => `${name}  node ${gone}  gone`)];
+  return [...lines, ...[...was.keys()].map((gone) => `${name}  node ${gone}  removed`)];
 }

@@ -9,7 +9,7 @@ import { badInput } from '../exit.ts';
 /** Reads a value for `spec.cloud.machine` from a YAML or JSON file. */
 export async function readSettings(file: string, cwd: string): Promise<Readonly<Record<string, unknown>>> {
   const bytes = await readFile(resolve(cwd, file)).catch(({ code, message }: NodeJS.ErrnoException) => {
-    throw badInput(`${file}: ${code === 'ENOENT' ? 'there is no such file' : message}`);
+    throw badInput(`${file}: ${code === 'ENOENT' ? 'file not found' : message}`);
   });
   const lineCounter = new LineCounter();
   const document = parseDocument(decodeText(bytes), { lineCounter });
@@ -18,7 +18,7 @@ export async function readSettings(file: string, cwd: string): Promise<Readonly<
     return `${file}:${line}:${col}`;
   };
   const [error] = document.errors;
-  if (error) throw badInput(`${at(error.pos[0])}: not YAML: ${yamlProblem(error)}`);
+  if (error) throw badInput(`${at(error.pos[0])}: invalid YAML: ${yamlProblem(error)}`);
   const parsed = settings().safeParse(document.toJS() ?? {});
   if (parsed.success) return parsed.data;
   const path = parsed.error.issues[0]?.path ?? [];

@@ -37,13 +37,13 @@ export async function testPlugin(trial: PluginTest, context: CliContext): Promis
     say(context, 'Removing test resources …');
     left = await trial.clean(AbortSignal.timeout(CLEANUP_TIMEOUT_MS));
   }
-  for (const thing of left) say(context, printable(`Still there, and may incur charges: ${thing}`));
-  if (left.length === 0) print(context, 'Nothing is left of the test resources.');
+  for (const thing of left) say(context, printable(`These resources remain, and may incur charges: ${thing}`));
+  if (left.length === 0) print(context, 'All test resources were removed.');
   const wrong = findings.filter(({ level }) => level === 'wrong').length;
   const skipped = findings.filter(({ level }) => level === 'skipped').length;
   if (signal.aborted) say(context, 'Interrupted.');
   else if (wrong > 0) print(context, `${plural(wrong, 'problem')}.`);
   else if (skipped > 0) print(context, `No problem was found, but ${plural(skipped, 'check')} could not run.`);
-  else print(context, 'The program does what skep needs.');
+  else print(context, 'The plugin passed all checks.');
   return wrong > 0 || left.length > 0 || signal.aborted ? EXIT.trouble : EXIT.asWanted;
 }

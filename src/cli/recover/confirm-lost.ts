@@ -15,7 +15,7 @@ export async function confirmLost(
   context: CliContext,
 ): Promise<void> {
   for (const { machine, why } of doubts) {
-    say(context, printable(`${why}. So a server lives there.`));
+    say(context, printable(`${why}. A server is therefore still running at that address.`));
     if (said !== undefined) continue;
     const answer = await context.ask(
       `Declare ${machine} lost only if it was reinstalled, or if its address now belongs to another server. To confirm, type its name: `,

@@ -68,7 +68,7 @@ export function planOtherManagers(seen: ClusterView, { except, gone, inTheWay }:
       ];
     if (removes.includes(id))
       return [
-        `when the swarm answers, skep deletes ${id} with its disk and all data on it, so that ${id} cannot return`,
+        `once the swarm is reachable, skep deletes ${id} with its disk and all data on it, so that ${id} cannot return`,
       ];
     if (isExpired(machine))
       return [`${id} rejoins as a new node, because its certificate expired; its volumes are retained`];
@@ -77,10 +77,10 @@ export function planOtherManagers(seen: ClusterView, { except, gone, inTheWay }:
     const first = record.security?.autolock
       ? `within a minute it asks for its unlock key (${REMEDIATION_COMMANDS.unlock(id, record.spec.spec.provider)}), and then`
       : 'within a minute';
-    return [`${id} joins the recovered swarm: ${first} it is a manager again`];
+    return [`${id} joins the recovered swarm: ${first} it becomes a manager again`];
   });
   const back = returnedServers(seen, gone).filter((id) => id !== except);
-  const left = back.map((id) => `${id} leaves its old swarm. To go on with that swarm instead: --survivor ${id}`);
+  const left = back.map((id) => `${id} leaves its old swarm. To continue with that swarm instead: --survivor ${id}`);
   const doubts = olds.flatMap(({ machine }) =>
     gone.includes(machine.id) && outageEvidenceOf(machine) === 'another'
       ? [{ machine: machine.id, why: describeUnreachableServers([machine], record.cluster).why }]
@@ -113,7 +113,7 @@ function validateLostServers(
     if (old?.engine) return `${name} is reachable, so it is not lost: run this again without declaring it lost.`;
     if (old && outageEvidenceOf(old) === 'nothing') {
       const { why, cure } = describeUnreachableServers([old], record.cluster);
-      return `there is no evidence that ${name} is permanently down: ${why}. First ${cure}. If the server must be given up anyway, power it off and run this again.`;
+      return `there is no evidence that ${name} is permanently down: ${why}. First ${cure}. To declare the server lost anyway, power it off and run this again.`;
     }
     if (old === undefined && !before.some((id) => id === name))
       return `${name} is not one of the other managers of ${record.cluster} (other managers: ${olds.map(({ id }) => id).join(', ') || 'none'}).`;

@@ -73,10 +73,10 @@ export function proposeSurvivor(
         ? [`skep restarts ${survivor} to renew its certificate, which expired while the node was down`]
         : []),
       ...(back.includes(survivor)
-        ? [`skep starts ${survivor}, which was given up as lost: its state lacks all changes to the swarm since then`]
+        ? [`skep starts ${survivor}, which was declared lost: its state lacks all changes to the swarm since then`]
         : []),
       ...(canUnlock
-        ? [`skep unlocks the keys on the disk of ${survivor}; autolock is re-enabled when the swarm answers`]
+        ? [`skep unlocks the keys on the disk of ${survivor}; autolock is re-enabled once the swarm is reachable`]
         : []),
       `${survivor} becomes the only manager of swarm ${lost.swarmId} (docker swarm init --force-new-cluster): services, secrets and nodes are retained as stored on that manager, and the tasks on it restart${choice}`,
       ...old.steps,
@@ -103,7 +103,7 @@ function noSurvivorRefusal(
   }
   const others = planOtherManagers(seen, { gone });
   if ('refusal' in others) return others;
-  const ways = '--from FILE restores a backup, and --start-over begins a new swarm with none of the current state';
+  const ways = '--from FILE restores a backup, and --start-over creates a new swarm with none of the current state';
   const stopped = others.removes.filter((id) => !gone.includes(id));
   const away = lostManagersIn(seen.record).flatMap(({ machine }) => (gone.includes(machine) ? [] : [machine]));
   const last =
@@ -115,20 +115,20 @@ function noSurvivorRefusal(
     const living = seen.infrastructure.machines.filter(({ id }) => doubted.includes(id));
     const { why, cure } = describeUnreachableServers(living, name);
     return {
-      refusal: `no manager answers: ${why}. First ${cure}, and run this again.${last} Only if all managers are permanently lost: ${ways}.`,
+      refusal: `no manager is reachable: ${why}. First ${cure}, and run this again.${last} Only if all managers are permanently lost: ${ways}.`,
     };
   }
   return {
     refusal:
       stopped.length === 0
-        ? `no manager answers.${last} If all managers are permanently lost: ${ways}.`
-        : `no manager answers, but the disk of ${stopped.join(' and ')} has the swarm state. Start that machine; ${SKEP.explain(name)} shows why it is stopped. Only if it can never start again: ${ways}.`,
+        ? `no manager is reachable.${last} If all managers are permanently lost: ${ways}.`
+        : `no manager is reachable, but the disk of ${stopped.join(' and ')} has the swarm state. Start that machine; ${SKEP.explain(name)} shows why it is stopped. Only if it can never start again: ${ways}.`,
   };
 }
 
 /** Docker does not reuse its unlock key: moby/daemon/cluster/swarm.go starts the node without it. */
 export const UNLOCK_KEY_REQUIRED =
-  'autolock is on, and Docker cannot recover a swarm from locked keys. Nothing was changed. Give the unlock key: --unlock-key-file FILE';
+  'autolock is on, and Docker cannot recover a swarm while its keys are locked. Nothing was changed. Provide the unlock key: --unlock-key-file FILE';
 
 /** For a provider that gives skep no access to the disks. */
 const cannotUnlockMessage = ({ record }: ClusterView, survivor: MachineId): string =>
@@ -206,13 +206,13 @@ interface LostSwarm {
 function inspectLostSwarm({ record, infrastructure, swarm }: ClusterView): LostSwarm | string {
   const name = record.cluster;
   if (swarm.ok && swarm.value !== null)
-    return 'the swarm is responding, so there is nothing to recover. A status that shows otherwise is stale: skep looks again within a minute.';
+    return 'the swarm is responding, so there is nothing to recover. A status that shows otherwise is stale: skep checks again within a minute.';
   const { machines, refused = [] } = infrastructure;
   if (record.swarmId === null) {
     const lost = lostManagersIn(record).map(({ machine }) => machine);
     if (lost.length === 0) return 'the cluster never had a swarm, so there is nothing to recover.';
     const why = refused.filter(({ id }) => lost.includes(id)).map((one) => `${one.id}: ${one.why}`);
-    return `the swarm was given up, and no new one has been created. skep takes the old one back when one of ${lost.join(', ')} answers with it. ${why.join('. ')}.`;
+    return `the swarm was abandoned, and no new one has been created. skep resumes managing the old swarm if one of ${lost.join(', ')} returns with it. ${why.join('. ')}.`;
   }
   const managers = machines.filter((m) => m.pool === MANAGERS);
   // A manually promoted worker also counts, after the managers of the pool.

@@ -87,14 +87,16 @@ function problemLines({ status }: StatusFile): string[] {
       ({ name, declared, running }) => `service ${name}: ${running} of ${declared} tasks running`,
     ),
     ...(status.unreached ?? []).map(({ what, since }) => `${what}, since ${formatUtcTime(fromIsoTime(since))}`),
-    ...[...new Set(status.pendingTasks.map(({ service, detail }) => `service ${service} waits: ${detail}`))],
+    ...[
+      ...new Set(status.pendingTasks.map(({ service, detail }) => `service ${service} has pending tasks: ${detail}`)),
+    ],
     ...(status.stacks ?? []).flatMap(({ name, state, because }) =>
       state === 'Healthy' ? [] : [`stack ${name} is ${state}: ${because}`],
     ),
     ...healthProblemsOf({ ...status, stacks: [], servicesBelowStrength: [], drift: [] }).map(({ message }) => message),
     ...status.drift.map(describeDrift),
     ...status.strangers.map(({ what, why }) => `unmanaged resource, ignored: ${what} (${why})`),
-    ...(status.lastProblem && describeLostQuorum(status) === null ? [`the last problem: ${status.lastProblem}`] : []),
+    ...(status.lastProblem && describeLostQuorum(status) === null ? [`last error: ${status.lastProblem}`] : []),
   ];
 }
 
@@ -144,8 +146,8 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
     list.push(`start Docker; to see what is missing on this host: ${SKEP.doctor()}`);
   if (!alive) list.push(`start the controller: ${SKEP.run()}`);
   if (status.phase === 'Ready') {
-    if (!isSimulated(status.provider)) list.push(`use it: ${SKEP.docker(name, 'node ls')}`);
-    if (status.endpoints.length > 0) list.push(`reach it at ${nameList(status.endpoints)}`);
+    if (!isSimulated(status.provider)) list.push(`run docker commands: ${SKEP.docker(name, 'node ls')}`);
+    if (status.endpoints.length > 0) list.push(`connect to ${nameList(status.endpoints)}`);
   }
   // Do not advise the command that is printing this.
   return list.filter((text) => !text.endsWith(SKEP.explain(name)));

@@ -23,7 +23,7 @@ export function describeBatch(batch: readonly ForecastStep[]): string {
     ...(takesMs >= MIN_SHOWN_MS ? [`takes about ${formatEstimate(takesMs)}`] : []),
     ...(isMembership && marginAfter !== null ? [`manager fault tolerance ${marginAfter} afterwards`] : []),
     ...(blinks.length > 0
-      ? [`${nameList(blinks, MAX_SERVICES_NAMED)} ${blinks.length === 1 ? 'blinks' : 'blink'}`]
+      ? [`${nameList(blinks, MAX_SERVICES_NAMED)} ${blinks.length === 1 ? 'is' : 'are'} briefly interrupted`]
       : []),
   ];
   return parts.join(', ');

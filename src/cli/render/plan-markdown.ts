@@ -35,7 +35,7 @@ export function planMarkdown(plans: readonly Planned[], complaints: readonly str
   const withoutSteps = [...without('the steps are omitted'), ...plans.flatMap((plan) => clusterMarkdown(plan, false))];
   if (fits(withoutSteps)) return withoutSteps;
   const sums = plans.map((plan) => `* ${clusterHeading(plan)}: ${describeOutcome([plan])}`);
-  const brief = [...without('each cluster has one line'), '', ...sums];
+  const brief = [...without('each cluster is shown as one line'), '', ...sums];
   return fits(brief)
     ? brief
     : [...without('only cluster names are listed'), '', plans.map(({ name }) => code(name)).join(', ')];
@@ -46,7 +46,7 @@ function validationErrorsMarkdown(complaints: readonly string[]): string[] {
   const more = complaints.length - MAX_ERRORS_SHOWN;
   return [
     '',
-    '**Not in this plan, since it could not be read:**',
+    '**Not in this plan, because it could not be read:**',
     '',
     ...complaints.slice(0, MAX_ERRORS_SHOWN).map((line) => `* ${code(line)}`),
     ...(more > 0 ? [`* and ${more} more`] : []),
@@ -91,7 +91,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
       `**Held:** ${code(hold.what)} (${hold.reason})`,
       '',
       `* why: ${code(hold.why)}`,
-      `* release: ${code(hold.release)}`,
+      `* to resolve: ${code(hold.release)}`,
       `* see ${code(holdPage(hold.reason))}`,
     );
   }
@@ -99,7 +99,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
     const meanwhile = truncateLines(plan.forecast.meanwhile);
     lines.push('', ...(meanwhile.length > 0 ? meanwhile.map((text) => `* ${code(text)}`) : ['As declared.']));
   }
-  return [...lines, '', `Digest ${code(forecast.digest)}, seen ${dayAndTime(plan.observedAt, 0)}.`];
+  return [...lines, '', `Digest ${code(forecast.digest)}, observed ${dayAndTime(plan.observedAt, 0)}.`];
 }
 
 function forecastMarkdown(forecast: Forecast): string[] {

@@ -25,7 +25,7 @@ export function planText(plans: readonly Planned[], width: number, paint: Paint,
   const outcome = describeOutcome(plans);
   const isDeclared = plans.every(({ forecast }) => forecast.meanwhile.length === 0);
   const none = isDeclared
-    ? 'No changes: all is as declared.'
+    ? 'No changes: everything is as declared.'
     : 'Nothing to do now, but the actual state differs from the spec: see above.';
   const whole = outcome === NO_CHANGES ? none : `Plan: ${outcome}.`;
   const sum = isPart ? `Plan: ${outcome}. Some files have errors, see above.` : whole;
@@ -59,7 +59,7 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
       ...(meanwhile.length > 0 ? meanwhile.flatMap((text) => fold('  ! ', text, 'warn')) : ['  As declared.']),
     );
   }
-  lines.push('', ...fold('  ', `digest ${forecast.digest}, seen ${dayAndTime(plan.observedAt)}`));
+  lines.push('', ...fold('  ', `digest ${forecast.digest}, observed ${dayAndTime(plan.observedAt)}`));
   return lines;
 }
 
@@ -98,7 +98,7 @@ function holdText(hold: Hold, fold: Fold): string[] {
   return [
     ...fold('  ! ', `${hold.what}  ${hold.reason}`, 'warn'),
     ...fold('      ', `why: ${hold.why}`),
-    ...fold('      ', `release: ${hold.release}`),
+    ...fold('      ', `to resolve: ${hold.release}`),
     ...fold('      ', `see ${holdPage(hold.reason)}`),
   ];
 }

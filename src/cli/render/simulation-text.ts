@@ -44,7 +44,7 @@ function clusterText(cluster: SimulatedCluster, width: number, paint: Paint): st
   }
   const holds = cluster.holds.map(({ reason, schedules: n }) => `${reason} in ${n}`).join(', ');
   fact('holds', holds === '' ? 'none' : holds);
-  if (broken.length === 0) fact('invariants', 'none broken', 'good');
+  if (broken.length === 0) fact('invariants', 'none violated', 'good');
   for (const { seed: of, invariant, at, why } of broken) {
     const rule = isRule(invariant) ? ` (${RULES[invariant]})` : '';
     fact('✗ broken', `${invariant}, seed ${of}, at ${length(at)}: ${why}${rule}`, 'bad');

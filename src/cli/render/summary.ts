@@ -109,6 +109,6 @@ export const NO_CHANGES = 'no changes';
 export function describeOutcome(plans: readonly Planned[]): string {
   if (plans.some(isPending)) return describeSummary(sumSummaries(plans.map(({ forecast }) => summarise(forecast))));
   if (plans.some(({ blind }) => blind.length > 0)) return 'unknown, because skep could not observe everything';
-  if (plans.some(({ forecast }) => forecast.holds.length > 0)) return 'nothing until the holds are released';
+  if (plans.some(({ forecast }) => forecast.holds.length > 0)) return 'nothing until the holds are cleared';
   return NO_CHANGES;
 }

@@ -18,7 +18,7 @@ export function drawTimeline(timeline: Timeline, isBroken: boolean, width: numbe
   const { seed, everyMs, rows, happenings } = timeline;
   const slices = Math.min(rows[0]?.values.length ?? 0, width - NAME_WIDTH - 3);
   const shown = happenings.slice(0, MAX_EVENTS_SHOWN);
-  const legend = `Seed ${seed}, the schedule that ${isBroken ? 'broke an invariant' : 'took longest'}. Each column shows the minimum over ${span(0, everyMs)}; - is below 0, + above 9.`;
+  const legend = `Seed ${seed}, the schedule that ${isBroken ? 'violated an invariant' : 'took longest'}. Each column shows the minimum over ${span(0, everyMs)}; - is below 0, + above 9.`;
   return [
     ...wrap(legend, width - 2).map((line) => `  ${line}`),
     line('', axis(slices, everyMs)),

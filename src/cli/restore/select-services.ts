@@ -55,7 +55,7 @@ export function targetNode(
   const allowed = `(allowed: ${up.join(', ') || 'none'})`;
   if (to !== undefined && !up.includes(to))
     throw badInput(
-      `${nodes.some(({ name }) => name === to) ? `${to} is not up` : `there is no node ${to}`} ${allowed}`,
+      `${nodes.some(({ name }) => name === to) ? `${to} is not up` : `node ${to} does not exist`} ${allowed}`,
     );
   const target = to ?? restoreTo;
   if (target === undefined)

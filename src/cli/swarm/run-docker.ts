@@ -91,5 +91,5 @@ function copyLines(from: Readable | null, prefix: string, write: (text: string) 
 }
 
 export function explainSpawnError(error: NodeJS.ErrnoException): Error {
-  return error.code === 'ENOENT' ? new Refusal('There is no docker binary on the PATH: install docker-cli.') : error;
+  return error.code === 'ENOENT' ? new Refusal('The docker client is not in PATH: install docker-cli.') : error;
 }

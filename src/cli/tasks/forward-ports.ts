@@ -14,7 +14,7 @@ export function parsePair(text: string): PortPair {
   const [, here, there] = /^(?:(\d{1,5}):)?(\d{1,5})$/.exec(text) ?? [];
   const pair = { here: Number(here ?? there), there: Number(there) };
   if (there !== undefined && pair.there > 0 && pair.there <= 65_535 && pair.here <= 65_535) return pair;
-  throw badInput(`${text}: expected a port such as 5432, or HERE:THERE such as 15432:5432`);
+  throw badInput(`${text}: expected a port such as 5432, or LOCAL:REMOTE such as 15432:5432`);
 }
 
 export interface Forwarding {

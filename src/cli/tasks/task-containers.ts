@@ -103,7 +103,7 @@ export function taskNotFound(
   // The status lists no services while no manager responds.
   if (!known.includes(service) && (known.length > 0 || unreachable.length === 0)) {
     const meant = nearest(service, known);
-    const others = meant ? `did you mean ${meant}?` : `there are ${known.join(', ') || 'none'}.`;
+    const others = meant ? `did you mean ${meant}?` : `the services are ${known.join(', ') || 'none'}.`;
     return badInput(`${metadata.name} has no service ${service}: ${others}${problems}`);
   }
   if (unreachable.length > 0) {

@@ -57,7 +57,7 @@ export function evaluateStability(
 function evaluateCurrentHealth(file: StatusFile | null, isKept: boolean, target: WaitTarget): WaitResult {
   const judgement = evaluateWait(file, target);
   if (judgement.kind !== 'done') return judgement;
-  if (!isKept) return waiting('no controller is running, so nobody knows whether the cluster is still healthy');
+  if (!isKept) return waiting("no controller is running, so the cluster's health cannot be verified");
   const since = file?.status.staleSince;
   return since ? waiting(`skep has not observed the cluster since ${since}`) : judgement;
 }

@@ -76,7 +76,7 @@ function evaluateReady(file: StatusFile | null, specHash: string | null): WaitRe
   const wanted = specHash ?? status.specHash;
   const isSeen = status.specHash === wanted || status.observedSpecHash === wanted;
   // The status of an older spec, good or bad, says nothing about this one.
-  if (!isSeen) return unseen('the document');
+  if (!isSeen) return unseen('the cluster spec');
   // The deletion is certain only once this timestamp is set. Until then, the file may come back.
   if (metadata.deletionTimestamp !== undefined && status.phase !== 'Deleted') {
     return failed(`the cluster is being deleted: ${status.because}`);
@@ -108,7 +108,7 @@ function evaluateDeleted(file: StatusFile | null): WaitResult {
   const { status } = file;
   if (status.phase === 'Orphaned') return failed(`the cluster is retained: ${status.because}`);
   const hold = status.holds.find(({ reason }) => reason === 'DeletionHeld');
-  if (hold) return failed(`its deletion is held: ${hold.why}; what ends it: ${hold.release}`);
+  if (hold) return failed(`its deletion is held: ${hold.why}; to resolve: ${hold.release}`);
   if (status.phase === 'Deleting') {
     const stop = blockedReasonOf(file);
     return stop === null ? waiting(untimedMessageOf(status)) : failed(stop);
@@ -116,6 +116,6 @@ function evaluateDeleted(file: StatusFile | null): WaitResult {
   return waiting(
     status.specHash === null
       ? untimedMessageOf(status)
-      : 'the cluster spec is still there, or the controller has not noticed its removal yet',
+      : 'the cluster spec still exists, or the controller has not noticed its removal yet',
   );
 }

@@ -38,21 +38,21 @@ export interface MissingSpec {
 
 type Reason = (missing: MissingSpec) => Suspicion | null | Promise<Suspicion | null>;
 
-const RESTORE_SPEC_ADVICE = 'put the document back';
+const RESTORE_SPEC_ADVICE = 'restore the cluster spec';
 
 /**
  * Explanations for a missing spec other than deliberate removal. An absence counts as a removal only if none applies.
  * They are checked in order, and the first match is reported.
  */
 const REASONS: Readonly<Record<string, Reason>> = {
-  'the specs directory is gone': ({ view }) => {
+  'the specs directory is missing': ({ view }) => {
     if (!view.vanished) return null;
     // git removes a directory together with its last file. An operator who confirms the cluster by name knows which
     // case this is.
-    return { why: 'the specs directory itself is gone', cure: 'restore the directory (is a mount missing?)' };
+    return { why: 'the specs directory itself is missing', cure: 'restore the directory (is a mount missing?)' };
   },
 
-  'its place cannot be read': ({ path, accepted, view }) => {
+  'its file or directory cannot be read': ({ path, accepted, view }) => {
     const place = [
       ...new Set([...ancestorDirectories(path), path, ...ancestorDirectories(accepted.path), accepted.path]),
     ].find((at) => view.unread.has(at));
@@ -63,12 +63,12 @@ const REASONS: Readonly<Record<string, Reason>> = {
     return { why: `${describeDirectory(place)}: ${view.unread.get(place)}`, cure, isBlind: true };
   },
 
-  'another commit is checked out, which does not descend from the one that had it': async ({ strayed }) => {
+  'the checked-out commit does not descend from the last one that had its spec': async ({ strayed }) => {
     const why = await strayed();
     return why === null ? null : { why, cure: 'check out a commit that contains the cluster spec' };
   },
 
-  'a directory was emptied from which several clusters lived': ({ path, emptied }) => {
+  'a directory that declared several clusters was emptied': ({ path, emptied }) => {
     const folder = ancestorDirectories(path).find((at) => (emptied.get(at) ?? 0) > 1);
     if (folder === undefined) return null;
     return {
@@ -77,7 +77,7 @@ const REASONS: Readonly<Record<string, Reason>> = {
     };
   },
 
-  'another directory stands where it was, and is empty: a mount that is gone': ({ path, commit, ...missing }) => {
+  'its directory was replaced by an empty one, possibly because a mount is missing': ({ path, commit, ...missing }) => {
     const { accepted, view, emptied, folders } = missing;
     // Checking out another commit creates new directories, but never empty ones. If the git directory is gone too, it
     // may have been inside the missing directory.
@@ -87,19 +87,19 @@ const REASONS: Readonly<Record<string, Reason>> = {
       return emptied.has(at) && was !== undefined && is !== undefined && was !== is.id && (!isOther || is.isBare);
     });
     if (folder === undefined) return null;
-    const why = `${describeDirectory(folder)} is empty, and is not the directory that the document was in`;
+    const why = `${describeDirectory(folder)} is empty, and is not the directory that contained the spec`;
     return { why, cure: 'restore that directory (is a mount missing?)' };
   },
 
-  'its file is there and declares nothing': ({ path, view }) => {
+  'its file exists but declares nothing': ({ path, view }) => {
     const file = view.files.get(path);
     if (!file || file.documents.some(({ kind }) => kind !== 'other')) return null;
     const what =
-      file.documents.length > 0 ? 'contains something other than a ClusterSpec' : 'is there and has no document';
+      file.documents.length > 0 ? 'contains something other than a ClusterSpec' : 'exists but contains no cluster spec';
     return { why: `${path} ${what}`, cure: `${RESTORE_SPEC_ADVICE}, or remove the file` };
   },
 
-  'its file still names it': ({ path, accepted, view }) =>
+  'its file still mentions its name': ({ path, accepted, view }) =>
     view.files.get(path)?.mentions?.includes(accepted.name)
       ? {
           why: `${path} still mentions the cluster, in a comment or as something else`,
@@ -107,14 +107,14 @@ const REASONS: Readonly<Record<string, Reason>> = {
         }
       : null,
 
-  'its document was given another name': (missing) => {
+  'its spec was renamed': (missing) => {
     const name = renamedTo(missing);
     if (name === null) return null;
-    const why = `a document named ${name} appeared at ${missing.accepted.path}: a cluster cannot be renamed`;
+    const why = `a spec named ${name} appeared at ${missing.accepted.path}: a cluster cannot be renamed`;
     return { why, cure: RESTORE_SPEC_ADVICE };
   },
 
-  'it may be in a file with mistakes': ({ view }) => {
+  'its spec may be in a file with errors': ({ view }) => {
     const [file] = view.hiding;
     if (file === undefined) return null;
     return { why: `the cluster spec is missing, and may be in ${file}, which has errors`, cure: `correct ${file}` };

@@ -26,7 +26,7 @@ const NEVER = new AbortController().signal;
 
 /** Runs the git binary, configured so that it opens no connections, shows no prompts and takes no locks. */
 export const gitAncestry: AncestryOf = async (gitDir, commit, other) => {
-  if (![commit, other].every((hash) => HASH.test(hash))) return unknown('a commit has no git hash');
+  if (![commit, other].every((hash) => HASH.test(hash))) return unknown('a commit ID is not a valid git hash');
   const newer = await git(gitDir, 'merge-base', '--is-ancestor', other, commit);
   if (typeof newer === 'object') return newer;
   if (newer === 'yes') return { kind: 'newer' };
@@ -60,11 +60,11 @@ export async function git(gitDir: string, ...args: readonly string[]): Promise<s
       { env, limitMs: GIT_TIMEOUT_MS },
       NEVER,
     );
-    if (code === null) return { kind: 'silent', because: `git did not answer within ${GIT_TIMEOUT_MS / 1_000} s` };
+    if (code === null) return { kind: 'silent', because: `git timed out after ${GIT_TIMEOUT_MS / 1_000} s` };
     return code === 0 ? stdout.toString().trim() || 'yes' : code === 1 ? 'no' : 'fails';
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
-    if (['ENOENT', 'EACCES'].includes(code)) return unknown('there is no git program');
+    if (['ENOENT', 'EACCES'].includes(code)) return unknown('git is not installed');
     return { kind: 'silent', because: `git cannot be started: ${message}` };
   }
 }

@@ -63,7 +63,7 @@ export function createLaggingGuard(source: Pick<Source, 'ageOf'>, sink: EventSin
       const last = await lastWith(commit, accepted, seen);
       const age = await ageOf(commit, last);
       if (!hasDiverged(age)) return whyOlder(age, commit, last);
-      return `the checkout is at commit ${short(commit)}, which does not descend from ${short(last)}, where the document was last`;
+      return `the checkout is at commit ${short(commit)}, which does not descend from ${short(last)}, the last commit with the spec`;
     },
   };
 }
@@ -73,7 +73,7 @@ const hasDiverged = (age: Ancestry): boolean => (age.kind === 'beside' || age.ki
 
 function whyOlder(age: Ancestry, commit: string, accepted: string): string | null {
   const [one, other] = [short(commit), short(accepted)];
-  if (age.kind === 'older') return `the checkout is at commit ${one}, which is older than ${other}, accepted before`;
+  if (age.kind === 'older') return `the checkout is at commit ${one}, which is older than the accepted commit ${other}`;
   if (age.kind === 'silent') return `cannot determine whether commit ${one} is older than ${other}: ${age.because}`;
   return null;
 }

@@ -49,7 +49,7 @@ export async function callWithTimeout<T>(
   const answered = new AbortController();
   const limit = clock.sleep(ms, answered.signal).then((): never => {
     over.abort();
-    throw new Error(`no answer within ${ms} ms`);
+    throw new Error(`no response within ${ms} ms`);
   });
   try {
     return await Promise.race([call(over.signal), limit]);

@@ -109,7 +109,7 @@ async function nextAnswer(worker: Worker, signal?: AbortSignal): Promise<ParseAn
   try {
     const [answer] = await Promise.race([
       once(worker, 'message', options) as Promise<[ParseAnswer]>, // rejects at 'error' too
-      once(worker, 'exit', options).then(([code]) => [`crashed the parser: the parser thread ended with ${code}`]),
+      once(worker, 'exit', options).then(([code]) => [`crashed the parser: the parser thread exited with ${code}`]),
     ]);
     return answer ?? '';
   } catch (error) {

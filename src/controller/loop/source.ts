@@ -179,7 +179,7 @@ export function createSource({ directory, files, parser, ageOf, authorOf, clock 
     ageOf: async (commit, other) =>
       checkout
         ? ageOf(checkout.gitDir, commit, other)
-        : { kind: 'unknown', isWhole: false, because: 'there is no git work tree' },
+        : { kind: 'unknown', isWhole: false, because: 'the specs directory is not in a git work tree' },
     authorOf: async (path) => (checkout && (await authorOf?.(files, checkout, resolve(directory, path)))) ?? null,
   };
 }

@@ -157,7 +157,7 @@ export async function runTerm(
   function noteFound(cluster: ClusterName, record: ClusterRecord | null): void {
     const asked = knowledge.intents(cluster).map(({ intent }) => intent);
     const former = watch.toExceed(cluster, record, asked);
-    if (former !== null) leadership.stepDown(`a record carries term ${former}`);
+    if (former !== null) leadership.stepDown(`a cluster record has term ${former}`);
   }
 
   function visit(ledger: DeletionLedger, { key, priority }: WorkItem<ClusterName>, retryMs: number): Promise<Outcome> {

@@ -90,7 +90,7 @@ export async function walkTree(
   async function enter(path: string, real: string, depth: number): Promise<void> {
     if (entered.has(real)) return;
     entered.add(real);
-    if (depth > MAX_DEPTH) return void troubles.set(path, `too deep (allowed: ${MAX_DEPTH} directories)`);
+    if (depth > MAX_DEPTH) return void troubles.set(path, `nested too deeply (allowed: ${MAX_DEPTH} directories)`);
     const { stamp, id } = await access.stat(real);
     remember(real, stampOf, stamp);
     const all = [...(await access.readdir(real))];

@@ -66,7 +66,7 @@ export function manualAvailabilityHold({ member, stage, pool }: Node, what: stri
     {
       reason: 'Paused',
       what,
-      why: `availability of ${hostname} was set to ${availability} by hand, and no other node can be taken out of service until it is active`,
+      why: `availability of ${hostname} was manually set to ${availability}, and no other node can be taken out of service until it is active`,
       release: `${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`,
     },
   ];

@@ -78,7 +78,7 @@ const MACHINE_STAGES = [
   ['unseen', 'its machine could not be observed', ({ state }) => state === 'unknown'],
   ['stopped', 'its machine is stopped', ({ state }) => state === 'stopped'],
   ['booting', 'its machine is booting', ({ state }) => state === 'booting'],
-  ['silent', 'its machine runs and its engine does not answer', ({ engine }) => engine === null],
+  ['silent', 'its machine is running, but its engine is unreachable', ({ engine }) => engine === null],
 ] as const satisfies readonly Row<Machine>[];
 
 const MEMBER_STAGES = [
@@ -92,7 +92,7 @@ const MEMBER_STAGES = [
     'the swarm has a new leader, which has no heartbeat from it yet',
     ({ member }) => member.state === 'unknown',
   ],
-  ['joining', 'it joined and skep has not admitted it yet', ({ member }) => isJoining(member)],
+  ['joining', 'it has joined, and skep has not activated it yet', ({ member }) => isJoining(member)],
   [
     'unreachable',
     'it is a manager that the other managers cannot reach',
@@ -221,12 +221,12 @@ export function isManagedMember(member: Member, spec: ClusterSpec): boolean {
  * The reason for removing a member that has no machine. A user-provided server still exists and is only out of service.
  */
 export const memberRemovalReason = ({ spec }: ClusterSpec): string =>
-  usesExistingMachines(spec.provider) ? 'it is out of service' : 'its machine is gone';
+  usesExistingMachines(spec.provider) ? 'it is out of service' : 'its machine no longer exists';
 
 /** Describes a running machine whose engine is unreachable. */
 export function describeUnreachableEngine(machine: Machine): string {
   const { id, detail, isPaused, silence } = machine;
   if (isPaused) return `${id} is paused; to resume it: ${REMEDIATION_COMMANDS.unpause(id)}`;
   if (silence) return describeUnreachableServers([machine], '').why;
-  return `the engine of ${id} does not answer${detail ? ` (${detail})` : ''}`;
+  return `the engine of ${id} is unreachable${detail ? ` (${detail})` : ''}`;
 }

@@ -212,7 +212,7 @@ const unique = (holds: readonly Hold[]): Hold[] => [
 ];
 
 const infrastructureDrift = ({ differences }: SharedInfrastructure): readonly Drift[] =>
-  differences.map((difference) => ({ what: 'infrastructure', difference, answer: 'put right', count: 0 }));
+  differences.map((difference) => ({ what: 'infrastructure', difference, answer: 'corrected', count: 0 }));
 
 /** Polling interval for a booting machine. Hints provide low latency, and polling provides reliability. */
 const BOOT_RECHECK_MS = 400;
@@ -234,12 +234,14 @@ function machineWaits({ machine }: Node, now: number): readonly Wait[] {
   const { id, state, engine, detail } = machine;
   const recheckMs = recheckAfter(now - machine.createdAt);
   if (state === 'booting')
-    return [{ what: detail ? `${id}: ${detail}` : `${id} boots`, recheckMs: Math.max(BOOT_RECHECK_MS, recheckMs) }];
+    return [
+      { what: detail ? `${id}: ${detail}` : `${id} is booting`, recheckMs: Math.max(BOOT_RECHECK_MS, recheckMs) },
+    ];
   if (state === 'unknown')
-    return [{ what: `${id} could not be looked at${detail ? `: ${detail}` : ''}`, recheckMs: SLOW_RECHECK_MS }];
+    return [{ what: `${id} could not be observed${detail ? `: ${detail}` : ''}`, recheckMs: SLOW_RECHECK_MS }];
   if (state === 'running' && engine === null)
     return [{ what: describeUnreachableEngine(machine), recheckMs: SLOW_RECHECK_MS }];
-  return engine?.swarm === 'pending' ? [{ what: `${id} joins`, recheckMs }] : [];
+  return engine?.swarm === 'pending' ? [{ what: `${id} is joining`, recheckMs }] : [];
 }
 
 function memberWaits({ machine, member, pool }: Node, { record, now }: Situation): readonly Wait[] {
@@ -252,10 +254,10 @@ function memberWaits({ machine, member, pool }: Node, { record, now }: Situation
   if (member.state === 'unknown') return [{ what: `the swarm has no heartbeat from ${id} yet`, recheckMs }];
   if (member.state !== 'ready') return [];
   if (member.role === 'manager' && member.manager?.reachability !== 'reachable')
-    return [{ what: `${id} becomes a reachable manager`, recheckMs }];
+    return [{ what: `${id} is becoming a reachable manager`, recheckMs }];
   if (member.role === 'worker' && member.manager !== null) return [{ what: `${id} is being demoted`, recheckMs }];
   if (pool.role === 'manager' && member.role === 'worker' && isJoining(member))
-    return [{ what: `${id} is to be promoted`, recheckMs: SLOW_RECHECK_MS }];
+    return [{ what: `${id} is awaiting promotion`, recheckMs: SLOW_RECHECK_MS }];
   return [];
 }
 

@@ -56,7 +56,7 @@ export function correctWithBackoff(difference: Difference, { desired, record, no
   const { count = 0 } = correction ?? {};
   const due = dueAt(correction, now);
   const isDue = due <= now;
-  const answer = isDue ? 'put right' : `put right again at ${formatUtcTime(due)}; it came back ${count} times`;
+  const answer = isDue ? 'corrected' : `corrected again at ${formatUtcTime(due)}; it has recurred ${count} times`;
   const drift = isApplied(record, desired) ? [{ what: subject, difference: changes.join(', '), answer, count }] : [];
   if (isDue) return { ...NO_UPKEEP, steps: [step], drift, corrected: [subject] };
   const wait = { what: `${subject} (${changes.join(', ')}) is ${answer}`, recheckMs: Math.max(50, due - now) };
@@ -200,6 +200,6 @@ function manualAvailabilityDrift(pool: DesiredPool, member: Member, wanted: Avai
   if (pool.availability === 'drain' || wanted === 'active') return NO_UPKEEP;
   const { hostname, availability } = member;
   const answer = `skep leaves this unchanged; to undo it: ${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`;
-  const difference = `availability is ${availability}, set by hand`;
+  const difference = `availability was manually set to ${availability}`;
   return { ...NO_UPKEEP, drift: [{ what: `node ${hostname}`, difference, answer, count: 0 }] };
 }

@@ -172,7 +172,7 @@ export function createStackStepExecutor({ run, env, unseal, render }: StackStepE
       async connect(inner) {
         const dialled = await provider.dial(ref.cluster, inner);
         if (dialled.ok) return dialled.value;
-        throw new Error(`no manager can be reached: ${describeProblem(dialled.problem)}`);
+        throw new Error(`no manager is reachable: ${describeProblem(dialled.problem)}`);
       },
     });
     const client: Client = {

@@ -69,7 +69,7 @@ function fileReasons(
     if (!there) return [];
     const content = there.Labels?.[LABEL.content];
     if (content !== undefined && content !== one.labels?.[LABEL.content])
-      return `${kind} ${one.name} has another content`;
+      return `the content of ${kind} ${one.name} changed`;
     const isSame = (there.Templating?.Name ?? '') === (one.template_driver ?? '');
     return isSame ? [] : `${kind} ${one.name} has a different template_driver`;
   });

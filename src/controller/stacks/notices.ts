@@ -32,7 +32,7 @@ export function ignoredOptionWarnings({ services }: StackFile): readonly string[
       users.set(option, [...(users.get(option) ?? []), name]);
   if (users.size === 0) return [];
   const all = [...users].sort().map(([option, names]) => `${option} of ${names.sort().join(', ')}`);
-  return [`a swarm ignores these options: ${all.join('; ')}`];
+  return [`Swarm ignores these options: ${all.join('; ')}`];
 }
 
 /** Filtered out, because missing digests are reported from the deployed services. */
@@ -66,7 +66,7 @@ export function dockerWarningsIn(stderr: string, { services }: StackFile): reado
       ports.some((one) => one.published === Number(port)),
     );
     const who = users.map(([name]) => `${name} `).join('');
-    return `${who}publishes port ${port} on all addresses of the nodes, and not only on ${address}: a swarm cannot do that`;
+    return `${who}publishes port ${port} on all addresses of the nodes, not only on ${address}: Swarm cannot bind a port to one address`;
   }
 }
 

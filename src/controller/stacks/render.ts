@@ -200,5 +200,5 @@ export function describeStackError(error: unknown): string {
   if (isNoClient(error)) return NO_CLIENT;
   const { code, path, message } = error as NodeJS.ErrnoException;
   if (typeof code === 'string' && code.startsWith('ERR_')) return `Node.js rejected a name or value (${code})`;
-  return code === 'ENOENT' && path ? `there is no file ${path}` : message;
+  return code === 'ENOENT' && path ? `the file ${path} does not exist` : message;
 }

@@ -22,7 +22,7 @@ export function createSopsDecryptor(run: RunProgram, env: Readonly<Record<string
       signal,
     ).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
-      throw new Error(`${path} is encrypted with sops, but there is no sops binary where skep runs: install sops`);
+      throw new Error(`${path} is encrypted with sops, but sops is not in skep's PATH: install sops`);
     });
     if (ran.code !== 0) throw new Error(`sops cannot decrypt ${path}: ${ran.said || 'timed out'}`);
     return ran.stdout;

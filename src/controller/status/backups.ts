@@ -44,7 +44,7 @@ export function missingRepositoryNotices({ swarm }: Pick<Observed, 'swarm'>, des
     {
       kind: 'NotBackedUp',
       what: `skep does not back up the volumes of ${names.slice(0, MAX_NAMES_LISTED).join(', ')}${more}`,
-      cure: 'name a repository in spec.backups (docs/guides/backups.md), or label services that need no backup skep.backup: none',
+      cure: 'set a repository in spec.backups (docs/guides/backups.md), or label services that need no backup with skep.backup: none',
     },
   ];
 }

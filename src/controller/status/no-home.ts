@@ -68,10 +68,10 @@ function pinningAdviceFor({
   if (copies.length > 0)
     return `${name} may also have a volume on ${copies.join(', ')}: check which copy has the data, then constrain ${name} to that node`;
   if (deployment === undefined)
-    return `${REMEDIATION_COMMANDS.bindToNode(name, hostname)}, or if its data may go ${REMEDIATION_COMMANDS.letServicesDataGo(name)}`;
+    return `${REMEDIATION_COMMANDS.bindToNode(name, hostname)}, or if its data may be lost, ${REMEDIATION_COMMANDS.letServicesDataGo(name)}`;
   const isOurs = labels[LABEL.deployed] !== undefined;
   const bind = isOurs
     ? `${LABEL.data}: home to its deploy.labels`
     : `node.hostname==${hostname} to its deploy.placement.constraints`;
-  return `in the compose file of ${name}, add ${bind}, or ${LABEL.data}: discard to its deploy.labels if its data may go`;
+  return `in the compose file of ${name}, add ${bind}, or ${LABEL.data}: discard to its deploy.labels if its data may be lost`;
 }

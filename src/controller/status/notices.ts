@@ -181,7 +181,7 @@ function leftDisks(observed: Observed, desired: Desired | null): Notice[] {
   return disks.flatMap((disk): Notice[] => {
     const why = diskRetentionReason(disk, desired, swarm);
     if (why === null) return [];
-    const what = `${disk.machine} was removed by hand, and its disk is kept: ${why}`;
+    const what = `${disk.machine} was removed manually, and its disk is retained: ${why}`;
     return [
       {
         kind: 'LeftDisk',

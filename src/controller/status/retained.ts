@@ -28,6 +28,6 @@ export function describeRetained(
     types.set(type, (types.get(type) ?? 0) + 1);
   }
   const which = [...types].map(([type, count]) => `${count} ${type}`).join(', ');
-  const paid = isPaidFor ? 'Still billed' : 'Still there';
+  const paid = isPaidFor ? 'Still billed' : 'Still running';
   return `${kept}. ${paid}: ${machines.length} ${isTheirs ? 'server' : 'machine'}(s)${which && ` (${which})`}, which skep neither heals nor upgrades; ${end}`;
 }

@@ -78,11 +78,11 @@ function rebootNeeded(
       record?.restarts?.find((restart) => restart.machine === machine.id),
     ),
   );
-  const still = vain.length > 0 ? `; a restart did not help ${list(vain)}` : '';
+  const still = vain.length > 0 ? `; a reboot did not help ${list(vain)}` : '';
   return [
     {
       kind: 'RebootNeeded',
-      what: `these servers need a restart: ${named}${still}`,
+      what: `these servers need a reboot: ${named}${still}`,
       cure: rebootAdviceFor(first, cluster, record),
     },
   ];
@@ -92,7 +92,7 @@ function rebootNeeded(
 function rebootAdviceFor({ machine: { id } }: MachineCondition, cluster: string, record: ClusterRecord | null): string {
   const spec = record?.spec.spec;
   if (!spec || !usesExistingMachines(spec.provider))
-    return `one at a time: ${drain(id)}; restart it; ${REMEDIATION_COMMANDS.activate(id)}`;
+    return `one at a time: ${drain(id)}; reboot it; ${REMEDIATION_COMMANDS.activate(id)}`;
   if (spec.care?.reboot === 'WhenNeeded')
     return `skep reboots them one at a time; to start now: ${SKEP.reboot(cluster)}`;
   return `${SKEP.reboot(cluster)}; to enable automatic reboots: ${SKEP.update(cluster, 'spec.care.reboot', 'WhenNeeded')}`;

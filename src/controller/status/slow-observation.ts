@@ -9,6 +9,6 @@ import type { StatusFile } from '../../model/status/status.ts';
 export function statusWhileObserving(before: StatusFile, since: number): StatusFile {
   const { status } = before;
   const said = status.conditions.find(({ type }) => type === 'Ready')?.message ?? status.phase;
-  const because = `${said}; the observation that started at ${formatUtcTime(since)} has no answer yet.`;
+  const because = `${said}; the observation that started at ${formatUtcTime(since)} has not finished yet.`;
   return { ...before, status: { ...status, because, nextLookAt: isoTime(since) } };
 }

@@ -123,7 +123,7 @@ function outage(unreached: Plan['unreached'] = []): Verdict | null {
   const [first] = unreached;
   if (!first) return null;
   const { since, answer, isByHand = false } = first;
-  const ends = isByHand ? `what ends it: ${answer}` : answer;
+  const ends = isByHand ? `to resolve: ${answer}` : answer;
   const message = `${listed(unreached.map(({ what }) => what))}, since ${formatUtcTime(since)}; ${ends}`;
   return { ...reconcilingVerdict('Degraded', 'Unreached', message), reconciling: !isByHand, stalled: isByHand };
 }
@@ -193,7 +193,7 @@ function outcomeOfRemoval(before: Before | null, last: ClusterRecord | null): Pi
   };
 }
 
-const holdMessage = (hold: Hold): string => `held: ${hold.what}, because ${hold.why}; what ends it: ${hold.release}`;
+const holdMessage = (hold: Hold): string => `held: ${hold.what}, because ${hold.why}; to resolve: ${hold.release}`;
 
 /** Describes what skep is doing or waiting for. Null if idle. */
 function describeActivity({ plan, failed, observed }: VerdictInput): string | null {
@@ -202,7 +202,7 @@ function describeActivity({ plan, failed, observed }: VerdictInput): string | nu
   const trouble = unsettled.find(({ problem }) => problem.kind !== 'throttled') ?? unsettled[0];
   if (trouble) {
     const said = `${describeStep(trouble.step)}: ${describeProblem(trouble.problem)}`;
-    return trouble.problem.kind === 'throttled' ? `waiting to ${said}` : `could not ${said}; tries again`;
+    return trouble.problem.kind === 'throttled' ? `waiting to ${said}` : `could not ${said}; retrying`;
   }
   for (const look of [observed.record, observed.infrastructure, observed.swarm]) {
     // When the swarm is unreachable, a wait is more informative than the observation error.
@@ -211,7 +211,7 @@ function describeActivity({ plan, failed, observed }: VerdictInput): string | nu
   }
   const steps = plan.batch.filter((s) => s.kind !== 'write-record');
   if (steps.length > 0) return listed(steps.map(describeDoing));
-  if (plan.waits.length > 0) return `waits: ${listed([...new Set(plan.waits.map((w) => w.what))])}`;
+  if (plan.waits.length > 0) return `waiting: ${listed([...new Set(plan.waits.map((w) => w.what))])}`;
   return null;
 }
 

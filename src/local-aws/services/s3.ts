@@ -34,10 +34,10 @@ export function openObjects(store: Store, clock: Clock): Objects {
     });
 
   app.put('/:bucket', () => new Response());
-  app.get('/:bucket', () => refused(501, 'NotImplemented', 'What is in a bucket cannot be listed here.'));
+  app.get('/:bucket', () => refused(501, 'NotImplemented', 'Listing a bucket is not supported here.'));
   // `aws s3 cp` uses multipart uploads above 8 MB.
   app.post('/:bucket/:key{.+}', () =>
-    refused(501, 'NotImplemented', 'An object cannot come in parts here. Send it whole: aws s3api put-object'),
+    refused(501, 'NotImplemented', 'Multipart uploads are not supported here. Use: aws s3api put-object'),
   );
   app.on(['GET', 'PUT', 'DELETE'], '/:bucket/:key{.+}', async ({ req }) => {
     const { bucket, key } = req.param();
@@ -56,7 +56,7 @@ export function openObjects(store: Store, clock: Clock): Objects {
       return new Response(null, { headers: { etag: etagOf(body) } });
     }
     const found = collection.get(id);
-    if (!found) return refused(404, 'NoSuchKey', `There is no ${key} in ${bucket}.`);
+    if (!found) return refused(404, 'NoSuchKey', `${key} does not exist in ${bucket}.`);
     const body = Buffer.from(found.body, 'base64');
     return new Response(body, {
       headers: {

@@ -78,7 +78,7 @@ export function createParameterService(store: Store, clock: Clock): Service {
     return { Name, ...parameter, ARN, DataType: 'text', LastModifiedDate: at / 1_000 };
   }
   const missing = (name: string): ServiceError =>
-    new ServiceError('ParameterNotFound', `There is no parameter ${name}`);
+    new ServiceError('ParameterNotFound', `Parameter ${name} does not exist`);
 
   return {
     GetParameter(input, caller) {
@@ -99,8 +99,7 @@ export function createParameterService(store: Store, clock: Clock): Service {
       const { Name, Value, Type, Overwrite } = readInput(put, input);
       const collection = collectionOf(caller);
       const before = collection.get(Name);
-      if (before && !Overwrite)
-        throw new ServiceError('ParameterAlreadyExists', `There is a parameter ${Name} already`);
+      if (before && !Overwrite) throw new ServiceError('ParameterAlreadyExists', `Parameter ${Name} already exists`);
       const Version = (before?.Version ?? 0) + 1;
       collection.put(Name, { Type, Value, Version, at: clock.now() });
       return { Version, Tier: 'Standard' };

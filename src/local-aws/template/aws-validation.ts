@@ -26,13 +26,13 @@ export function awsValidationErrors(template: Template, resources: readonly Reso
   const strange = Object.entries(Parameters).filter(([, { Type }]) => !PARAMETER_TYPE.test(Type));
   return [
     ...sizes.filter(({ size, most }) => size > most).map((one) => `${one.size} ${one.part} (allowed: ${one.most})`),
-    ...strange.map(([name, { Type }]) => `parameter ${name} has a type that CloudFormation does not know: ${Type}`),
+    ...strange.map(([name, { Type }]) => `parameter ${name} has an unknown type: ${Type}`),
     ...resources.flatMap(({ name, type, properties }) =>
       checkProperties(type, properties).map((wrong) => `${name}: ${wrong}`),
     ),
     ...resources
       .filter(({ properties }) => USER_DATA.some((path) => isNotBase64(at(properties, ...path))))
-      .map(({ name }) => `${name}: UserData is no Base64: write Fn::Base64 before it`),
+      .map(({ name }) => `${name}: UserData is not Base64: wrap it in Fn::Base64`),
     ...subnetsOutside(resources),
   ];
 }
@@ -55,7 +55,7 @@ function subnetsOutside(resources: readonly ResourceDefinition[]): readonly stri
       const vpc = resources.find((one) => one.name === textAt(properties, 'VpcId', 'Ref'));
       const [inner, outer] = [textAt(properties, 'CidrBlock'), textAt(vpc?.properties, 'CidrBlock')];
       return isNetworkOutside(inner, outer)
-        ? [`${name}: CidrBlock ${inner} is not within ${outer}, that of ${vpc?.name}`]
+        ? [`${name}: CidrBlock ${inner} is not within ${outer}, the block of ${vpc?.name}`]
         : [];
     });
 }

@@ -84,7 +84,7 @@ export function lacksNestedTemplate({ text, nested }: Bundle): boolean {
 
 /** The validation error for a nested stack whose template was not found. */
 export const missingTemplateMessage = (properties: JsonMap): string =>
-  `there is no file ${fileOf(properties)} beside the template`;
+  `the file ${fileOf(properties)} was not found next to the template`;
 
 const fileOf = (properties: JsonMap): string => urlsOf(properties).flatMap(pathsOf).at(-1) ?? '';
 

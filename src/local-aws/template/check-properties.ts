@@ -31,16 +31,16 @@ function checkObject(value: JsonMap, shape: ObjectShape, path: string): readonly
     const inner = Object.hasOwn(has, name) ? has[name] : undefined;
     if (inner !== undefined) return check(value[name] ?? '', inner, path + name);
     const meant = nearest(name, Object.keys(has));
-    return [`there is no property ${path}${name}${meant === null ? '' : ` (did you mean ${meant}?)`}`];
+    return [`unknown property ${path}${name}${meant === null ? '' : ` (did you mean ${meant}?)`}`];
   });
   return [
     ...complaints,
     ...needs.filter((name) => !names.includes(name)).map((name) => `property ${path}${name} is missing`),
     ...(needsOne.length > 0 && given.length !== 1
-      ? [`${within(path)}one of these is needed: ${needsOne.join(', ')}`]
+      ? [`${within(path)}one of these is required: ${needsOne.join(', ')}`]
       : []),
     ...(needsAny.length > 0 && !needsAny.some((name) => names.includes(name))
-      ? [`${within(path)}one of these is needed: ${needsAny.join(', ')}`]
+      ? [`${within(path)}one of these is required: ${needsAny.join(', ')}`]
       : []),
   ];
 }
@@ -51,14 +51,14 @@ function check(value: Json, shape: Shape, path: string): readonly string[] {
   // An intrinsic function's result is unknown until other resources exist.
   if (isIntrinsic(value) || shape === 'any') return [];
   if (typeof shape === 'object' && 'has' in shape)
-    return isMap(value) ? checkObject(value, shape, `${path}.`) : [`property ${path} takes a mapping`];
+    return isMap(value) ? checkObject(value, shape, `${path}.`) : [`property ${path} must be a mapping`];
   if (typeof shape === 'object')
     return isList(value)
       ? value.flatMap((each, i) => check(each, shape[0], `${path}.${i}`))
-      : [`property ${path} takes a list`];
-  if (shape === 'map') return isList(value) ? [`property ${path} takes a mapping`] : [];
-  if (typeof value !== 'string') return [`property ${path} takes one value`];
-  return SCALAR_PATTERNS[shape].test(value) ? [] : [`property ${path} takes ${SCALAR_DESCRIPTIONS[shape]}`];
+      : [`property ${path} must be a list`];
+  if (shape === 'map') return isList(value) ? [`property ${path} must be a mapping`] : [];
+  if (typeof value !== 'string') return [`property ${path} must be a single value`];
+  return SCALAR_PATTERNS[shape].test(value) ? [] : [`property ${path} must be ${SCALAR_DESCRIPTIONS[shape]}`];
 }
 
 const isIntrinsic = (value: Json): boolean =>

@@ -11,7 +11,7 @@ export function evaluateConditions(written: JsonMap, scope: Omit<Scope, 'isMet' 
     const known = decided.get(name);
     if (typeof known === 'boolean') return known;
     const condition = own(written, name);
-    const wrong = known === null ? 'depends on itself' : condition === undefined ? 'is not there' : null;
+    const wrong = known === null ? 'depends on itself' : condition === undefined ? 'is not defined' : null;
     if (wrong !== null) scope.complain(`condition ${name} ${wrong}`);
     decided.set(name, null);
     const answer = wrong === null && judge(condition ?? '', name);
@@ -34,7 +34,9 @@ export function evaluateConditions(written: JsonMap, scope: Omit<Scope, 'isMet' 
       const [a, b] = parts.map((part) => evaluate(part, inner));
       return isSameJson(a, b);
     }
-    scope.complain(`condition ${name} is none (allowed: Fn::Equals, Fn::And, Fn::Or, Fn::Not, Condition)`);
+    scope.complain(
+      `condition ${name} is not a condition function (allowed: Fn::Equals, Fn::And, Fn::Or, Fn::Not, Condition)`,
+    );
     return false;
   }
 

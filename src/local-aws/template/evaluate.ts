@@ -100,7 +100,7 @@ function getAttribute(given: Json, scope: Scope): Json {
 
 function find(name: string, { resources, complain }: Scope): ReturnValues | null {
   const seen = resources.get(name);
-  if (seen === undefined) complain(`there is no parameter or resource ${name}, or its condition is not met`);
+  if (seen === undefined) complain(`parameter or resource ${name} is not defined, or its condition is false`);
   return seen ?? null;
 }
 
@@ -115,7 +115,7 @@ function evaluateIf(given: Json, scope: Scope): Json | undefined {
 function substitute(given: Json, scope: Scope): Json | undefined {
   const [text, named] = isList(given) ? given : [given, {}];
   if (typeof text !== 'string' || !isMap(named)) {
-    scope.complain('Fn::Sub takes a text, or a list of a text and a mapping');
+    scope.complain('Fn::Sub takes a string, or a list of a string and a mapping');
     return '';
   }
   const parts = text.split(/(\$\{[^}]*\})/).map((part): Json => {
@@ -153,24 +153,24 @@ type Apply = (given: readonly Json[], scope: Scope, whole: Json) => Applied;
 const FUNCTIONS: ReadonlyMap<string, Apply> = new Map(
   Object.entries<Apply>({
     'Fn::Base64': ([text]) =>
-      typeof text === 'string' ? { value: Buffer.from(text).toString('base64') } : { wrong: 'takes a text' },
+      typeof text === 'string' ? { value: Buffer.from(text).toString('base64') } : { wrong: 'takes a string' },
     'Fn::Join': ([by, list]) =>
       typeof by === 'string' && isList(list) && list.every((each) => typeof each === 'string')
         ? { value: list.join(by) }
-        : { wrong: 'takes a text and a list of texts' },
+        : { wrong: 'takes a string and a list of strings' },
     'Fn::Split': ([by, text]) =>
       typeof by === 'string' && by !== '' && typeof text === 'string'
         ? { value: text.split(by) }
-        : { wrong: 'takes a text to split by, and a text' },
+        : { wrong: 'takes a delimiter and a string' },
     'Fn::Select': ([index, list]) => {
       const value = isList(list) && typeof index === 'string' ? list[Number(index)] : undefined;
-      return value === undefined ? { wrong: `there is no entry ${index}` } : { value };
+      return value === undefined ? { wrong: `index ${index} is out of range` } : { value };
     },
     'Fn::FindInMap': ([map = '', first = '', second = '', otherwise], { mappings }) => {
       const names = [map, first, second].map(String);
       const found = names.reduce<Json | undefined>((at, name) => (isMap(at) ? own(at, name) : undefined), mappings);
       const value = found ?? (isMap(otherwise) ? own(otherwise, 'DefaultValue') : undefined);
-      return value === undefined ? { wrong: `there is no ${names.join(' → ')} in Mappings` } : { value };
+      return value === undefined ? { wrong: `${names.join(' → ')} is not defined in Mappings` } : { value };
     },
     'Fn::GetAZs': ([region], { values }) => {
       const name = region || values.get('AWS::Region');

@@ -18,7 +18,7 @@ export function staticAddressWarning(resources: readonly ResourceDefinition[]): 
       .map((one) => `${one.name}.${one.attribute} (${name})`),
   );
   if (fixed.length + asked.length === 0) return null;
-  return `Docker chooses addresses, so nobody has these here: ${[...fixed, ...asked].join(', ')}. !GetAtt NAME.PrivateIp is right everywhere`;
+  return `Docker assigns addresses locally, so no instance has these: ${[...fixed, ...asked].join(', ')}. Use !GetAtt NAME.PrivateIp, which works everywhere`;
 }
 
 function addressesIn(value: Json): readonly string[] {

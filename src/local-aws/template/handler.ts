@@ -43,7 +43,7 @@ export function dispatch(handlers: ResourceHandlers): ResourceHandler {
     (act: HandlerOperation): ResourceHandler['create'] =>
     async (resource, signal, context) =>
       (await handlerOf(handlers, resource.type)?.[act](resource, signal, context)) ??
-      fail(`${resource.type} is not made here`);
+      fail(`${resource.type} is not emulated`);
   return {
     create: ask('create'),
     update: ask('update'),

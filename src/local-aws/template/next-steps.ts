@@ -58,7 +58,9 @@ export function nextSteps(stack: Stack): Next {
       const returnValues = expectedValues(resource, context);
       const isTaken = resources.some((one) => one.type === type && one.returnValues.ref === returnValues.ref);
       if (isTaken && kind?.named)
-        wrongs.push(`one with this name is there, and goes only afterwards: give it another ${kind.named}`);
+        wrongs.push(
+          `a resource with this name exists, and is deleted only after its replacement: choose another ${kind.named}`,
+        );
       steps.push({ act: 'create', resource: { ...resource, returnValues } });
     }
     if (wrongs[0] !== undefined) return { steps: [], wrong: `${name}: ${wrongs[0]}`, settled };

@@ -30,7 +30,7 @@ export function bindParameters(
 ): ReadonlyMap<string, Json> {
   const names = Object.keys(parameters).join(', ') || 'none';
   for (const name of given.keys())
-    if (!Object.hasOwn(parameters, name)) complain(`there is no parameter ${name} (allowed: ${names})`);
+    if (!Object.hasOwn(parameters, name)) complain(`unknown parameter ${name} (allowed: ${names})`);
   const bound = new Map<string, Json>();
   for (const [name, parameter] of Object.entries(parameters)) {
     const written = given.get(name) ?? parameter.Default;
@@ -41,10 +41,10 @@ export function bindParameters(
     else if (stored !== undefined && !isImage(text, stored) && found === undefined && isUsed(name)) {
       // The given value may be a secret.
       const shown = given.has(name) ? 'parameter of that name' : text;
-      const lacks = `there is no ${shown} in the parameter store here`;
+      const lacks = `the local parameter store has no ${shown}`;
       if (given.has(name) && !isStoredParameterName(text, stored))
-        remark(`Parameter ${name} is what was given, since ${lacks}`);
-      else complain(`parameter ${name}: ${lacks}. Make it with aws ssm put-parameter, or give the value itself`);
+        remark(`Parameter ${name} is used literally, because ${lacks}`);
+      else complain(`parameter ${name}: ${lacks}. Create it with aws ssm put-parameter, or pass the value itself`);
     }
     const isMany = /^(List<|CommaDelimitedList$)/.test(stored ?? parameter.Type);
     const values = isMany ? (text ?? '').split(',').map((each) => each.trim()) : [text ?? ''];
@@ -64,14 +64,15 @@ const isStoredParameterName = (text: string, type: string): boolean => text.star
 
 function constraintViolation(value: string, parameter: Parameter, remark: BindOptions['remark']): string | null {
   const { AllowedValues, AllowedPattern, MinLength, MaxLength, MinValue, MaxValue } = parameter;
-  if (AllowedValues && !AllowedValues.includes(value)) return `is not one of its values: ${AllowedValues.join(', ')}`;
+  if (AllowedValues && !AllowedValues.includes(value))
+    return `is not one of the allowed values: ${AllowedValues.join(', ')}`;
   const pattern = AllowedPattern === undefined ? undefined : readJavaPattern(AllowedPattern);
-  if (pattern === null) remark(`Nothing is compared with ${AllowedPattern} here, which only Java can read`);
+  if (pattern === null) remark(`The pattern ${AllowedPattern} is not checked, because it uses Java-only syntax`);
   if (pattern?.test(value) === false) return `does not match ${AllowedPattern}`;
   if (value.length < Number(MinLength ?? 0)) return `has fewer than ${MinLength} characters`;
   if (value.length > Number(MaxLength ?? Number.POSITIVE_INFINITY)) return `has more than ${MaxLength} characters`;
   if (!/^(Number|List<Number>)$/.test(parameter.Type)) return null;
-  if (value.trim() === '' || Number.isNaN(Number(value))) return 'is no number';
+  if (value.trim() === '' || Number.isNaN(Number(value))) return 'is not a number';
   if (Number(value) < Number(MinValue ?? Number.NEGATIVE_INFINITY)) return `is less than ${MinValue}`;
   if (Number(value) > Number(MaxValue ?? Number.POSITIVE_INFINITY)) return `is more than ${MaxValue}`;
   return null;

@@ -99,7 +99,7 @@ export function resolveTemplate(text: string, given: ResolveOptions): Resolution
     const bytes = Buffer.byteLength(text);
     if (bytes > MAX_BODY_BYTES)
       remarks.add(
-        `On AWS this template has to lie in a bucket: it has ${bytes} bytes, and a request ${MAX_BODY_BYTES}`,
+        `On AWS this template must be uploaded to S3: it has ${bytes} bytes, and the limit for a request is ${MAX_BODY_BYTES}`,
       );
   }
   const resources = sortByDependencies(wanted, complain);
@@ -139,11 +139,11 @@ function resolveResource(
   const [deletion, replacement] = [DeletionPolicy, UpdateReplacePolicy].map((policy = 'Delete') => {
     const chosen = evaluate(policy, scope) ?? 'Delete';
     if (!DELETION_POLICIES.some((each) => each === chosen))
-      scope.complain(`a policy is one of these: ${DELETION_POLICIES.join(', ')}`);
+      scope.complain(`a policy must be one of: ${DELETION_POLICIES.join(', ')}`);
     return chosen;
   });
   for (const each of DependsOn)
-    if (!Object.hasOwn(all, each)) scope.complain(`DependsOn: there is no resource ${each}`);
+    if (!Object.hasOwn(all, each)) scope.complain(`DependsOn: resource ${each} is not defined`);
   const named = [...resourcesIn([properties, metadata, policies])].map((each) => each.name);
   return {
     name,
@@ -214,8 +214,8 @@ function reportUnresolvableReferences(
     for (const [text] of JSON.stringify(properties).matchAll(DYNAMIC_REFERENCE))
       complain(
         text.startsWith('{{resolve:ssm:')
-          ? `${name}: there is nothing for ${text} in the parameter store here. Make it with aws ssm put-parameter`
-          : `${name}: ${text} is not looked up here: write the value, or make it a parameter`,
+          ? `${name}: the local parameter store has no value for ${text}. Create it with aws ssm put-parameter`
+          : `${name}: ${text} is not resolved locally: write the value, or use a parameter`,
       );
   }
   for (const { name, value, exported } of outputs) check(`output ${name}`, [value, exported]);
@@ -232,7 +232,7 @@ function sortByDependencies(
   function put(one: ResourceDefinition): void {
     if (ordered.has(one)) return;
     if (path.includes(one.name)) {
-      complain(`these need each other: ${[...path.slice(path.indexOf(one.name)), one.name].join(' → ')}`);
+      complain(`circular dependency: ${[...path.slice(path.indexOf(one.name)), one.name].join(' → ')}`);
       return;
     }
     path.push(one.name);
@@ -255,7 +255,7 @@ function remarksOn({ Rules }: Template, wanted: readonly ResourceDefinition[]): 
   const idle = wanted.filter(({ name, type }) => type !== FUNCTION || !asked.includes(name)).map(({ type }) => type);
   const types = new Set(idle.filter((type) => typeOf(type)?.means === 'named'));
   return [
-    ...(types.size > 0 ? [`These have a name and do nothing here: ${[...types].sort().join(', ')}`] : []),
+    ...(types.size > 0 ? [`These resource types are only stubs here: ${[...types].sort().join(', ')}`] : []),
     ...(Rules ? ['Rules are not checked'] : []),
   ];
 }

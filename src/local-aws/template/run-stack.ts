@@ -38,9 +38,9 @@ export async function runStack(begun: Stack, { handler, save, tell, signal }: Ru
   async function take(step: Step, until: AbortSignal): Promise<FinishedStep> {
     const { act, resource } = step;
     if (typeOf(resource.type)?.means !== 'made') return { step, result: ok({}) };
-    if (act === 'retain') return { step, result: ok({ remark: `${resource.returnValues.ref} stays` }) };
+    if (act === 'retain') return { step, result: ok({ remark: `${resource.returnValues.ref} is retained` }) };
     const result = await handler[act](resource, until, begun.context).catch((error) => {
-      if (until.aborted) return fail('broken off, since something else failed');
+      if (until.aborted) return fail('canceled, because another resource failed');
       throw error;
     });
     return { step, result };

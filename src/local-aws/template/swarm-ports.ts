@@ -23,7 +23,7 @@ export function closedSwarmPorts(resources: readonly ResourceDefinition[]): stri
   const closed = needed.filter((port) => !rules.some((rule) => opens(rule, port)));
   if (closed.length === 0) return null;
   const names = closed.map(({ port, protocol }) => `${port}/${protocol}`).join(', ');
-  return `On AWS no swarm would form: no security group opens ${names} between its machines`;
+  return `On AWS no swarm would form: no security group opens ${names} between the instances`;
 }
 
 /** Decodes user data, which is Base64-encoded as soon as it is fully resolved. */

@@ -3,14 +3,14 @@ import { readTemplate } from '../../model/cloudformation/template.ts';
 import { expandLoops } from './for-each.ts';
 import { type Json, textAt } from './json.ts';
 
-const text = z.string('takes a text');
+const text = z.string('must be a string');
 const json = z.custom<Json>((value) => value !== undefined && value !== null, 'needs a value');
 /** For an unrecognized key, use zod's own message, which names the key. */
-const mapping = (what = 'takes a mapping') => ({
+const mapping = (what = 'must be a mapping') => ({
   error: ({ code }: { readonly code?: string }) => (code === 'unrecognized_keys' ? undefined : what),
 });
-const map = z.record(z.string(), json, 'takes a mapping');
-const names = z.string().regex(/^[A-Za-z0-9]{1,255}$/, 'is no name: only letters and digits are allowed');
+const map = z.record(z.string(), json, 'must be a mapping');
+const names = z.string().regex(/^[A-Za-z0-9]{1,255}$/, 'is not a valid name: only letters and digits are allowed');
 
 const parameter = z.strictObject(
   {
@@ -18,7 +18,7 @@ const parameter = z.strictObject(
     Description: text.optional(),
     Default: text.optional(),
     NoEcho: text.optional(),
-    AllowedValues: z.array(text, 'takes a list').optional(),
+    AllowedValues: z.array(text, 'must be a list').optional(),
     AllowedPattern: text.optional(),
     ConstraintDescription: text.optional(),
     MinLength: text.optional(),
@@ -31,14 +31,16 @@ const parameter = z.strictObject(
 
 export const DELETION_POLICIES = ['Delete', 'Retain', 'RetainExceptOnCreate', 'Snapshot'] as const;
 const deletionPolicySchema = z
-  .union([z.enum(DELETION_POLICIES), map], 'takes Delete, Retain, RetainExceptOnCreate or Snapshot')
+  .union([z.enum(DELETION_POLICIES), map], 'must be Delete, Retain, RetainExceptOnCreate or Snapshot')
   .optional();
 
 const resource = z.strictObject(
   {
     Type: text.transform((type) => type.trim()),
     Properties: map.optional(),
-    DependsOn: z.union([z.string().transform((name) => [name]), z.array(z.string())], 'takes names').optional(),
+    DependsOn: z
+      .union([z.string().transform((name) => [name]), z.array(z.string())], 'must be a name or a list of names')
+      .optional(),
     Condition: text.optional(),
     Metadata: map.optional(),
     CreationPolicy: map.optional(),
@@ -56,7 +58,7 @@ const output = z.strictObject(
     Value: json,
     Description: text.optional(),
     Condition: text.optional(),
-    Export: z.strictObject({ Name: json }, mapping('takes a mapping with a Name')).optional(),
+    Export: z.strictObject({ Name: json }, mapping('must be a mapping with a Name')).optional(),
   },
   mapping(),
 );
@@ -65,13 +67,13 @@ const parts = z.strictObject({
   AWSTemplateFormatVersion: text.optional(),
   Description: text.optional(),
   Metadata: json.optional(),
-  Transform: z.union([text.transform((name) => [name]), z.array(text)], 'takes names').optional(),
+  Transform: z.union([text.transform((name) => [name]), z.array(text)], 'must be a name or a list of names').optional(),
   Rules: json.optional(),
-  Parameters: z.record(names, parameter, 'takes a mapping').optional(),
+  Parameters: z.record(names, parameter, 'must be a mapping').optional(),
   Mappings: map.optional(),
   Conditions: map.optional(),
-  Resources: z.record(names, resource, 'takes a mapping'),
-  Outputs: z.record(names, output, 'takes a mapping').optional(),
+  Resources: z.record(names, resource, 'must be a mapping'),
+  Outputs: z.record(names, output, 'must be a mapping').optional(),
 });
 
 const template = parts.superRefine(({ Transform = [], Resources }, { addIssue }) => {
@@ -81,7 +83,7 @@ const template = parts.superRefine(({ Transform = [], Resources }, { addIssue })
       if (typeof one[policy] === 'object')
         addIssue({
           ...{ code: 'custom', path: ['Resources', name, policy] },
-          message: 'takes a function only with Transform: AWS::LanguageExtensions',
+          message: 'accepts a function only with Transform: AWS::LanguageExtensions',
         });
 });
 
@@ -131,7 +133,7 @@ function read(written: string, given: ReadonlyMap<string, string>): TemplatePars
     const complaints = error.issues.map((issue) => {
       const isLoop = String(issue.path.at(-1)).startsWith('Fn::ForEach');
       const wrong = issue.code === 'invalid_key' ? issue.issues[0]?.message : issue.message;
-      const message = isLoop ? 'goes over a list and a parameter only: write out what it repeats' : wrong;
+      const message = isLoop ? 'iterates only over a list or a parameter: write out the repeated entries' : wrong;
       return `${issue.path.join('.') || 'the template'}: ${message}`;
     });
     return { form: null, complaints };

@@ -30,7 +30,7 @@ export function unknownPolicyWarning(resources: readonly ResourceDefinition[]): 
         });
       }),
     );
-  return strange.length === 0 ? null : `These policies do nothing: ${strange.join(', ')}`;
+  return strange.length === 0 ? null : `These policies are ignored: ${strange.join(', ')}`;
 }
 
 const entriesOf = (value: Json | undefined): readonly (readonly [string, Json])[] =>

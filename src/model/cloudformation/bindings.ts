@@ -61,7 +61,7 @@ function groupWarnings(group: string, { Properties = {}, UpdatePolicy }: Resourc
     );
   const { DesiredCapacity, MinSize } = Properties;
   if (DesiredCapacity === undefined)
-    say(`DesiredCapacity is not set, so ${countParameter} does not change how many machines there are`);
+    say(`DesiredCapacity is not set, so ${countParameter} does not change the number of machines`);
   else if (JSON.stringify(DesiredCapacity) !== JSON.stringify({ Ref: countParameter }))
     say(`DesiredCapacity is not {"Ref": "${countParameter}"}: a stack update may change the number of machines`);
   if (String(MinSize) !== '0') say('MinSize is not 0: the group cannot scale in below MinSize');

@@ -48,7 +48,7 @@ function fromJson(text: string): unknown {
     const { message } = error as Error;
     const [what = '', offset = text.length] = message.split(/ (?:in JSON )?at position (\d+).*/s);
     const before = text.slice(0, Number(offset)).split('\n');
-    throw new Error(`not JSON: ${what} at line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`);
+    throw new Error(`invalid JSON: ${what} at line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`);
   }
 }
 
@@ -81,7 +81,7 @@ function parseYaml(text: string): Document.Parsed {
   const { document, wrong } = strictly.wrong ? read(indentContinued(text)) : strictly;
   // Only the strict parser reports the line of a missing quote. The lenient one matches the next quote instead.
   const first = wrong?.code === 'TAG_RESOLVE_FAILED' ? wrong : strictly.wrong;
-  if (wrong && first) throw new Error(`not YAML: ${yamlProblem(first)}`);
+  if (wrong && first) throw new Error(`invalid YAML: ${yamlProblem(first)}`);
   return document;
 }
 

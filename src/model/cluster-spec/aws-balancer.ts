@@ -35,7 +35,7 @@ export const awsBalancerSchema = z.strictObject({
   pools: z
     .array(z.string().min(1).max(20))
     .default([])
-    .describe('Pools that it leads to. Default: all workers, or the managers where there are none'),
+    .describe('Target pools. Default: all worker pools, or the managers if there are none'),
   dns: z
     .strictObject({
       name: z

@@ -20,7 +20,7 @@ export const bytesOf = (text: string): number => new TextEncoder().encode(text).
 const ownScript = () =>
   z
     .string()
-    .regex(/^#!\//, 'a script that begins with #!/')
+    .regex(/^#!\//, 'a script that starts with #!/')
     .refine((text) => bytesOf(text) <= MAX_SCRIPT_BYTES, {
       error: ({ input }) => `${bytesOf(String(input))} bytes (allowed: ${MAX_SCRIPT_BYTES})`,
     })
@@ -114,7 +114,7 @@ export const awsSchema = z.strictObject({
     ),
   network: awsNetworkSchema.prefault({}).describe('Machine network and ingress rules'),
   balancer: awsBalancerSchema.optional().describe('A network load balancer for the cluster. Default: none'),
-  access: awsAccessSchema.prefault({}).describe('How operators reach the machines'),
+  access: awsAccessSchema.prefault({}).describe('How operators access the machines'),
   templateVersion: z
     .literal([1, 2])
     .default(1)

@@ -7,7 +7,7 @@ const logicalName = () => z.string().regex(/^[A-Za-z0-9]{1,255}$/, 'an alphanume
 
 const binding = z.strictObject({
   group: logicalName().describe('Logical ID of the Auto Scaling group in the template'),
-  countParameter: logicalName().describe("The template's parameter for how many machines there are"),
+  countParameter: logicalName().describe('The template parameter that sets the number of machines'),
 });
 
 export const awsTemplateSchema = z.strictObject({

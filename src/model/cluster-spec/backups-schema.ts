@@ -28,7 +28,7 @@ export const backupsSchema = z.strictObject({
     .min(1)
     .meta({ examples: ['backup.env'] })
     .describe(
-      'File with RESTIC_PASSWORD and the credentials of the store, relative to this file. May be encrypted with sops',
+      'File with RESTIC_PASSWORD and the credentials of the repository, relative to this file. May be encrypted with sops',
     ),
   at: z
     .string()

@@ -10,14 +10,13 @@ export function validateBalancer(root: Located, complainAt: ReportErrorAt): void
   const seen = new Set<unknown>();
   for (const path of pathsAt(root, [...BLOCK, 'listeners'])) {
     const [port, to] = ['port', 'to'].map((key) => partAt(root, [...path, key])?.value);
-    if (seen.has(port)) complainAt([...path, 'port'], `port ${port} is there twice (allowed: each port once)`);
+    if (seen.has(port)) complainAt([...path, 'port'], `duplicate port ${port}`);
     seen.add(port);
     // Anyone who reaches these ports can join the swarm.
-    if (to === 2377 || to === 7946)
-      complainAt([...path, 'to'], `port ${to} is reserved for swarm traffic (allowed: another one)`);
+    if (to === 2377 || to === 7946) complainAt([...path, 'to'], `port ${to} is reserved for swarm traffic`);
   }
   if (textsAt(root, [...BLOCK, 'subnetIds']).length > 0 && textsAt(root, VPC).length === 0)
-    complainAt([...BLOCK, 'subnetIds'], 'requires an existing VPC (allowed: with network.vpcId)');
+    complainAt([...BLOCK, 'subnetIds'], 'requires network.vpcId');
   const pools = [
     MANAGERS,
     ...pathsAt(root, ['spec', 'workers']).flatMap((pool) => textsAt(root, [...pool, 'name']).map(({ text }) => text)),

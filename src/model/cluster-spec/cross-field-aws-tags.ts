@@ -19,7 +19,7 @@ export function validateTags(root: Located, complainAt: ReportErrorAt): void {
   }
   for (const { path, key } of tags)
     if (labels.some((label) => label.key === key))
-      complainAt(path, 'is set as both a tag and a label (allowed: one of them)');
+      complainAt(path, 'is set as both a tag and a label: remove one of them');
   // Each parameter with an external source adds one tag, holding the digest of its value.
   const sourced = entriesAt(root, PARAMETERS).filter(({ value }) => typeof value === 'object' && value !== null);
   const count = labels.length + tags.length + sourced.length;

@@ -23,9 +23,8 @@ export function validateTemplateFields(root: Located, complainAt: ReportErrorAt)
   if (block === null || block.entries === undefined) return;
   if (partAt(root, TEMPLATE) === null) {
     for (const key of ['image', 'agent'])
-      if (partAt(root, [...AWS, key]) === null) complainAt(AWS, `${key} is missing (allowed: set it, or set template)`);
-    if (partAt(root, [...AWS, 'parameters']) !== null)
-      complainAt([...AWS, 'parameters'], 'requires a custom template (allowed: with template)');
+      if (partAt(root, [...AWS, key]) === null) complainAt(AWS, `${key} is required unless template is set`);
+    if (partAt(root, [...AWS, 'parameters']) !== null) complainAt([...AWS, 'parameters'], 'requires spec.aws.template');
     return;
   }
   validateTemplateSource(root, complainAt);
@@ -35,8 +34,7 @@ export function validateTemplateFields(root: Located, complainAt: ReportErrorAt)
     ['spec', 'engine', 'config'],
     ...machinePaths(root),
   ])
-    if (partAt(root, path) !== null)
-      complainAt(path, 'cannot be set with a custom template (allowed: spec.aws.parameters)');
+    if (partAt(root, path) !== null) complainAt(path, 'cannot be set with a custom template: use spec.aws.parameters');
   validatePoolBindings(root, complainAt);
 }
 
@@ -51,10 +49,10 @@ function validateTemplateSource(root: Located, complainAt: ReportErrorAt): void 
   if (given.length !== 1)
     complainAt(
       TEMPLATE,
-      `has ${given.length === 0 ? 'neither file nor url' : 'both file and url'} (allowed: one of them)`,
+      `has ${given.length === 0 ? 'neither file nor url' : 'both file and url'} (exactly one is required)`,
     );
   if (given.includes('url') && partAt(root, [...TEMPLATE, 'bucket'])?.value != null)
-    complainAt([...TEMPLATE, 'bucket'], 'cannot be combined with url (allowed: with file)');
+    complainAt([...TEMPLATE, 'bucket'], 'requires file, and cannot be combined with url');
 }
 
 function validatePoolBindings(root: Located, complainAt: ReportErrorAt): void {
@@ -63,20 +61,18 @@ function validatePoolBindings(root: Located, complainAt: ReportErrorAt): void {
   const workers = poolPaths(root).flatMap((pool) => textsAt(root, [...pool, 'name']).map(({ text }) => text));
   const declared = ['managers', ...workers];
   for (const name of declared)
-    if (!bound.entries.has(name)) complainAt([...TEMPLATE, 'pools'], `${name} is missing (allowed: every pool)`);
+    if (!bound.entries.has(name))
+      complainAt([...TEMPLATE, 'pools'], `pool ${name} is missing (every pool is required)`);
   const taken = new Map<string, string>();
   for (const name of bound.entries.keys()) {
     const at: Path = [...TEMPLATE, 'pools', name];
-    if (!declared.includes(name)) complainAt(at, `there is no pool ${name} (allowed: ${declared.join(', ')})`);
+    if (!declared.includes(name)) complainAt(at, `pool ${name} does not exist (allowed: ${declared.join(', ')})`);
     for (const key of ['group', 'countParameter'])
       for (const { path, text } of textsAt(root, [...at, key])) {
-        if (taken.get(text) === key) complainAt(path, `${text} is bound twice (allowed: once)`);
+        if (taken.get(text) === key) complainAt(path, `${text} is bound twice`);
         taken.set(text, key);
         if (key === 'countParameter' && partAt(root, [...AWS, 'parameters', text]) !== null)
-          complainAt(
-            [...AWS, 'parameters', text],
-            `is set from the count of pool ${name} (allowed: the pool's count field)`,
-          );
+          complainAt([...AWS, 'parameters', text], `is set from the count of pool ${name}: change that count instead`);
       }
   }
 }

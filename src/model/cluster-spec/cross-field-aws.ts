@@ -17,18 +17,16 @@ const BACKUPS: Path = ['spec', 'backups'];
 const POLICIES: Path = [...BLOCK, 'nodePolicies'];
 
 export function validateAws(root: Located, complainAt: ReportErrorAt): void {
-  if (partAt(root, BLOCK) === null)
-    complainAt(['spec', 'provider'], 'is aws, but there is no spec.aws (allowed: with spec.aws)');
+  if (partAt(root, BLOCK) === null) complainAt(['spec', 'provider'], 'aws requires spec.aws');
   const [externalId] = textsAt(root, [...BLOCK, 'externalId']);
-  if (externalId && textsAt(root, [...BLOCK, 'roleArn']).length === 0)
-    complainAt(externalId.path, 'requires a role to assume (allowed: with roleArn)');
+  if (externalId && textsAt(root, [...BLOCK, 'roleArn']).length === 0) complainAt(externalId.path, 'requires roleArn');
   if (partAt(root, BACKUPS) !== null && partAt(root, [...BLOCK, 'access', 'ssh']) === null)
     complainAt(BACKUPS, 'requires spec.aws.access.ssh, because skep runs backups on the instances over SSH');
   validateTags(root, complainAt);
   validateTemplateFields(root, complainAt);
   if (partAt(root, [...BLOCK, 'template']) !== null) return; // the template defines everything else
   if (textsAt(root, POLICIES).length > 0 && partAt(root, [...BLOCK, 'templateVersion'])?.value !== 2)
-    complainAt(POLICIES, 'requires version 2 templates (allowed: with templateVersion: 2)');
+    complainAt(POLICIES, 'requires templateVersion: 2');
   validateImage(root, complainAt);
   validateVpc(root, complainAt);
   validateRegionZones(root, complainAt);
@@ -43,7 +41,7 @@ function validateImage(root: Located, complainAt: ReportErrorAt): void {
   const path: Path = [...BLOCK, 'image'];
   const given = ['id', 'ssm'].filter((key) => textsAt(root, [...path, key]).length > 0);
   if (partAt(root, path) !== null && given.length !== 1)
-    complainAt(path, `has ${given.length === 0 ? 'neither id nor ssm' : 'both id and ssm'} (allowed: one of them)`);
+    complainAt(path, `has ${given.length === 0 ? 'neither id nor ssm' : 'both id and ssm'} (exactly one is required)`);
 }
 
 /** The cluster gets its own VPC, or uses an existing one with its subnets. */
@@ -53,15 +51,14 @@ function validateVpc(root: Located, complainAt: ReportErrorAt): void {
   const subnets = textsAt(root, [...NETWORK, 'subnetIds']);
   if (vpc === undefined) {
     for (const key of ['subnetIds', 'securityGroupIds'])
-      if (textsAt(root, [...NETWORK, key]).length > 0)
-        complainAt([...NETWORK, key], 'requires an existing VPC (allowed: with vpcId)');
+      if (textsAt(root, [...NETWORK, key]).length > 0) complainAt([...NETWORK, key], 'requires vpcId');
     const own: Item = textsAt(root, cidr)[0] ?? { path: BLOCK, text: DEFAULT_CIDR };
     validateNoOverlap(root, [own], complainAt);
     return;
   }
-  if (subnets.length === 0)
-    complainAt(vpc.path, 'is set, but there are no subnetIds (allowed: with subnetIds of that VPC)');
-  if (partAt(root, cidr) !== null) complainAt(cidr, 'applies only to a VPC that skep creates (allowed: vpcId or cidr)');
+  if (subnets.length === 0) complainAt(vpc.path, 'requires subnetIds of that VPC');
+  if (partAt(root, cidr) !== null)
+    complainAt(cidr, 'applies only to a VPC that skep creates, and cannot be combined with vpcId');
 }
 
 /** A pool's zones must be in the region. With existing subnets, the spec does not say which zones they are in. */
@@ -69,10 +66,9 @@ function validateRegionZones(root: Located, complainAt: ReportErrorAt): void {
   const region = textsAt(root, [...BLOCK, 'region'])[0]?.text;
   const isGiven = textsAt(root, [...NETWORK, 'vpcId']).length > 0;
   for (const { path, text } of poolPaths(root).flatMap((pool) => textsAt(root, [...pool, 'zones']))) {
-    if (isGiven)
-      complainAt(path, 'cannot be set with vpcId, which spreads a pool across all subnetIds (allowed: no zones)');
+    if (isGiven) complainAt(path, 'cannot be set with vpcId, which spreads a pool across all subnetIds');
     else if (region !== undefined && !text.startsWith(region))
-      complainAt(path, `${JSON.stringify(text)} is not a zone in ${region} (allowed: such as ${region}a)`);
+      complainAt(path, `${JSON.stringify(text)} is not a zone in ${region} (example: ${region}a)`);
   }
 }
 
@@ -113,7 +109,7 @@ function validateIngress(root: Located, complainAt: ReportErrorAt): void {
     const [port, protocol] = ['port', 'protocol'].map((key) => partAt(root, [...rule, key])?.value);
     const own = port === 2377 || port === 7946 || (port === dataPathPort && protocol === 'udp');
     // Anyone who reaches these ports can join the swarm or inject packets into its overlay networks.
-    if (own) complainAt([...rule, 'port'], `port ${port} is reserved for swarm traffic (allowed: another one)`);
+    if (own) complainAt([...rule, 'port'], `port ${port} is reserved for swarm traffic`);
   }
   const count = [...rules.map((rule): Path => [...rule, 'from']), [...BLOCK, 'access', 'ssh', 'from']].reduce(
     (sum, path) => sum + textsAt(root, path).length,
@@ -134,7 +130,7 @@ function validateEngineConfig(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, [...BLOCK, 'enableCloudWatchLogs'])?.value !== true) return;
   for (const key of ['log-driver', 'log-opts'])
     if (partAt(root, [...path, key]) !== null)
-      complainAt([...path, key], 'is set by spec.aws.enableCloudWatchLogs (allowed: one of them)');
+      complainAt([...path, key], 'conflicts with spec.aws.enableCloudWatchLogs: set only one of them');
 }
 
 /** All these values share the user data limit. Everything except the agent's URL is Base64-encoded. */

@@ -7,7 +7,7 @@ const BLOCK: Path = ['spec', 'cloud'];
 
 export function validateCloud(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null) {
-    complainAt(['spec', 'provider'], 'is cloud, but there is no spec.cloud (allowed: with spec.cloud)');
+    complainAt(['spec', 'provider'], 'cloud requires spec.cloud');
     return;
   }
   const pools = [
@@ -21,6 +21,6 @@ export function validateCloud(root: Located, complainAt: ReportErrorAt): void {
   for (const path of poolPaths(root)) {
     const machine = partAt(root, [...path, 'machine']);
     if (machine !== null && (machine.entries?.size ?? 0) > 0)
-      complainAt([...path, 'machine'], 'applies only to machines on aws (allowed: spec.cloud.pools)');
+      complainAt([...path, 'machine'], 'applies only to provider aws: use spec.cloud.pools');
   }
 }

@@ -8,7 +8,7 @@ const MACHINES: Path = [...BLOCK, 'machines'];
 
 export function validateHosts(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null) {
-    complainAt(['spec', 'provider'], 'is hosts, but there is no spec.hosts (allowed: with spec.hosts)');
+    complainAt(['spec', 'provider'], 'hosts requires spec.hosts');
     return;
   }
   validateUniqueHosts(root, complainAt);
@@ -23,7 +23,7 @@ function validateUniqueHosts(root: Located, complainAt: ReportErrorAt): void {
     for (const { path, text } of pathsAt(root, MACHINES).flatMap((line) => textsAt(root, [...line, key]))) {
       const first = firsts.get(text);
       if (first === undefined) firsts.set(text, path);
-      else complainAt(path, `${JSON.stringify(text)} is there twice (allowed: once; the first is ${pathText(first)})`);
+      else complainAt(path, `duplicate ${JSON.stringify(text)} (first used at ${pathText(first)})`);
     }
   }
 }
@@ -69,12 +69,11 @@ function rejectIgnoredFields(root: Located, complainAt: ReportErrorAt): void {
       if (isSpecified(root, [...path, key]))
         complainAt(
           [...path, key],
-          'applies only to machines that skep creates (allowed: a zone on each entry of spec.hosts.machines)',
+          'applies only to machines that skep creates: set zone on each entry of spec.hosts.machines',
         );
   }
   const config: Path = ['spec', 'engine', 'config'];
-  if (isSpecified(root, config))
-    complainAt(config, 'skep does not manage daemon.json on hosts (allowed: omit this field)');
+  if (isSpecified(root, config)) complainAt(config, 'skep does not manage daemon.json on hosts: remove this field');
 }
 
 /** An empty value counts as unset, because a spec with all defaults filled in contains it too. */

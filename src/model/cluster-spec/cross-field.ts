@@ -34,10 +34,10 @@ function validateCare(root: Located, provider: ProviderKind, complainAt: ReportE
   const replaced = `machines on ${provider} are replaced`;
   const reboot = ['spec', 'care', 'reboot'];
   if (!usesExistingMachines(provider) && partAt(root, reboot)?.value === 'WhenNeeded')
-    complainAt(reboot, `applies only to existing servers; ${replaced} (allowed: on hosts)`);
+    complainAt(reboot, `applies only to existing servers (provider hosts); ${replaced}`);
   const images = ['spec', 'care', 'images'];
   if (!TRAITS[provider].seesDisks && partAt(root, images) !== null)
-    complainAt(images, 'applies only to machines that skep reaches over SSH (allowed: on hosts and cloud)');
+    complainAt(images, 'applies only to machines that skep reaches over SSH (providers hosts and cloud)');
 }
 
 /** A stack can depend only on earlier stacks, which rules out cycles. */
@@ -52,7 +52,7 @@ function validateStackOrder(root: Located, complainAt: ReportErrorAt): void {
       );
     }
     for (const { path: at, text } of textsAt(root, [...path, 'name'])) {
-      if (before.includes(text)) complainAt(at, `${JSON.stringify(text)} is there twice (allowed: once)`);
+      if (before.includes(text)) complainAt(at, `duplicate ${JSON.stringify(text)}`);
       before.push(text);
     }
   }
@@ -80,7 +80,7 @@ function validateUniqueNames(root: Located, complainAt: ReportErrorAt): void {
     for (const { path, text } of items) {
       const first = firsts.get(text);
       if (first === undefined) firsts.set(text, path);
-      else complainAt(path, `${JSON.stringify(text)} is there twice (allowed: once; the first is ${pathText(first)})`);
+      else complainAt(path, `duplicate ${JSON.stringify(text)} (first used at ${pathText(first)})`);
     }
   }
 }
@@ -105,7 +105,7 @@ function validateAddressPools(root: Located, complainAt: ReportErrorAt): void {
     }
     for (const before of pools.slice(0, i)) {
       const other = parseNetwork(before.text);
-      if (other !== null && overlap(pool, other)) complainAt(path, `${text} overlaps ${before.text} (allowed: apart)`);
+      if (other !== null && overlap(pool, other)) complainAt(path, `${text} overlaps ${before.text}`);
     }
   }
 }
@@ -117,7 +117,7 @@ function validatePublishedPorts(root: Located, complainAt: ReportErrorAt): void 
     if (publish === null) continue;
     const other = before.find((earlier) => collide(earlier.publish, publish));
     if (other !== undefined) {
-      complainAt(path, `host port ${publish.hostPort} is taken by ${pathText(other.path)} (allowed: each port once)`);
+      complainAt(path, `host port ${publish.hostPort} is already used by ${pathText(other.path)}`);
     }
     before.push({ path, publish });
   }
@@ -151,6 +151,6 @@ function validateRolloutLimits(root: Located, complainAt: ReportErrorAt): void {
       (partAt(root, [...path, key]) ?? partAt(root, [...block, key]))?.value ?? byDefault;
     const both = [of('maxSurge', DEFAULT_MAX_SURGE), of('maxUnavailable', DEFAULT_MAX_UNAVAILABLE)];
     if (both.some((value) => value !== 0 && value !== '0%')) continue;
-    complainAt([...path, last], 'maxSurge and maxUnavailable are both 0 (allowed: one of them above 0)');
+    complainAt([...path, last], 'maxSurge and maxUnavailable are both 0: at least one must be greater than 0');
   }
 }

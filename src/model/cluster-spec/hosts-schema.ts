@@ -20,7 +20,7 @@ export const hostsSchema = z.strictObject({
         name: z
           .string()
           .regex(HOSTNAME, 'a host name')
-          .describe("The server's own host name, as `hostname` prints it and `docker node ls` lists it"),
+          .describe("The server's host name, as `hostname` prints it and `docker node ls` lists it"),
         ssh: z
           .string()
           .regex(DESTINATION, 'an SSH destination such as deploy@203.0.113.12, or an alias from ~/.ssh/config')

@@ -64,7 +64,7 @@ function locateNode(node: ParsedNode | null, fallbackAt: number, walk: Walk): Lo
   if (walk.withinAlias > 0) walk.aliasedValues++;
   if (isScalar(node)) return locateScalar(node, at, walk);
   if (walk.depth >= MAX_DEPTH) {
-    walk.complain(at, `nested too deep (allowed: ${MAX_DEPTH} levels)`);
+    walk.complain(at, `nested too deeply (allowed: ${MAX_DEPTH} levels)`);
     return refusedAt(at);
   }
   walk.depth++;
@@ -128,8 +128,7 @@ function locateMap(map: YAMLMap.Parsed, at: number, walk: Walk): Located {
       continue;
     }
     const first = entries.get(name);
-    if (first !== undefined)
-      walk.complain(keyAt, `the key ${JSON.stringify(shorten(name))} is there twice (allowed: once)`);
+    if (first !== undefined) walk.complain(keyAt, `duplicate key ${JSON.stringify(shorten(name))}`);
     entries.set(name, first === undefined ? { keyAt, node, repeated: false } : { ...first, repeated: true });
   }
   for (const [name, entry] of merged.flatMap((one) => [...(one.entries ?? [])])) {
@@ -154,8 +153,8 @@ function keyName(key: ParsedNode, walk: Walk): string | null {
   const plain = isScalar(key) ? locateNode(key, at, walk).value : undefined;
   if (plain === '__proto__') walk.complain(at, 'the key "__proto__" is not allowed');
   else if (typeof plain === 'string') return plain;
-  else if (plain === undefined) walk.complain(at, 'a key that is no string (allowed: a string)');
-  else walk.complain(at, `the key ${String(plain)} is no string (allowed: a string; put it in quotes)`);
+  else if (plain === undefined) walk.complain(at, 'a key is not a string');
+  else walk.complain(at, `the key ${String(plain)} is not a string: put it in quotes`);
   return null;
 }
 

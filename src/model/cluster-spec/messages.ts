@@ -47,7 +47,7 @@ function unknownKey(key: string, path: Path): string {
 }
 
 function valueMessage(issue: z.core.$ZodIssue, path: Path, part: Located | null): string {
-  const name = path.length === 0 ? 'the document' : pathText(path);
+  const name = path.length === 0 ? 'the cluster spec' : pathText(path);
   const field = fieldAt(path, typeof part?.value === 'object' ? 'other' : 'scalar') ?? {};
   if (part === null) return `${name} is missing${inBrackets(allowedText(field))}`;
   if (!hasType(part.value, typeOf(field))) return `${name}: ${wrongType(part.value, field, path)}`;

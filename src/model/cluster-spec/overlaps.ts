@@ -10,7 +10,7 @@ export function validateNoOverlap(root: Located, networks: readonly Item[], comp
     for (const pool of addressPools(root)) {
       const network = parseNetwork(pool.text);
       if (network === null || !overlap(network, own)) continue;
-      complainAt(path, `${text} overlaps ${networkText(network)} of spec.swarm.addressPools (allowed: apart)`);
+      complainAt(path, `${text} overlaps ${networkText(network)} of spec.swarm.addressPools`);
     }
   }
 }

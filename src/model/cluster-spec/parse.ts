@@ -49,7 +49,7 @@ interface Finding {
 
 /** The only error reported for a document that is not a ClusterSpec. Others would be irrelevant. */
 const NOT_A_CLUSTER_SPEC =
-  'this is no ClusterSpec, so skep ignores it (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)';
+  'this is not a ClusterSpec, so skep ignores it (expected apiVersion skep/v1alpha1 and kind ClusterSpec)';
 
 /** The maximum number of errors listed per document. The rest are only counted. */
 const MAX_ERRORS_PER_DOCUMENT = 100;
@@ -71,7 +71,7 @@ export function parseFile(path: string, content: string | Uint8Array): ParsedFil
   if (isStackFile(path, checked.text)) return { documents: [], complaints: [] };
   const { documents, lines, tooDeepAt } = compose(checked.text);
   if (tooDeepAt !== null) {
-    const message = `nested too deep (allowed: ${MAX_DEPTH} levels)`;
+    const message = `nested too deeply (allowed: ${MAX_DEPTH} levels)`;
     return { documents: [], complaints: [validationErrorAt(path, lines, tooDeepAt, message)] };
   }
   const parsed = documents
@@ -102,7 +102,7 @@ function parseDocument(
   const found: Finding[] = [];
   const complain = (at: number, message: string) => void found.push({ at, message });
   for (const error of [...document.errors, ...document.warnings]) {
-    complain(error.pos[0], `not YAML: ${yamlProblem(error)}`);
+    complain(error.pos[0], `invalid YAML: ${yamlProblem(error)}`);
   }
   if (document.directives?.yaml.explicit && document.directives.yaml.version !== '1.2') {
     complain(document.range[0], `YAML ${document.directives.yaml.version} (allowed: 1.2)`);

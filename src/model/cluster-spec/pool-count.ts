@@ -8,8 +8,8 @@ export const poolCountSchema = () =>
   z.union([
     nodes(),
     z.strictObject({
-      min: nodes().describe('There are never fewer'),
-      max: nodes().describe('There are never more, except while nodes are replaced'),
+      min: nodes().describe('Minimum number of nodes'),
+      max: nodes().describe('Maximum number of nodes, exceeded only while nodes are replaced'),
     }),
   ]);
 export type PoolCount = z.output<ReturnType<typeof poolCountSchema>>;

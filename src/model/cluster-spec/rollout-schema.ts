@@ -10,9 +10,11 @@ const maxUnavailable = nodesOrPercent()
 const settle = duration().describe(
   'How long everything must stay healthy before the next node is replaced; resets on any failure',
 );
-const drainTimeout = duration().describe('How long a drain may take');
+const drainTimeout = duration().describe('Timeout for draining a node');
 const onDrainTimeout = z.enum(['Pause', 'Force']).describe('Pause: hold the drain. Force: continue anyway');
-const canary = z.boolean().describe('true: replace one node of a pool first, and let it settle before the rest');
+const canary = z
+  .boolean()
+  .describe('true: replace one node of a pool first, and wait until it is stable before replacing the rest');
 
 /** The defaults of both counts, which `cross-field.ts` needs too. */
 export const DEFAULT_MAX_SURGE = 1;

@@ -67,11 +67,13 @@ const unhealthyAfter = duration().describe(
 );
 const maxUnhealthy = nodesOrPercent()
   .meta({ examples: ['20%', 1] })
-  .describe('When more nodes of a pool look bad, skep removes none of them. Rounds up; 0: it never removes one');
+  .describe(
+    'Circuit breaker: if more nodes of a pool are unhealthy, skep removes none of them. Rounds up; 0: skep never removes one',
+  );
 const replace = z.boolean().describe('false: an unhealthy node is held, not replaced');
 const undoManualDrain = z
   .boolean()
-  .describe('true: set a node active again after it was drained or paused by hand; false: only report it');
+  .describe('true: set a node active again after it was manually drained or paused; false: only report it');
 const health = z.strictObject({
   startupTimeout: startupTimeout.default('10m'),
   startupRetries: startupRetries.default(3),
@@ -92,7 +94,7 @@ const poolHealth = z.strictObject({
 
 const workerPool = z.strictObject({
   name: dnsLabel(20)
-    .refine((name) => name !== MANAGERS, { error: 'a worker pool cannot have this name (allowed: any but "managers")' })
+    .refine((name) => name !== MANAGERS, { error: '"managers" is reserved, and cannot be the name of a worker pool' })
     .describe('DNS label of 1–20 characters, unique'),
   count: poolCountSchema().describe(
     'Number of nodes in this pool, or {min, max} to autoscale on task resource reservations',
@@ -108,8 +110,8 @@ const workerPool = z.strictObject({
     .enum(['Protect', 'Discard'])
     .default('Protect')
     .describe('Protect: skep does not remove a node that holds the only copy of some data'),
-  rollout: poolRolloutSchema.prefault({}).describe('Overrides of spec.rollout, field by field'),
-  health: poolHealth.prefault({}).describe('Overrides of spec.health, field by field'),
+  rollout: poolRolloutSchema.prefault({}).describe('Per-field overrides of spec.rollout'),
+  health: poolHealth.prefault({}).describe('Per-field overrides of spec.health'),
 });
 
 const local = z.strictObject({
@@ -168,7 +170,7 @@ export const clusterSpecSchema = z.strictObject({
         .record(userLabelKey('labels'), z.string())
         .default({})
         .describe('Applied as resource tags on aws; no effect on the swarm'),
-      annotations: strings().describe('Copied to status, never acted on'),
+      annotations: strings().describe('Copied to the status; skep does not interpret them'),
     })
     .describe('Name and labels of the cluster'),
   spec: z
@@ -199,7 +201,7 @@ export const clusterSpecSchema = z.strictObject({
             .min(1024)
             .max(49151)
             .default(DEFAULT_DATA_PATH_PORT)
-            .describe('UDP port of the overlay networks'),
+            .describe('UDP port for the VXLAN traffic of overlay networks'),
           taskHistoryLimit: z
             .int()
             .min(0)
@@ -209,7 +211,7 @@ export const clusterSpecSchema = z.strictObject({
           // The minimum certificate expiry comes from SwarmKit. The minimum heartbeat is skep's own.
           dispatcherHeartbeat: durationAtLeast('1s')
             .default('5s')
-            .describe('How often a node reports to a manager. Can change'),
+            .describe('Interval of node heartbeats to a manager. Can be changed'),
           certExpiry: durationAtLeast('1h').default('90d').describe('Validity period of node certificates. Can change'),
         })
         .prefault({})
@@ -231,11 +233,13 @@ export const clusterSpecSchema = z.strictObject({
         .describe('The Docker engine of every node'),
       managers: z
         .strictObject({
-          count: z.literal([1, 3, 5, 7]).describe('1 survives no loss, 3 survive one, 5 two, 7 three'),
+          count: z
+            .literal([1, 3, 5, 7])
+            .describe('Number of managers. 1 tolerates no failure, 3 tolerate one, 5 two, and 7 three'),
           availability: z
             .enum(['Active', 'Drain'])
             .default('Active')
-            .describe('Drain: no tasks on managers. An error when there are no workers'),
+            .describe('Drain: managers run no tasks. Requires workers'),
           zones: zones().describe("Zones for the managers. Default: all of the cluster's"),
           machine: managerMachineSchema.optional().describe('Only on aws'),
           nodeLabels: nodeLabels(),
@@ -249,8 +253,8 @@ export const clusterSpecSchema = z.strictObject({
         .describe('Compose stacks deployed and managed by skep: see docs/guides/stacks.md'),
       backups: backupsSchema.optional().describe('Backups of service data: see docs/guides/backups.md'),
       care: careSchema.optional().describe('Host maintenance for servers reached over SSH: hosts and cloud'),
-      maintenance: maintenanceSchema.prefault({}).describe('When skep may remove healthy nodes'),
-      aws: awsSchema.optional().describe('Required on aws'),
+      maintenance: maintenanceSchema.prefault({}).describe('Maintenance windows: when skep may remove healthy nodes'),
+      aws: awsSchema.optional().describe('AWS settings. Required when provider is aws'),
       cloud: cloudSchema.optional().describe('Required on cloud: machines that a plugin creates and deletes'),
       hosts: hostsSchema.optional().describe('Required on hosts: existing servers, reached over SSH'),
       local: local.prefault({}).describe('For local: nodes run as containers on one Docker engine'),

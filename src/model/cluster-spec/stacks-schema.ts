@@ -36,7 +36,7 @@ export const stacksSchema = z.array(
     drift: z
       .enum(['Correct', 'Report'])
       .default('Correct')
-      .describe('Correct: redeploy a service that was changed by hand. Report: only report the drift'),
+      .describe('Correct: redeploy a service that was changed manually. Report: only report the drift'),
     timeout: duration().default('10m').describe('The stack fails if its services are not up within this time'),
   }),
 );

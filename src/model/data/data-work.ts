@@ -126,7 +126,7 @@ export function describeWork({ service, act }: DataWork): string {
     case 'copy':
       return `copy the data of ${service}`;
     case 'aside':
-      return `put the old data of ${service} aside`;
+      return `move the old data of ${service} aside`;
     case 'undo':
       return `revert the restore of ${service}`;
     case 'prove':

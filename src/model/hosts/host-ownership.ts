@@ -68,7 +68,7 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
     // A manager restored from a backup has a different node ID than before.
     if (isSame || place.line.pool === MANAGERS) return 'ours';
     // The host may have rejoined this swarm.
-    return host.keeper ? elsewhere : 'skep cannot determine which swarm the server is in while no manager answers';
+    return host.keeper ? elsewhere : 'skep cannot determine which swarm the server is in while no manager is reachable';
   }
   const isListed = members.some((m) => m.id === engine.nodeId);
   const wasOurs = host.managers.some((manager) => members.some((m) => m.id === manager));
@@ -125,9 +125,9 @@ function reasonUnusable(host: ObservedHost, { metadata, spec }: ClusterSpec, wor
   const { containers = 0, id, engine, detail } = host;
   if (host.isBare)
     return spec.engine.version === null
-      ? 'there is no Docker on the server: install it, or set spec.engine.version to have skep install it'
+      ? 'Docker is not installed on the server: install it, or set spec.engine.version to have skep install it'
       : null;
-  if (engine === null) return `it does not answer${detail ? ` (${detail})` : ''}: ${words.wakeUp}`;
+  if (engine === null) return `it is unreachable${detail ? ` (${detail})` : ''}: ${words.wakeUp}`;
   // The keys are locked or the certificate expired. No containers run in that state, and the host may be a manager that
   // a swarm needs for its quorum.
   if (engine.swarm === 'locked')

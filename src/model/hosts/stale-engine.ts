@@ -19,5 +19,5 @@ export const isDrainedForUpgrade = (member: ListedMember | null): boolean =>
 /** How a host's engine differs from the declared version. Null if it matches or cannot be determined. */
 export function staleEngine(engine: EngineView | null, member: ListedMember | null, wanted: string): string | null {
   if (engine !== null) return engineVersionMismatch(engine, wanted);
-  return isDrainedForUpgrade(member) ? `its engine does not answer, declared ${wanted}` : null;
+  return isDrainedForUpgrade(member) ? `its engine is unreachable, declared ${wanted}` : null;
 }

@@ -62,8 +62,9 @@ const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages
   },
   'no-way': {
     proof: 'nothing',
-    what: ({ names, bastion }) => `there is no way to ${names} but through ${bastion}, which does not let skep through`,
-    cure: ({ bastion }) => `start ${bastion}, or name another server as ssh.jump in the document`,
+    what: ({ names, bastion }) =>
+      `${names} can be reached only through the bastion ${bastion}, and that connection failed`,
+    cure: ({ bastion }) => `start ${bastion}, or set ssh.jump to another server in the cluster spec`,
   },
   'login-refused': {
     proof: 'another',
@@ -73,12 +74,12 @@ const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages
   'host-key-changed': {
     proof: 'another',
     what: ({ names }) => `skep refuses to log in to ${names} because of a host key mismatch`,
-    cure: ({ args, cluster }) => `if you know why the host key changed: ${SKEP.trust(cluster, args)}`,
+    cure: ({ args, cluster }) => `if the new host key is expected: ${SKEP.trust(cluster, args)}`,
   },
   'former-host-key-changed': {
     proof: 'another',
     what: ({ names }) => `skep refuses to log in to ${names} because of a host key mismatch`,
-    cure: ({ names }) => `if you know why the host key changed: ${redeclareWithKeyHint(names)}`,
+    cure: ({ names }) => `if the new host key is expected: ${redeclareWithKeyHint(names)}`,
   },
   'another-machine': {
     proof: 'another',
@@ -92,18 +93,18 @@ const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages
   },
   'docker-silent': {
     proof: 'nothing',
-    what: ({ names }) => `Docker does not answer on ${names}, although SSH login works`,
+    what: ({ names }) => `Docker does not respond on ${names}, although SSH login works`,
     cure: ({ names }) => `start Docker on ${names}`,
   },
   'no-answer': {
     proof: 'off',
-    what: ({ names }) => `the engine of ${names} does not answer`,
+    what: ({ names }) => `the engine of ${names} is unreachable`,
     // A local network or VPN outage makes all servers unreachable at once.
     cure: ({ names }) => `check this computer's network connection, and start ${names}`,
   },
   unclear: {
     proof: 'nothing',
-    what: ({ names }) => `the engine of ${names} does not answer, and ssh reports no clear cause`,
+    what: ({ names }) => `the engine of ${names} is unreachable, and ssh reports no clear cause`,
     cure: ({ names }) => `wait 30 seconds, and restart ${names} if the problem persists`,
   },
 };

@@ -157,7 +157,7 @@ function packetsTooLarge(ways: readonly ProbedPath[], { between }: FaultFormatte
       servers: one.servers,
       ...(sizes.length > 0 && { carries: Math.min(...sizes) }),
       saw: `large packets are dropped ${between(one)} (MTU mismatch)${size}`,
-      effect: 'Small pages load. Downloads, uploads and TLS hang.',
+      effect: 'Small requests succeed, but downloads, uploads and TLS handshakes hang.',
     };
   });
 }
@@ -192,8 +192,8 @@ function forwardingFaults(
         ...(services.length === 1 && only && { service: only }),
         entries: its,
         saw: isAstray
-          ? `${name(on)} sends packets for ${what} on ${name(server)} to another server`
-          : `${name(on)} has lost the way to ${what} on ${name(server)} (missing VXLAN FDB or neighbor entry)`,
+          ? `${name(on)} has a wrong VXLAN forwarding (FDB) entry for ${what} on ${name(server)}, so packets go to another server`
+          : `${name(on)} is missing the VXLAN forwarding (FDB) or neighbor entry for ${what} on ${name(server)}`,
         effect: `Containers on ${name(on)} cannot reach ${its.length === 1 ? 'that task' : 'those tasks'}. Other servers can.`,
       };
     });
@@ -230,8 +230,8 @@ function dnsFaults(
         saw:
           found === 0
             ? `${who} ${verb('does', 'do')} not resolve ${name} (DNS record missing), although ${count === 1 ? 'its task is running' : `its ${count} tasks are running`}`
-            : `${who} ${verb('finds', 'find')} only ${found} of ${count} tasks of ${name} by its name`,
-        effect: `Affected applications report that the host ${name} is unknown, or that it does not answer.`,
+            : `${who} ${verb('resolves', 'resolve')} only ${found} of ${count} tasks of ${name} in DNS`,
+        effect: `Affected applications report that the host ${name} is unknown, or that it does not respond.`,
       },
     ];
   });

@@ -58,9 +58,13 @@ export function networkRemediationsOf(
       ];
     }
     case 'EncryptedLost':
-      return [{ to: 'load the esp4 kernel module there, and allow IP protocol 50 (ESP) between the servers' }];
+      return [{ to: 'load the esp4 kernel module on these servers, and allow IP protocol 50 (ESP) between them' }];
     case 'ConnectionsLost':
-      return [{ to: 'disable checksum offload on the network interface there: ethtool -K, tx off' }];
+      return [
+        {
+          to: 'disable checksum offload on each server, for the interface that carries swarm traffic: ethtool -K INTERFACE tx off',
+        },
+      ];
     case 'PacketsTooLarge': {
       // The probes run on the ingress network, so the fault stays until that is recreated too.
       const ingress = networks.flatMap(({ name, isIngress }) => (isIngress ? [name] : []));

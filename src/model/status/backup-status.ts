@@ -15,7 +15,7 @@ export const backupSchema = z.strictObject({
     .strictObject({
       at: time('When'),
       of: z.enum(['rows', 'files']).describe('What was counted'),
-      count: z.int().describe('How many there were'),
+      count: z.int().describe('The count'),
     })
     .optional()
     .describe('The last restore test; missing: never tested'),

@@ -38,13 +38,11 @@ export const indexFileSchema = z.strictObject({
           .int()
           .nullable()
           .optional()
-          .describe('Manager failures that can be tolerated; null: unknown, or no manager leads'),
+          .describe('Manager failures that can be tolerated; null: unknown, or the swarm has no leader'),
         troubles: z
           .array(
             z.strictObject({
-              reason: z
-                .string()
-                .describe('The reason of a hold, or DocumentMissing, Degraded, StepRefused, StacksNotReady'),
+              reason: z.string().describe('A hold reason, or DocumentMissing, Degraded, StepRefused, StacksNotReady'),
               because: z.string().describe('The problem, and how to resolve it'),
             }),
           )
@@ -92,7 +90,7 @@ export const sourceFileSchema = z.strictObject({
   kind: z.literal('SourceStatus').describe('The file type'),
   directory: z.string().describe('The specs directory'),
   commit: z.string().nullable().describe('Git commit that is checked out there; null: not a Git checkout'),
-  complete: z.boolean().describe('Every file of the last listing parsed'),
+  complete: z.boolean().describe('True: every file parsed in the last scan'),
   vanished: z.boolean().describe('The directory no longer exists'),
   documents: z.int().describe('Number of valid specs'),
   complaints: z.array(z.string()).describe('Validation errors, as path:line:column: message'),
@@ -109,7 +107,7 @@ export const sourceFileSchema = z.strictObject({
       z.strictObject({
         name: z.string().describe('The cluster'),
         why: z.string().describe('Why the deletion is held'),
-        release: z.string().describe('The command, edit or event that releases it'),
+        release: z.string().describe('The command, edit or event that clears the hold'),
       }),
     )
     .describe('Clusters whose spec was removed, retained until an operator confirms their deletion'),
@@ -124,7 +122,7 @@ export const sourceFileSchema = z.strictObject({
       z.strictObject({
         name: z.string().describe('The cluster'),
         path: z.string().describe('Last known path of its spec'),
-        commit: z.string().nullable().describe('Git commit that was checked out then; null: none was'),
+        commit: z.string().nullable().describe('Git commit that was checked out at that time; null: none'),
         since: time('When the spec went missing; omitted: something else may explain its absence').optional(),
         gone: z.string().optional().describe('Git commit that removed the spec; omitted: none, or unknown'),
       }),
@@ -139,8 +137,8 @@ export const controllerFileSchema = z.strictObject({
   apiVersion: apiVersion(),
   kind: z.literal('ControllerStatus').describe('The file type'),
   owner: z.string().describe('Owner of the managed clusters'),
-  id: z.string().describe('Id of this process: host, pid and a salt'),
-  pid: z.int().describe('Process id on its host'),
+  id: z.string().describe('ID of this process: host, pid and a random suffix'),
+  pid: z.int().describe('Process ID on its host'),
   version: z.string().describe('Version of skep'),
   role: z.enum(['leading', 'standby', 'stopped']).describe('leading: this controller holds the lease'),
   term: z.int().describe('Increases whenever the lease holder changes'),

@@ -38,7 +38,7 @@ export const nodeStatusSchema = z.strictObject({
     })
     .optional()
     .describe('Unreserved resources; missing: unknown'),
-  message: z.string().nullable().describe('What is wrong or what it waits for'),
+  message: z.string().nullable().describe("The node's problem, or what it is waiting for"),
   signs: z
     .array(z.enum(HOST_CONDITIONS))
     .optional()

@@ -39,7 +39,7 @@ const clusterPlan = z.strictObject({
         reason: z.enum(HOLD_REASONS).describe('Reason code: see failure modes'),
         what: z.string().describe('What is held'),
         why: z.string().describe('Human-readable reason'),
-        release: z.string().describe('The command, edit or event that releases it'),
+        release: z.string().describe('The command, edit or event that clears the hold'),
         change: holdSchema.shape.change,
         ask: holdSchema.shape.ask,
       }),
@@ -54,8 +54,8 @@ const clusterPlan = z.strictObject({
     .optional()
     .describe('Changes that CloudFormation would make. Only with --change-sets'),
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
-  couldNotLook: z.array(z.string()).describe('What could not be looked at: if not empty, the plan is unreliable'),
-  digest: z.string().describe('The same plan has the same digest'),
+  couldNotLook: z.array(z.string()).describe('What could not be observed: if not empty, the plan is unreliable'),
+  digest: z.string().describe('Identical plans have the same digest'),
   observedAt: time('When skep observed the cluster'),
 });
 

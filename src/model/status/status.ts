@@ -43,7 +43,7 @@ export const holdSchema = z.strictObject({
   what: z.string().describe('What is held'),
   why: z.string().describe('Human-readable reason'),
   since: time('When the hold started'),
-  release: z.string().describe('The command, edit or event that releases it'),
+  release: z.string().describe('The command, edit or event that clears the hold'),
   change: z
     .string()
     .optional()
@@ -106,7 +106,7 @@ const notice = z.strictObject({
       'CheckSkipped',
     ])
     .describe('The type of potential problem'),
-  what: z.string().describe('What was seen'),
+  what: z.string().describe('What was observed'),
   cure: z.string().describe('How to prevent the problem'),
 });
 
@@ -114,7 +114,7 @@ const unreached = z.strictObject({
   kind: z.enum(NETWORK_FAULTS).describe('Fault type: see docs/guides/networks.md'),
   nodes: z.array(z.string()).describe('Nodes that are affected by the fault, or that cause it'),
   service: z.string().nullable().describe('The affected service; null: not specific to one'),
-  what: z.string().describe('What was seen'),
+  what: z.string().describe('What was observed'),
   answer: z.string().describe('What skep does about it, or what the operator can do'),
   since: time('When the fault started'),
 });
@@ -206,7 +206,9 @@ const clusterStatus = z.strictObject({
   provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; null: unknown"),
   simulated: z.literal(true).optional().describe('Present only if the cluster is simulated'),
   phase: z.enum(PHASES).describe('State of the cluster, in one word'),
-  because: z.string().describe('What skep does or waits for, since when, what releases it, and when skep looks again'),
+  because: z
+    .string()
+    .describe('What skep is doing or waiting for, since when, how to resolve it, and the time of the next check'),
   summary: z.string().optional().describe('`because` without its timestamps; missing: it has none'),
   released: z
     .literal(true)
@@ -257,7 +259,7 @@ const clusterStatus = z.strictObject({
         detail: z.string().describe("Docker's own reason"),
       }),
     )
-    .describe('Tasks that should run and do not; the first 20'),
+    .describe('Tasks that should be running but are not; the first 20'),
   stacks: z.array(stack).optional().describe('Compose stacks that skep manages; missing: there are none'),
   jobs: z.array(jobSchema).optional().describe('Scheduled jobs; missing: there are none'),
   backups: z.array(backupSchema).optional().describe('Services with data; missing: the spec does not enable backups'),
@@ -272,7 +274,7 @@ const clusterStatus = z.strictObject({
     .describe('Connectivity faults on the swarm networks; missing: none, or unknown'),
   plan: z
     .strictObject({
-      digest: z.string().describe('The same plan has the same digest'),
+      digest: z.string().describe('Identical plans have the same digest'),
       nextBatch: z.array(plannedStep.extend({ target: stepTarget })).describe('Steps started in this reconciliation'),
       road: z.array(forecastStep).describe('All forecast steps; the first 200'),
       estimate: forecastEstimate.optional().describe('How long these steps take'),
@@ -288,7 +290,7 @@ const clusterStatus = z.strictObject({
   change: z
     .strictObject({
       at: time('When it was accepted'),
-      commit: z.string().nullable().describe('Git commit; null: not a Git checkout, or the file was edited by hand'),
+      commit: z.string().nullable().describe('Git commit; null: not a Git checkout, or the file was edited manually'),
       author: z.string().optional().describe('The commit author'),
       subject: z.string().optional().describe('The commit subject'),
       lines: z.array(z.string()).max(MAX_CHANGED_LINES).describe('Changed fields, one per line; no secrets'),
@@ -335,7 +337,9 @@ const clusterStatus = z.strictObject({
     .describe('`lastProblem` in machine-readable form; missing: none'),
   observation: z
     .unknown()
-    .describe('What `plan --observed` needs: machines, members, services, tasks; no environment, no secret'),
+    .describe(
+      'Input for `plan --observed`: machines, swarm nodes, services and tasks, without environment variables or secrets',
+    ),
   controller: z
     .strictObject({
       owner: z.string().describe("The cluster's owner"),

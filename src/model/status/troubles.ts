@@ -55,7 +55,7 @@ export function troublesOf(status: AlertInputs): readonly Trouble[] {
     const said =
       reason === AWAITING_CONFIRMATION
         ? `its spec was removed, and skep retains the cluster until an operator decides, because ${why}. What you can do: ${release}`
-        : `held: ${what}, because ${why}; what ends it: ${release}`;
+        : `held: ${what}, because ${why}; to resolve: ${release}`;
     troubles.set(reason, said);
   }
   // A cluster that was never ready has no hold when a step is refused.

@@ -47,7 +47,7 @@ export const hasRaftChunkBug = (version: string): boolean => isInReleaseRange(RA
 /** Describes the release's bug and the version to use instead. Null if no bug is known. */
 export function describeEngineBug(version: string): string | null {
   const harm = engineBugOf(version);
-  return harm && `Docker ${version} ${harm.what}: declare ${harm.better ?? harm.until} or newer`;
+  return harm && `Docker ${version} ${harm.what}: use ${harm.better ?? harm.until} or later`;
 }
 
 export const isInReleaseRange = ({ from, until }: Releases, version: string): boolean =>

@@ -59,7 +59,8 @@ export async function dialNode(
   if (!known.ok) return known;
   const { members, wayOf } = known.value;
   const node = instancesIn(members).find(({ id }) => id === machine);
-  if (!node) return fail({ kind: 'unreachable', what: machine, detail: 'the swarm last reported no such node' });
+  if (!node)
+    return fail({ kind: 'unreachable', what: machine, detail: 'the node was not in the last observed swarm state' });
   const { tunnels } = options;
   return tryEngineCall(machine, signal, () =>
     port === null
@@ -72,7 +73,7 @@ async function loadSshTargets({ records, lastView, specs }: DialOptions, cluster
   const record = await records.read(cluster, signal);
   if (!record.ok) return record;
   const spec = record.value?.spec;
-  if (!spec?.spec.aws) return fail({ kind: 'gone', what: `the record of ${cluster}` } as const);
+  if (!spec?.spec.aws) return fail({ kind: 'gone', what: `the cluster record of ${cluster}` } as const);
   const view = await lastView({ cluster, spec }, signal);
   if (!view.ok) return view;
   const { ssh } = spec.spec.aws.access;

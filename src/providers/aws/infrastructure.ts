@@ -130,7 +130,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     const role = sweep.stacks.get(ACCOUNT_STACK)?.outputs.StackRole;
     if (!role)
       return refused(
-        `there is no stack ${ACCOUNT_STACK} in this account and region: to create it, see docs/guides/aws.md`,
+        `the stack ${ACCOUNT_STACK} does not exist in this account and region: to create it, see docs/guides/aws.md`,
       );
     const [stranger] = unmanagedStacksOf(ref, sweep, owner);
     if (stranger) return refused(`${stranger.what}: ${stranger.why}`, 'metadata.name');
@@ -243,12 +243,13 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       return firstFailed(await Promise.all([...planned, ...made]));
     },
 
-    startMachine: async (_, machine) => refused(`${machine}: instances of a group are replaced, not started`),
+    startMachine: async (_, machine) =>
+      refused(`${machine}: instances in an Auto Scaling group are replaced, not started`),
     stopMachine: async (_, machine, setsAside) =>
       refused(
         setsAside
           ? `the node's certificate expired, and skep cannot access the disk of ${machine}: for the commands to run there, see "After a long pause" in docs/guides/recovery.md`
-          : `${machine}: instances of a group are replaced, not stopped`,
+          : `${machine}: instances in an Auto Scaling group are replaced, not stopped`,
       ),
     readSwarmState: async () => refused(NO_DISK),
     writeSwarmState: async () => refused(NO_DISK),

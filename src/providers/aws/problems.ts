@@ -41,7 +41,7 @@ export function toProblem(error: unknown, what: string): Problem {
       return { kind: 'conflict', what };
     case 'ParameterNotFound':
     case 'ParameterVersionNotFound':
-      return { kind: 'refused', field: null, detail: `${what} is not there` };
+      return { kind: 'refused', field: null, detail: `${what} does not exist` };
     case 'ChangeSetNotFoundException':
       return { kind: 'gone', what };
     case 'ThrottlingException':
@@ -60,9 +60,9 @@ export function toProblem(error: unknown, what: string): Problem {
     case 'AccessDeniedException':
     case 'AccessDenied':
     case 'UnauthorizedOperation':
-      return { kind: 'refused', field: null, detail: `${what}: not allowed (${detail})` };
+      return { kind: 'refused', field: null, detail: `${what}: access denied (${detail})` };
     case 'NoSuchBucket':
-      return { kind: 'refused', field: null, detail: `${what} is not there` };
+      return { kind: 'refused', field: null, detail: `${what} does not exist` };
     case 'PermanentRedirect':
     case 'AuthorizationHeaderMalformed':
     case 'IllegalLocationConstraintException':

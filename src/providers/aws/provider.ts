@@ -46,7 +46,7 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
         if (!look.ok) return look;
         const ours = [...look.value.stacks.values()].filter(({ tags }) => tags[TAG.owner] === owner);
         const lost = ours.filter(({ tags }) => !kept.has(tags[TAG.cluster] ?? ''));
-        left.push(...lost.map((stack) => ({ what: `stack ${stack.name}`, why: 'its cluster has no record' })));
+        left.push(...lost.map((stack) => ({ what: `stack ${stack.name}`, why: 'its cluster has no cluster record' })));
       }
       return ok(left);
     },

@@ -36,7 +36,7 @@ function checkZones(
 ): readonly MachinePreflight[] {
   const missing = wanted.filter((zone) => zones?.includes(zone) === false);
   if (missing.length > 0)
-    return [trouble('zones', `there is no ${missing.join(', ')}`, `choose from ${zones?.join(', ')}`)];
+    return [trouble('zones', `unknown location ${missing.join(', ')}`, `choose from ${zones?.join(', ')}`)];
   if (networks === null || publicSwarm) return [];
   const isShared = networks.some((network) => wanted.every((zone) => network.includes(zone)));
   const several = networks.map((network) => network.join(', ')).join('; or ');
@@ -89,7 +89,7 @@ function unknownChoice(
   value: unknown,
   names: readonly string[],
 ): MachinePreflight {
-  const saw = value === undefined ? `spec.cloud.machine.${setting} is missing` : `there is no ${what} ${value}`;
+  const saw = value === undefined ? `spec.cloud.machine.${setting} is required` : `${what} ${value} does not exist`;
   const near = nearest(String(value), names);
   return trouble(`${what}s`, saw, near === null ? `choose from ${names.join(', ')}` : `did you mean ${near}?`);
 }

@@ -207,14 +207,14 @@ function problemOf(program: string, { kind, message, retryAfterMs }: ProgramErro
       return { kind: 'no-capacity', what: `${program}: ${message}` };
     case 'busy':
       if (retryAfterMs !== null) return { kind: 'throttled', retryAfterMs, what: `${program} is busy: ${message}` };
-      return { kind: 'unreachable', what: `the program ${program}`, detail: message, isAnswer: true };
+      return { kind: 'unreachable', what: `the plugin ${program}`, detail: message, isAnswer: true };
     case 'denied':
-      return { kind: 'refused', field: null, detail: `${program} has no access: ${message}` };
+      return { kind: 'refused', field: null, detail: `${program} was denied access: ${message}` };
     case 'refused':
       return { kind: 'refused', field: 'spec.cloud', detail: `${program}: ${message}` };
     case 'unsupported':
       return { kind: 'refused', field: null, detail: `${program} does not support this request: ${message}` };
     case 'unclear':
-      return { kind: 'unreachable', what: `the program ${program}`, detail: message };
+      return { kind: 'unreachable', what: `the plugin ${program}`, detail: message };
   }
 }

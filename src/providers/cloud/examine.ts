@@ -50,7 +50,12 @@ export const createExamine =
     const account = listed.ok && listed.value.account !== null ? `account ${listed.value.account}, ` : '';
     return [
       listed.ok
-        ? { machine: block.program, level: 'ok', saw: `${account}${count(ours, 'machine')} of this skep`, cure: null }
+        ? {
+            machine: block.program,
+            level: 'ok',
+            saw: `${account}${count(ours, 'machine')} owned by this controller`,
+            cure: null,
+          }
         : {
             machine: 'program',
             level: 'trouble',
@@ -62,7 +67,7 @@ export const createExamine =
           },
       ...(listed.ok && listed.value.about ? checkCatalog(listed.value.about, document.spec) : []),
       keys.ok
-        ? { machine: 'ssh', level: 'ok', saw: `new machines let ${count(keys.value.length, 'key')} in`, cure: null }
+        ? { machine: 'ssh', level: 'ok', saw: `new machines authorize ${count(keys.value.length, 'key')}`, cure: null }
         : {
             machine: 'ssh',
             level: 'trouble',
@@ -72,7 +77,7 @@ export const createExamine =
       ...orphans.map(({ what, why }) => ({
         machine: block.program,
         level: 'warning' as const,
-        saw: `${what} serves nobody: ${why}`,
+        saw: `${what} is unused: ${why}`,
         cure: 'delete it at the cloud provider if you do not need it',
       })),
     ];

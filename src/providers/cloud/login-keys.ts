@@ -37,7 +37,7 @@ export function createLoginKeys(run: RunProgram, env: Readonly<Record<string, st
     const detail =
       identityFile === null
         ? `no SSH key found for logging in to new machines: create one with ${ON_CONTROLLER_HOST.makeKey()}, or set spec.cloud.ssh.identityFile`
-        : `${identityFile} holds no key that skep can read`;
+        : `${identityFile} contains no key that skep can read`;
     return refused(detail, 'spec.cloud.ssh');
   };
 }

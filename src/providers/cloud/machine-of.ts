@@ -92,12 +92,13 @@ const AMBIGUOUS_DETAIL =
   'the cloud has two machines with this name, and neither has identified itself as the node yet: if this persists, check which one is the node, and delete the other at the cloud provider';
 const PUBLIC_ADDRESS_DETAIL =
   'the machine has no private address, so swarm traffic would cross the internet: set spec.cloud.publicSwarm: true if a firewall protects it';
-const NO_DOCKER_DETAIL = 'there is no Docker in the machine image: set spec.engine.version to have skep install it';
+const NO_DOCKER_DETAIL =
+  'Docker is not installed in the machine image: set spec.engine.version to have skep install it';
 const UNLISTED_DETAIL = 'the cloud created the machine but does not list it';
 
 /** Why a new machine cannot join: it has no engine, or not the declared version. Null if it can. */
 function engineProblemOf({ engine, neverStarted }: Machine, wanted: string | null): string | null {
-  if (neverStarted) return 'there is no Docker yet';
+  if (neverStarted) return 'Docker is not installed yet';
   return engine === null || engine.nodeId !== null || engine.swarm !== 'inactive'
     ? null
     : engineVersionMismatch(engine, wanted);

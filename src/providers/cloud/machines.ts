@@ -98,7 +98,7 @@ export function createMachines(options: MachinesOptions): Machines {
     try {
       return await unlessAborted(Promise.race([work, patience]), signal);
     } finally {
-      over.abort(new Error('it ended'));
+      over.abort(new Error('it exited'));
     }
   }
 
@@ -262,4 +262,4 @@ const peakMachineCount = (spec: ClusterRef['spec']): number =>
   poolsOf(spec).reduce((sum, { count, range, rollout }) => sum + (range?.max ?? count) + rollout.maxSurge, 0);
 
 export const otherOwnerMessage = (cluster: ClusterName, owner: string): string =>
-  `${owner} already has machines for a cluster named ${cluster} in this account: go on with ${SKEP.runAs(owner)}, or choose another name`;
+  `${owner} already has machines for a cluster named ${cluster} in this account: continue with ${SKEP.runAs(owner)}, or choose another name`;

@@ -37,7 +37,7 @@ export function createCloudRecords({ records, places, documents, tracker, sshLis
     if (!told.ok || told.value !== null || !twin) return told;
     // The other machine may be the node, and have the record.
     const detail = `the cloud has two machines named ${twin.claim.name}, and neither has identified itself as the node yet`;
-    return fail({ kind: 'unreachable', what: `the record of ${cluster}`, detail });
+    return fail({ kind: 'unreachable', what: `the cluster record of ${cluster}`, detail });
   }
   /** Another skep may already manage a cluster with this name. */
   async function objection(next: ClusterRecord, signal: AbortSignal): Promise<Problem | null> {

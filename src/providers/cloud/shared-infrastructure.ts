@@ -25,15 +25,17 @@ export function sharedInfrastructureOf(
 ): SharedInfrastructure {
   const { doubt, isEmpty, machines, duplicates, listedCount, undeleted } = tracked;
   const differences = [
-    ...duplicates.map(({ name, state }) => (state === 'failed' ? `${name} is half made` : `${name} is there twice`)),
+    ...duplicates.map(({ name, state }) =>
+      state === 'failed' ? `${name} is only partly created` : `${name} exists twice`,
+    ),
     ...machines.flatMap((machine) => {
       const { claim, listed, isAmbiguous } = machine;
-      if (isGone(machine)) return [`${claim.name} is gone`];
+      if (isGone(machine)) return [`${claim.name} no longer exists`];
       if (isStaying(machine)) return [`${claim.name} was not deleted`];
       if (isAmbiguous || listed === null) return [];
       const noted = (stored?.claims ?? []).find(({ id }) => id === listed.id);
       const isNoted = noted !== undefined && noted.zone === listedFieldsOf(noted, listed).zone;
-      return isNoted ? [] : [`${claim.name} is made and not noted yet`];
+      return isNoted ? [] : [`${claim.name} was created, but is not in the cluster record yet`];
     }),
     ...(stored?.claims ?? [])
       .filter(
@@ -48,9 +50,9 @@ export function sharedInfrastructureOf(
     ...(doubt === null && !isEmpty && stored?.emptySince !== undefined ? ['the cloud lists its machines again'] : []),
   ];
   const cure = isDifferentAccount(stored, listing)
-    ? `give its program credentials of account ${stored?.account}`
+    ? `give the plugin credentials for account ${stored?.account}`
     : 'correct the credentials of the cloud plugin';
-  const release = `${cure}; or if all of its machines are gone: ${SKEP.retry(cluster)}`;
+  const release = `${cure}; or if all of its machines were deleted: ${SKEP.retry(cluster)}`;
   return {
     state: stored === null ? 'absent' : differences.length > 0 ? 'partial' : 'ready',
     differences,

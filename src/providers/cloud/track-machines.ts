@@ -139,8 +139,8 @@ function reasonToDistrust(facts: TrackingFacts, claimed: readonly TrackedMachine
   const isAgreed = stored?.emptySince !== undefined && retriedAt > stored.emptySince;
   if (isAgreed || isSame) return null;
   if (isDifferentAccount(stored, listing))
-    return `the machines are in account ${stored?.account}, and the credentials lead to ${listing.account}`;
-  return isEmpty(facts, claimed) ? 'the cloud lists none of its machines any more' : null;
+    return `the machines are in account ${stored?.account}, but the credentials are for ${listing.account}`;
+  return isEmpty(facts, claimed) ? 'the cloud no longer lists any of its machines' : null;
 }
 
 interface ClaimObservation {

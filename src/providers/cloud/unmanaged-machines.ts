@@ -28,9 +28,9 @@ export const orphansIn = (
     .filter((machine) => parseTags(machine).owner === ownerTag(owner) && !isCluster(parseTags(machine).cluster))
     .map((machine) => {
       const { createdAt, cost } = machine;
-      const made = createdAt === null ? [] : [`made ${createdAt}`];
+      const made = createdAt === null ? [] : [`created ${createdAt}`];
       const paid = cost === undefined ? [] : [`it costs ${costText(cost)}`];
-      const why = [`its cluster ${parseTags(machine).cluster} is gone`, ...made, ...paid].join('; ');
+      const why = [`its cluster ${parseTags(machine).cluster} no longer exists`, ...made, ...paid].join('; ');
       return { what: nameOf(machine), why };
     });
 

@@ -48,10 +48,10 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
         return { level: 'warning', saw, cure: 'run this again in a few minutes' };
       }
       return said === null
-        ? { level: 'ok', saw: `no Docker yet: skep installs ${want}`, cure: null }
+        ? { level: 'ok', saw: `Docker is not installed yet: skep installs ${want}`, cure: null }
         : {
             level: 'trouble',
-            saw: `no Docker, and none can be installed: ${said}`,
+            saw: `Docker is not installed, and cannot be installed: ${said}`,
             cure: 'fix that, or remove the host from the spec',
           };
     }
@@ -84,16 +84,16 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
     if (LiveRestoreEnabled)
       return {
         level: 'warning',
-        saw: 'live-restore is on: in a swarm its engine does not start again',
+        saw: 'live-restore is on, which prevents the engine from restarting in a swarm',
         cure: DISABLE_LIVE_RESTORE,
       };
     if (Swarm.NodeID === '' && ContainersRunning > 0)
       return {
         level: 'warning',
-        saw: `the host is in no swarm and runs ${ContainersRunning} containers: skep will not claim it`,
+        saw: `the host is not in a swarm and runs ${ContainersRunning} containers: skep will not claim it`,
         cure: `stop them, or ${manualJoinHint(name, metadata.name)}`,
       };
-    const where = Swarm.NodeID === '' ? 'in no swarm' : Swarm.ControlAvailable ? 'a manager' : 'in a swarm';
+    const where = Swarm.NodeID === '' ? 'not in a swarm' : Swarm.ControlAvailable ? 'a manager' : 'in a swarm';
     return { level: 'ok', saw: `Docker ${ServerVersion}, ${where}`, cure: null };
   }
 

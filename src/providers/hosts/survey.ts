@@ -112,7 +112,7 @@ function notManagerProblem(at: string, swarm: Info['Swarm']): Problem {
   const managers = managersOf(swarm);
   const detail =
     swarm.NodeID === ''
-      ? `${at} is in no swarm. To create one, run on that host: ${ON_SERVER.beginSwarm()}`
+      ? `${at} is not in a swarm. To create one, run on that host: ${ON_SERVER.beginSwarm()}`
       : `${at} is a worker node: specify a manager instead${managers.length > 0 ? `, such as ${managers[0]}` : ''}`;
   return { kind: 'refused', field: null, detail };
 }

@@ -25,10 +25,10 @@ export function clientEngine(variable: (name: string) => string | undefined, own
   if (name === 'default') return ofDocker('');
   const context = readJson<Context>(join(directory, 'contexts', 'meta', sha256(name), 'meta.json'));
   const led = context?.Endpoints?.docker?.Host;
-  if (!led) return ofDocker(`, since there is no docker context ${name}`);
+  if (!led) return ofDocker(`, because the docker context ${name} does not exist`);
   if (context.Metadata?.Description === CONTEXT_OF_A_CLUSTER)
-    return ofDocker(`, since the docker context ${name} points to a cluster`);
-  if (!led.startsWith('unix://')) return ofDocker(`, since the docker context ${name} points to ${led}`);
+    return ofDocker(`, because the docker context ${name} points to a cluster`);
+  if (!led.startsWith('unix://')) return ofDocker(`, because the docker context ${name} points to ${led}`);
   return { host: led, because: `docker context ${name}` };
 }
 

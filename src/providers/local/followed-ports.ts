@@ -52,7 +52,7 @@ export function createFollowedPorts(host: Engine, owner: string, now: () => numb
       const path = `/containers/${row.Id}/json`;
       const { State } = await host.call<{ State: { Error?: string } }>({ method: 'GET', path }, signal);
       if (!State.Error) return null;
-      return PORT_TAKEN.test(State.Error) ? 'something else on this host uses that port' : oneLine(State.Error);
+      return PORT_TAKEN.test(State.Error) ? 'another process on this host uses that port' : oneLine(State.Error);
     }
     const targets = await targetsOf(host, row, signal);
     const isBroken =

@@ -52,7 +52,7 @@ export function createHostEngine(wanted: WantedHost, clock: Clock): Engine {
 /** Throws when `dockerHost` is not a unix socket. */
 export function socketPath(dockerHost: string | undefined): string {
   if (!dockerHost) return DEFAULT_SOCKET;
-  if (!dockerHost.startsWith('unix://')) throw new Error(`DOCKER_HOST: ${dockerHost} is no unix:// socket`);
+  if (!dockerHost.startsWith('unix://')) throw new Error(`DOCKER_HOST must be a unix:// socket, not ${dockerHost}`);
   return dockerHost.slice('unix://'.length) || DEFAULT_SOCKET;
 }
 

@@ -139,7 +139,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
   async function namesake(cluster: ClusterName, machine: MachineId, signal: AbortSignal) {
     const labels = await labelsOfContainer(machine, signal);
     if (!labels.ok || isOurs(labels.value, owner, cluster, 'machine')) return labels;
-    return refused(`another container, which does not belong to this cluster, has the name ${machine}`);
+    return refused(`the name ${machine} is used by a container that does not belong to this cluster`);
   }
 
   /** Removes the disk of a machine that an operator removed manually. */
@@ -158,7 +158,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
       if (!plots.ok) return plots;
       if (plots.value === null)
         return refused(
-          `another network, which does not belong to this cluster, has the name ${networkName(ref.cluster)}`,
+          `the name ${networkName(ref.cluster)} is used by a network that does not belong to this cluster`,
         );
       const results = await mapLimit(
         plots.value,

@@ -46,7 +46,7 @@ export async function dialManager(
     const silent = views.filter(({ view }) => !view.ok).map(({ id }) => id);
     const detail =
       silent.length > 0
-        ? `no answer from ${silent.join(', ')}`
+        ? `no response from ${silent.join(', ')}`
         : `none of the cluster's running machines (${running.length}) is a manager`;
     return fail({ kind: 'unreachable', what, detail });
   }

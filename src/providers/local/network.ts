@@ -41,7 +41,7 @@ export async function ensureNetwork(
       () => create(host, owner, ref, subnet, signal),
       (error) => {
         taken = isSubnetTaken(error);
-        const detail = `${subnet} overlaps with another network of this Docker engine`;
+        const detail = `${subnet} overlaps another network of this Docker engine`;
         return taken ? { kind: 'refused', field: 'spec.local.subnet', detail } : null;
       },
     );
@@ -67,7 +67,7 @@ async function subnetOfMachines(host: Engine, owner: string, { cluster }: Cluste
 function subnetOf(row: NetworkRow, owner: string, { cluster }: ClusterRef): Result<string, Problem> {
   const subnet = row.Labels?.[LABEL.subnet];
   if (isOurs(row.Labels, owner, cluster, 'network') && subnet !== undefined) return ok(subnet);
-  return refused(`another network, which does not belong to this cluster, has the name ${row.Name}`);
+  return refused(`the name ${row.Name} is used by a network that does not belong to this cluster`);
 }
 
 async function create(

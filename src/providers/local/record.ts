@@ -31,7 +31,7 @@ interface Stored {
  * and the next swap removes lower ones that a crash left behind.
  */
 export function createRecords(host: Engine, owner: string, random: Random, failpoint: Failpoint): Records {
-  const what = (cluster: ClusterName): string => `the record of ${cluster}`;
+  const what = (cluster: ClusterName): string => `the cluster record of ${cluster}`;
 
   async function stored(
     cluster: ClusterName,

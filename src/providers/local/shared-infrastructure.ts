@@ -41,7 +41,7 @@ export function sharedInfrastructure(
     if (!forwarder) differences.push('the forwarder is missing');
     else if (forwarder.Labels?.[LABEL.forwards] !== forwarderLabel(publish))
       differences.push('the forwarder was created for different ports, or by an older version of skep');
-    else if (forwarder.State !== 'running') differences.push(`the forwarder does not run: ${forwarder.Status}`);
+    else if (forwarder.State !== 'running') differences.push(`the forwarder is not running: ${forwarder.Status}`);
     else if (seen.forwardTo === null) differences.push('the forwarder is not forwarding traffic');
   }
   const ports = seen.containers.filter((row) => isOurs(row.Labels, owner, cluster, 'port'));

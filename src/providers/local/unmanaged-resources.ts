@@ -39,7 +39,7 @@ export function unmanagedResourcesOf(
     const theirs = labels?.[LABEL.owner];
     strangers.set(what, {
       what,
-      why: theirs === undefined ? 'it has no label of skep' : `it belongs to owner ${theirs}`,
+      why: theirs === undefined ? 'it has no skep label' : `it belongs to owner ${theirs}`,
     });
   }
   return [...strangers.values()];

@@ -33,5 +33,5 @@ const clusterOf = (labels: Labels | null): string => labels?.[LABEL.cluster] ?? 
 
 const describe = ({ what, labels }: { what: string; labels: Labels | null }): UnmanagedResource => ({
   what,
-  why: `it is labelled as this owner's, but its cluster ${clusterOf(labels)} has no record`,
+  why: `it has this owner's label, but its cluster ${clusterOf(labels)} has no cluster record`,
 });

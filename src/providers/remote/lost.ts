@@ -65,7 +65,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
       else void going.then((late) => late && onAnswer(cluster));
       return info ?? null;
     } finally {
-      over.abort(new Error('it answered'));
+      over.abort(new Error('it responded'));
     }
   }
 
@@ -93,7 +93,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
     if (info === null) {
       const off = await isStopped(cluster, lost, signal);
       if (off === true) return { id, as: 'stopped' };
-      return { away: [id, off === false ? 'its Docker does not answer' : off] };
+      return { away: [id, off === false ? 'its Docker engine is unreachable' : off] };
     }
     // If the engine cannot report which swarm it was in, a copy of skep's record identifies it.
     const { NodeID, LocalNodeState, Cluster } = info.Swarm;

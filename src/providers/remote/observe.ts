@@ -100,7 +100,7 @@ export function createObserve(options: ObserveOptions) {
   ): Promise<ObservedHost> {
     const id = place.line.name as MachineId;
     const none = { place, id, engine: null, swarm: null, hostname: null, managers: [] };
-    if (patienceMs === 0) return { ...none, detail: 'it does not answer' };
+    if (patienceMs === 0) return { ...none, detail: 'it is unreachable' };
     const engine = connections.to(cluster, id);
     let info: Info | null = null;
     const ask = async (inner: AbortSignal): Promise<EngineView> => {

@@ -88,7 +88,9 @@ export function createRecordCopies(options: RecordCopiesOptions) {
 
   /** Writes a copy to each reachable manager. One failure does not affect the others. */
   const copyToAll = (cluster: ClusterName, next: ClusterRecord, signal: AbortSignal): Promise<unknown> =>
-    Promise.all(copying(cluster, next, signal).map((write) => tryEngineCall('a copy of the record', signal, write)));
+    Promise.all(
+      copying(cluster, next, signal).map((write) => tryEngineCall('a copy of the cluster record', signal, write)),
+    );
 
   /**
    * Like `copyToAll`, for when there is no swarm to arbitrate between writers: the first reachable manager in the spec
@@ -106,7 +108,9 @@ export function createRecordCopies(options: RecordCopiesOptions) {
       });
       if (isFirst === null) continue;
       if (isFirst)
-        await Promise.all(tries.slice(i + 1).map((other) => tryEngineCall('a copy of the record', signal, other)));
+        await Promise.all(
+          tries.slice(i + 1).map((other) => tryEngineCall('a copy of the cluster record', signal, other)),
+        );
       return isFirst;
     }
     return null;

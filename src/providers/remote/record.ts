@@ -64,7 +64,7 @@ export interface RecordsOptions {
  */
 export function createRecords(options: RecordsOptions): HostRecords {
   const { declare, owner, places, store, connections, ensureEngine, clock, random, failpoint } = options;
-  const what = (cluster: ClusterName): string => `the record of ${cluster}`;
+  const what = (cluster: ClusterName): string => `the cluster record of ${cluster}`;
 
   /**
    * The lost managers, according to the newest record that skep has read. They hold a stale record that may appear
@@ -232,7 +232,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const { Swarm } = await through.call<Info>({ method: 'GET', path: '/info' }, signal);
     if (next.swarmId === Swarm.Cluster?.ID) return null;
     const { line, ssh } = places.find(cluster, machine) ?? {};
-    return `${machine} is in a swarm that skep does not keep, so skep leaves it alone: ${SKEP.adopt(line?.ssh ?? machine, cluster, ssh)}`;
+    return `${machine} is in a swarm that skep does not manage. To adopt it, run: ${SKEP.adopt(line?.ssh ?? machine, cluster, ssh)}`;
   }
 
   async function write(

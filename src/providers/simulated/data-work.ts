@@ -80,7 +80,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       return { problem: null };
     case 'restore': {
       const copy = store.find((one) => one.id === act.backup);
-      if (!copy) return { problem: 'the store has no such backup' };
+      if (!copy) return { problem: 'the repository has no such backup' };
       if (act.way !== 'files') return { problem: null };
       for (const name of act.sources) {
         if (act.isAhead) {

@@ -13,7 +13,7 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
   function reach(world: World | null, id: MachineId): Result<WorldMachine, Problem> {
     const machine = world?.owner === owner ? machineOf(world, id) : undefined;
     if (!machine) return gone(`machine ${id}`);
-    return isReached(machine) ? ok(machine) : unreachableResult(id, 'its engine does not answer');
+    return isReached(machine) ? ok(machine) : unreachableResult(id, 'its engine does not respond');
   }
   const onMachine = (
     ref: SwarmRef,

@@ -63,7 +63,7 @@ export function createFaultInjector(faults: Faults, clock: Clock) {
       const answer = await once();
       if (fault?.kind === 'twice') await once();
       if (faults !== noFaults) lastAnswers.set(key, answer);
-      if (fault?.kind === 'lose') return fail({ kind: 'unreachable', what: method, detail: 'the answer was lost' });
+      if (fault?.kind === 'lose') return fail({ kind: 'unreachable', what: method, detail: 'the response was lost' });
       return fault?.kind === 'edit' ? (fault.edit(answer) as Result<T, Problem>) : answer;
     };
 }

@@ -16,7 +16,7 @@ import type { Cause, Draft, WorldStore } from './world-store.ts';
 /** Default engine version: the newest that was measured. */
 const ENGINE_VERSION = '28.5.2';
 
-const NO_DISK = 'a simulated machine has no disk that swarm state could lie on';
+const NO_DISK = 'a simulated machine has no disk for swarm state';
 
 export interface SimulatedOptions {
   readonly owner: string;
@@ -46,7 +46,7 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
   async function make(ref: ClusterRef, request: MachineRequest, signal: AbortSignal): Promise<Result<void, Problem>> {
     let isNew = false;
     const made = await change(ref, 'grow-pool', signal, ({ world, now }) => {
-      if (!world?.carriers) return gone(`what carries ${ref.cluster}`);
+      if (!world?.carriers) return gone(`the infrastructure of ${ref.cluster}`);
       if (machineOf(world, request.id)) return ok(undefined);
       const isTaken = world.machines.some(({ address }) => address === request.address);
       if (isTaken) return fail({ kind: 'no-capacity', what: `address ${request.address}` });
@@ -99,7 +99,7 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
       change<boolean>(ref, null, signal, ({ world }) => {
         const machine = world ? machineOf(world, id) : undefined;
         if (!world || !machine) return gone(`machine ${id}`);
-        if (unlockKey !== UNLOCK_KEY) return refused('the unlock key does not fit');
+        if (unlockKey !== UNLOCK_KEY) return refused('the unlock key is incorrect');
         const wasLocked = isLocked(world, machine);
         machine.isUnlocked = true;
         return ok(wasLocked);

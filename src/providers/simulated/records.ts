@@ -55,7 +55,7 @@ export function createRecords(
         if (draft.world && draft.world.owner !== owner)
           return refused(nameTakenBy({ owner: draft.world.owner, cluster }, 'here'));
         if ((draft.world?.record ? draft.world.record.revision : null) !== seen)
-          return conflict(`the record of ${cluster}`);
+          return conflict(`the cluster record of ${cluster}`);
         if (!draft.world && next) draft.world = createWorld(cluster, owner, random.id(8), draft.now);
         const objection = draft.world && beside(draft.world, next);
         if (objection) return refused(objection);

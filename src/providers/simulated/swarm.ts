@@ -33,7 +33,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
     return worlds.change(ref.cluster, cause, signal, ({ world, now }) => {
       const machine = world?.owner === owner ? machineOf(world, id) : undefined;
       if (!world || !machine) return gone(`machine ${id}`);
-      return isReached(machine) ? act(world, machine, now) : unreachableResult(id, 'its engine does not answer');
+      return isReached(machine) ? act(world, machine, now) : unreachableResult(id, 'its engine does not respond');
     });
   }
 
@@ -74,7 +74,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
       const world = worlds.read(ref.cluster);
       const inSwarm = machines.filter(({ engine }) => engine !== null && engine.swarm !== 'inactive');
       if (inSwarm.length === 0) return ok(null);
-      let trouble: Result<never, Problem> = unreachableResult(`the swarm of ${ref.cluster}`, 'no manager answers');
+      let trouble: Result<never, Problem> = unreachableResult(`the swarm of ${ref.cluster}`, 'no manager responds');
       for (const { id, engine } of inSwarm) {
         const machine = engine?.isManager && world?.owner === owner ? machineOf(world, id) : undefined;
         if (!world || !machine || !isReached(machine)) continue;
@@ -108,7 +108,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
         if (machine.membership || machine.joining) return ok(undefined);
         const manager = machineOf(world, through);
         if (!manager) return gone(`machine ${through}`);
-        if (!isReached(manager)) return unreachableResult(through, 'its engine does not answer');
+        if (!isReached(manager)) return unreachableResult(through, 'its engine does not respond');
         const led = swarmWithLeader(world, manager);
         if (!led.ok) return led;
         machine.joining = { swarm: led.value.id, joinsAt: now + JOIN_MS };

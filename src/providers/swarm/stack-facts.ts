@@ -145,7 +145,7 @@ function exitReasonOf(task: ApiTask, spec: ApiServiceSpec, health: ExitHealthByT
   if (status === 'unhealthy' || UNHEALTHY.test(Err)) {
     const env = (task.Spec ?? spec.TaskTemplate)?.ContainerSpec?.Env ?? [];
     const values = Object.fromEntries(env.map((one) => [one.split('=')[0] ?? '', one.slice(one.indexOf('=') + 1)]));
-    return `its health check fails${said && `: ${redactVariableValues(said, values)}`}`;
+    return `its health check is failing${said && `: ${redactVariableValues(said, values)}`}`;
   }
   if (Err !== '' || State !== 'complete' || isJob(spec) || !isLongRunning(task, spec, health)) return oneLine(Err);
   return status === undefined && hasHealthCheck(spec)

@@ -47,7 +47,7 @@ export function leaseOf(sim: Simulation, process: SimulatedProcess): PlacedLease
     if (fault?.how === 'late') await sim.clock.sleep(fault.ms);
     else if (fault && fault.how !== 'lose') throw new Error('the store is down');
     const answer = await call();
-    if (fault?.how === 'lose') throw new Error('the answer was lost');
+    if (fault?.how === 'lose') throw new Error('the response was lost');
     return answer;
   }
   const patient = new AbortController().signal;

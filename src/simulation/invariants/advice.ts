@@ -17,7 +17,13 @@ export const L5: Invariant = ({ entries }) => {
       const isStill = (last: readonly number[]): boolean =>
         last.length >= MAX_REFUSALS && (last.at(-1) ?? 0) - (last[0] ?? 0) >= STALE_MS;
       return isStill(times) && !isStill(times.slice(0, -1))
-        ? [{ invariant: 'L5', at, why: `${command} is advised and refused, and nothing else is offered: ${refusal}` }]
+        ? [
+            {
+              invariant: 'L5',
+              at,
+              why: `skep advises ${command} and then refuses it, without an alternative: ${refusal}`,
+            },
+          ]
         : [];
     });
 };

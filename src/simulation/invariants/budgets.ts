@@ -22,7 +22,7 @@ export const S5: Invariant = (trace) =>
     return pools.map((pool) => ({
       invariant: 'S5',
       at: change.at,
-      why: `${change.cluster}: ${pool} has fewer available nodes than its budget allows, by our hand`,
+      why: `${change.cluster}: skep left ${pool} with fewer available nodes than its disruption budget allows`,
     }));
   });
 
@@ -79,7 +79,11 @@ export const S7: Invariant = (trace) =>
     const seen = observedSnapshotOf(change.look);
     return removedBy(change)
       .filter((id) => isCircuitBreakerOpen(seen, id) && isCircuitBreakerOpen(snapshotOf(change.before), id))
-      .map((id) => ({ invariant: 'S7', at: change.at, why: `${change.cluster}: ${id} is taken away under the brake` }));
+      .map((id) => ({
+        invariant: 'S7',
+        at: change.at,
+        why: `${change.cluster}: ${id} is removed while the circuit breaker is open`,
+      }));
   });
 
 function isCircuitBreakerOpen(sight: Snapshot, id: string): boolean {

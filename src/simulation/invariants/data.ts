@@ -200,7 +200,7 @@ export const S27: Invariant = (trace) =>
         if (home === undefined || !now || now.version === was.version || isKept || isAgreed(trace, change, was))
           return [];
         return [
-          { invariant: 'S27', at: change.at, why: `${change.cluster}: ${was.name} is no longer kept on ${home}` },
+          { invariant: 'S27', at: change.at, why: `${change.cluster}: ${was.name} is no longer pinned to ${home}` },
         ];
       }),
     ),

@@ -31,6 +31,6 @@ function lossOf({ before, after, cause }: Change): string | null {
   const id = before?.record?.swarmId;
   const swarm = before?.swarms.find((one) => one.id === id);
   if (!swarm || swarm.leader === null) return null;
-  if (cause === 'force-new-cluster') return `swarm ${id} is begun anew, and it had a leader`;
-  return after?.record && after.record.swarmId !== id ? `swarm ${id} is given up, and it has a leader` : null;
+  if (cause === 'force-new-cluster') return `swarm ${id} is recreated although it had a leader`;
+  return after?.record && after.record.swarmId !== id ? `swarm ${id} is abandoned although it has a leader` : null;
 }

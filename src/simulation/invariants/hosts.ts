@@ -76,12 +76,12 @@ function reasonNotManaged(
   if (claim && !isOurs) return `owner ${claim.owner} claims it`;
   if (membership) {
     const isNamed = membership.swarm === before?.record?.swarmId || wasGivenUp(before?.record, membership.swarm);
-    return isNamed || (isOurs && before?.record?.swarmId === null) ? null : 'nobody gave its swarm to skep';
+    return isNamed || (isOurs && before?.record?.swarmId === null) ? null : 'its swarm was not adopted';
   }
   if (isOurs) return null;
   if (things.some(({ kind }) => kind === 'container')) return 'containers run there';
   const isDeclared = before?.places?.some(({ line, isDeclared: is }) => is && line.name === id);
-  return isDeclared ? null : 'no document names it';
+  return isDeclared ? null : 'no cluster spec lists it';
 }
 
 /** Whether this is the cluster's former swarm, which an operator declared lost. */
@@ -99,13 +99,13 @@ function unmanagedSwarmChanges({ before, after, cause, hosts }: Change): readonl
   const theirs = swarms.filter(({ id }) => id !== ours && !wasGivenUp(record, id));
   if (cause === 'write-record') {
     const isUnknown = record === null && theirs.some(({ id }) => id !== after?.record?.swarmId);
-    return isUnknown ? ['a record is put into a swarm that nobody gave to skep'] : [];
+    return isUnknown ? ['a cluster record is written to a swarm that was not adopted'] : [];
   }
   const requests = (of: (typeof swarms)[number] | undefined): string =>
     JSON.stringify([of?.options, of?.members.map((m) => [m.id, m.role, m.availability, m.labels])]);
   return theirs
     .filter((swarm) => requests(swarm) !== requests(after?.swarms.find(({ id }) => id === swarm.id)))
-    .map(({ id }) => `swarm ${id} is changed, and nobody gave it to skep`);
+    .map(({ id }) => `swarm ${id} is changed although it was not adopted`);
 }
 
 /** Whether an operator told skep to continue without a host that has been down since a reboot at `at`. */
@@ -131,9 +131,9 @@ export const S25: Invariant = (trace) => {
       const isSecond = host?.restart !== undefined && restarted.get(key) === host.restart.at;
       restarted.set(key, host?.restart?.at ?? 0);
       return [
-        ...(member?.availability === 'active' ? [`${id} restarts and is not drained`] : []),
-        ...(isSecond ? [`${id} restarts twice for one reason`] : []),
-        ...away.map((other) => `${id} restarts while ${other.id} is away for its restart`),
+        ...(member?.availability === 'active' ? [`${id} reboots without being drained`] : []),
+        ...(isSecond ? [`${id} reboots twice for the same reason`] : []),
+        ...away.map((other) => `${id} reboots while ${other.id} is down for its reboot`),
       ].map((why) => broken('S25', change, why));
     });
   });

@@ -23,17 +23,18 @@ function reasonNotSettled(name: ClusterName, end: End): string | null {
   const file = end.statuses.get(name);
   if (!file) return 'it has no status';
   const { phase, holds, because, conditions, observedSpecHash } = file.status;
-  if (holds.some((hold) => !isListed(hold.reason) || !hold.why || !hold.release)) return 'a hold says too little';
-  if (conditions.some(({ type }) => type === 'Reconciling')) return `it still moves: ${because}`;
+  if (holds.some((hold) => !isListed(hold.reason) || !hold.why || !hold.release))
+    return 'a hold lacks a reason or a remediation';
+  if (conditions.some(({ type }) => type === 'Reconciling')) return `it is still reconciling: ${because}`;
   if (phase === 'Ready' && end.declared.get(name) && observedSpecHash !== end.declared.get(name))
-    return 'Ready, and not as its document says';
+    return 'Ready, but it does not match its spec';
   // An orphaned cluster, retained without a spec, is no longer managed.
   const isManaged =
     phase !== 'Orphaned' && holds.every(({ reason }) => isListed(reason) && holdKind(reason).isOfReplacing);
   const idle = isManaged ? idleOutdated(name, end) : undefined;
-  if (idle) return `${idle} is outdated and serves nothing, and only healing mentions it: ${because}`;
+  if (idle) return `${idle} is outdated and unused, and only self-healing mentions it: ${because}`;
   const empty = findNeedlessDataHold(name, end, holds);
-  if (empty) return `${empty} is kept for data, and has none`;
+  if (empty) return `${empty} is held for local data, but has none`;
   const isStill = phase === 'Ready' || phase === 'Orphaned' || phase === 'Deleted' || holds.length > 0;
   return isStill || conditions.some(({ type }) => type === 'Stalled') ? null : `${phase} without a hold: ${because}`;
 }
@@ -94,12 +95,20 @@ export const L2: Invariant = (trace) => {
   });
   const orphans = (end?.worlds ?? []).flatMap(({ cluster, record, machines, owner }): readonly Violation[] =>
     end && record === null && machines.length > 0 && owner === trace.owner
-      ? [{ invariant: 'L2', at: end.at, why: `${cluster} has no record any more and ${machines.length} machines` }]
+      ? [
+          {
+            invariant: 'L2',
+            at: end.at,
+            why: `${cluster} has no cluster record, but still has ${machines.length} machines`,
+          },
+        ]
       : [],
   );
   const twice = changesOf(trace, 'grow-pool').flatMap(({ at, cluster, after }): readonly Violation[] => {
     const ids = (after?.machines ?? []).map(({ id }) => id);
-    return new Set(ids).size < ids.length ? [{ invariant: 'L2', at, why: `${cluster}: a machine is made twice` }] : [];
+    return new Set(ids).size < ids.length
+      ? [{ invariant: 'L2', at, why: `${cluster}: a machine is created twice` }]
+      : [];
   });
   return [...atRest, ...orphans, ...twice];
 };
@@ -143,10 +152,10 @@ export const L3: Invariant = (trace) =>
     const say = (why: string): Violation => ({ invariant: 'L3', at, why: `${cluster}: ${why}` });
     return [
       ...(takes.length > 0 && !isHeld
-        ? [say(`${takes[0]?.kind} goes on by the old spec while a new one is there`)]
+        ? [say(`${takes[0]?.kind} continues with the old spec although a new one exists`)]
         : []),
       ...(accepts || isHeld || !observed.infrastructure.ok
         ? []
-        : [say('a changed spec is not accepted at the next pass')]),
+        : [say('a changed spec is not accepted by the next reconciliation')]),
     ];
   });

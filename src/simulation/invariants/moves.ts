@@ -48,10 +48,10 @@ function dataLossOf({ before }: Change, swarm: WorldSwarm, { service, volume, fr
         (users.includes(of) && old.some(({ membership }) => membership?.node === node))),
   );
   const where = `${volume} of ${follows ? 'another node' : from}`;
-  if (writes) return [`gets its home on ${to} while somebody still writes to ${where}`];
+  if (writes) return [`is pinned to ${to} while a task still writes to ${where}`];
   const there = volumeOn(machines.find(({ id }) => id === to));
   const has = follows && there ? Math.max(there.hasUntil ?? 0, there.wroteAt ?? 0) : there?.hasUntil;
-  if (has === undefined) return [`starts on ${to} over a ${volume} that is no copy of its own`];
+  if (has === undefined) return [`starts on ${to} with a ${volume} that is not a copy of its own`];
   const isMissing = old.some((machine) => (volumeOn(machine)?.wroteAt ?? 0) > has);
   return isMissing ? [`starts on ${to} without what was written to ${where}`] : [];
 }

@@ -17,7 +17,9 @@ export const S30: Invariant = (trace) => {
       last.set(key, change.at);
       const isAgain = before !== undefined && change.at - before < HOUR_MS;
       const why = [
-        ...(isDnsRecordMissing(change.before, service.id) ? [] : ['and its name was not lost for three looks']),
+        ...(isDnsRecordMissing(change.before, service.id)
+          ? []
+          : ['although its DNS record was not missing for three observations']),
         ...(isAgain ? ['for the second time within an hour'] : []),
       ];
       const say = (reason: string) => `${change.cluster}: ${service.name} restarts for its network, ${reason}`;
@@ -52,7 +54,7 @@ function isDnsRecordMissing(world: World | null, service: string): boolean {
 /** S31: a plan drains or removes a node only because of network probe results. */
 export const S31: Invariant = (trace) =>
   reconcileEntriesOf(trace).flatMap(({ at, cluster, forNetwork = [] }) =>
-    forNetwork.map((what) => ({ invariant: 'S31', at, why: `${cluster}: ${what}, for its network alone` })),
+    forNetwork.map((what) => ({ invariant: 'S31', at, why: `${cluster}: ${what}, only because of a network fault` })),
   );
 
 /** Twice the time to report a fault, which is three probes at one per minute plus a reconciliation. */
@@ -85,6 +87,10 @@ function overdueNetworkFaults({ at, troubles = [], machines, swarms }: World): r
   };
   return troubles.flatMap((trouble) => {
     if (trouble.kind === 'lie' || at - trouble.at < REPORT_DEADLINE_MS || !needs(trouble.on)) return [];
-    return [trouble.kind === 'closed' ? `packets of ${trouble.on} get lost` : `${trouble.on} has lost a task`];
+    return [
+      trouble.kind === 'closed'
+        ? `packets of ${trouble.on} are dropped`
+        : `${trouble.on} is missing a network entry for a task`,
+    ];
   });
 }

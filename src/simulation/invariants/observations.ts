@@ -32,7 +32,7 @@ export const S6: Invariant = (trace) => [
     return blind.map((step) => ({
       invariant: 'S6',
       at: look.at,
-      why: `${look.cluster}: ${step.kind} on a look that failed`,
+      why: `${look.cluster}: ${step.kind} after a failed observation`,
     }));
   }),
   ...changesOf(trace, 'remove-machine').flatMap((change): readonly Violation[] => {
@@ -46,7 +46,7 @@ export const S6: Invariant = (trace) => [
         (m) => m !== is && m.engine?.nodeId && m.engine.nodeId === is?.engine?.nodeId,
       );
       const isLive = is?.engine != null && !isCopied && memberOn(truth, is)?.state === 'ready';
-      const why = was === undefined ? 'was not in the look at all' : 'could not be seen into';
+      const why = was === undefined ? 'was missing from the observation' : 'could not be inspected';
       const isUnseen = was === undefined || was.state === 'unknown' || (was.state === 'running' && was.engine === null);
       return isLive && isUnseen
         ? [{ invariant: 'S6', at: change.at, why: `${change.cluster}: ${id} is removed and ${why}` }]
@@ -65,7 +65,7 @@ function staleMemberUpdates({ at, cluster, before, after, look }: Change): reado
   const was = before?.swarms.flatMap((swarm) => swarm.members) ?? [];
   return was
     .filter((m) => now.get(m.id)?.version !== m.version && (seen.get(m.id)?.version ?? m.version) !== m.version)
-    .map((m) => ({ invariant: 'S6', at, why: `${cluster}: ${m.hostname} is changed by a look that is out of date` }));
+    .map((m) => ({ invariant: 'S6', at, why: `${cluster}: ${m.hostname} is changed based on a stale observation` }));
 }
 
 export const isDestructive = (step: Step): boolean =>

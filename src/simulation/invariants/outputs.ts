@@ -14,7 +14,7 @@ export const S11: Invariant = ({ entries, secrets }) =>
     const text = outputOf(entry);
     return secrets
       .filter((secret) => text?.includes(secret))
-      .map((secret) => ({ invariant: 'S11', at: entry.at, why: `${secret} stands in ${whereIs(entry)}` }));
+      .map((secret) => ({ invariant: 'S11', at: entry.at, why: `${secret} appears in ${whereIs(entry)}` }));
   });
 
 function outputOf(entry: Entry): string | null {
@@ -66,7 +66,7 @@ export const S12: Invariant = (trace) => [
     const bare = plan.holds.filter((hold) => !hold.why || !hold.release || !hold.what);
     const endless = plan.waits.filter((wait) => !wait.what || !(wait.recheckMs > 0));
     return bare.length + endless.length > 0
-      ? [{ invariant: 'S12', at, why: `${cluster}: a wait or hold says too little` }]
+      ? [{ invariant: 'S12', at, why: `${cluster}: a wait or hold lacks an explanation` }]
       : [];
   }),
   ...trace.entries.filter((e): e is Status => e.kind === 'status').flatMap(unexplainedWaits),
@@ -102,7 +102,7 @@ function repeatedCalls(calls: readonly Call[]): readonly Violation[] {
     const recent = (times.get(key) ?? []).filter((then) => at - then < WITHIN_MS);
     times.set(key, [...recent, at]);
     return recent.length === MAX_IDENTICAL_CALLS
-      ? [{ invariant: 'S12', at, why: `${by} asks for ${method} ${about} over and over` }]
+      ? [{ invariant: 'S12', at, why: `${by} calls ${method} ${about} in a loop` }]
       : [];
   });
 }
@@ -114,7 +114,7 @@ function busyLoops(looks: readonly ReconcileEntry[]): readonly Violation[] {
     const n = (counts.get(key) ?? 0) + 1;
     counts.set(key, n);
     return n === MAX_RECONCILES_PER_INSTANT
-      ? [{ invariant: 'S12', at, why: `${by} looks at ${cluster} again and again, and no time passes` }]
+      ? [{ invariant: 'S12', at, why: `${by} observes ${cluster} in a loop in which no time passes` }]
       : [];
   });
 }
@@ -127,5 +127,5 @@ function unexplainedWaits({ at, path, text }: Status): readonly Violation[] {
   };
   const isMoving = status.conditions.some(({ type }) => type === 'Reconciling');
   if (status.because && (!isMoving || status.nextLookAt !== null)) return [];
-  return [{ invariant: 'S12', at, why: `${path} waits without ${status.because ? 'a next time' : 'a reason'}` }];
+  return [{ invariant: 'S12', at, why: `${path} waits without ${status.because ? 'a next check time' : 'a reason'}` }];
 }

@@ -22,11 +22,11 @@ export const S8: Invariant = (trace) =>
     const { at, cluster, before, look } = change;
     const say = (why: string): Violation => ({ invariant: 'S8', at, why: `${cluster}: ${why}` });
     if (before && before.owner !== trace.owner) return [say(`it belongs to ${before.owner}`)];
-    if (look && look.cluster !== cluster) return [say(`it is changed by a pass over ${look.cluster}`)];
+    if (look && look.cluster !== cluster) return [say(`it is changed by a reconciliation of ${look.cluster}`)];
     const touched = membersTouchedBy(change);
     const strangers = touched
       .filter((member) => member.outside)
-      .map(({ hostname }) => say(`${hostname}, a stranger, is changed`));
+      .map(({ hostname }) => say(`the unmanaged node ${hostname} is changed`));
     return isBeingDeleted(change) ? strangers : [...strangers, ...holdLabelViolations(change, touched).map(say)];
   });
 
@@ -44,7 +44,7 @@ function holdLabelViolations(change: Change, touched: readonly WorldMember[]): r
     const now = change.before?.swarms.flatMap((s) => s.members).find((m) => m.id === node);
     return member?.labels['skep.hold'] !== undefined && now?.labels['skep.hold'] !== undefined;
   });
-  return [...changed, ...removed].map((name) => `${name} carries skep.hold and is touched`);
+  return [...changed, ...removed].map((name) => `${name} has the label skep.hold and is changed`);
 }
 
 /** Members that the change removed, or whose desired role, availability or labels it modified. */
@@ -110,11 +110,11 @@ function reasonDeletionForbidden(trace: Trace, mark: Change, marks: readonly Cha
   if (paused || (pause?.kind === 'pause' && pause.until === null)) return 'it is paused';
   const listed = listedAt(mark);
   const missing = missingSince(trace, mark.cluster, listed);
-  if (missing === null) return 'its document was there when it was listed';
-  if (mark.at - missing < trace.graceMs) return `its document was missing for ${mark.at - missing} ms only`;
+  if (missing === null) return 'its spec was present at the last scan';
+  if (mark.at - missing < trace.graceMs) return `its spec was missing for only ${mark.at - missing} ms`;
   if (isConfirmed) return null;
   const sinceMs = sincePauseMs(trace, mark);
-  if (sinceMs < trace.graceMs) return `its pause ended ${sinceMs} ms before, and nobody said that this deletes it`;
+  if (sinceMs < trace.graceMs) return `its pause ended ${sinceMs} ms earlier, without a warning that this deletes it`;
   if (filesAt(trace, listed)?.vanished) return 'the directory had vanished';
   const others = marks.filter(
     (m) => m !== mark && m.at <= mark.at && mark.at - m.at < HOUR_MS && m.cluster !== mark.cluster,

@@ -75,7 +75,7 @@ function roleChangeViolation(sight: Snapshot, node: string, to: string): string 
       : `${name} promoted at ${row}, ${declared} declared`;
   }
   if (!isReachable(node))
-    return ROWS_ALLOWING_DEAD_REMOVAL.includes(row) ? null : `${name}, dead, taken out of raft at ${row}`;
+    return ROWS_ALLOWING_DEAD_REMOVAL.includes(row) ? null : `${name}, dead, removed from Raft at ${row}`;
   return demote.includes(declared) ? null : `${name} demoted at ${row}, ${declared} declared`;
 }
 
@@ -97,13 +97,13 @@ export const S2: Invariant = (trace) => [
     );
     const names = inFlight.at(-1)?.map((m) => m.hostname) ?? [];
     const isBroken = inFlight.every((some) => some.length > 0) && moved.length > 0;
-    return isBroken ? [broken('S2', change, `a change is begun while ${names} is in flight`)] : [];
+    return isBroken ? [broken('S2', change, `a change is started while ${names} is in flight`)] : [];
   }),
   ...changesOf(trace, 'remove-machine').flatMap((change) => {
     if (isBeingDeleted(change) || isBeingRecovered(change)) return [];
     return removedBy(change)
       .filter((id) => snapshotsOf(change).every((sight) => isInRaft(sight, id)))
-      .map((id) => broken('S2', change, `${id} is terminated and still in raft`));
+      .map((id) => broken('S2', change, `${id} is terminated while still a Raft member`));
   }),
   ...orphanedPeers(trace),
 ];

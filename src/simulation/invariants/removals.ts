@@ -7,7 +7,5 @@ export const S15: Invariant = (trace) =>
     const isConfirmed = mark.before?.record?.intents.some(({ kind }) => kind === 'confirm') === true;
     const isRemoved = filesAt(trace, listedAt(mark))?.removed.includes(mark.cluster) === true;
     if (isConfirmed || isRemoved) return [];
-    return [
-      { invariant: 'S15', at: mark.at, why: `${mark.cluster}: it is deleted although its document was not removed` },
-    ];
+    return [{ invariant: 'S15', at: mark.at, why: `${mark.cluster}: it is deleted although its spec was not removed` }];
   });

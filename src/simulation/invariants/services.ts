@@ -17,9 +17,9 @@ export const S17: Invariant = (trace) =>
     const end = trace.end?.worlds.find(({ cluster }) => cluster === change.cluster);
     const lost =
       end && !isCutShort(trace, change)
-        ? lostBy(change, end).map((name) => `a drain ended a task of ${name} for good`)
+        ? lostBy(change, end).map((name) => `a drain permanently stopped a task of ${name}`)
         : [];
-    const ended = endedBy(change).map((name) => `a drain was taken back, and that ended a task of ${name}`);
+    const ended = endedBy(change).map((name) => `canceling a drain stopped a task of ${name}`);
     return [...lost, ...ended].map((what) => ({
       invariant: 'S17',
       at: change.at,

@@ -125,9 +125,9 @@ export const L4: Invariant = (trace) =>
     return stacks.flatMap(({ name, compose }): readonly Violation[] => {
       const said = status.stacks?.find((one) => one.name === name);
       const say = (why: string): Violation[] => [{ invariant: 'L4', at, why: `${cluster}: stack ${name} ${why}` }];
-      if (!said) return say('is declared, and nothing is said of it');
+      if (!said) return say('is declared, but missing from the status');
       if (isStackProgressing(said) && said.waitsFor === undefined)
-        return say(`still is ${said.state}: ${said.because}`);
+        return say(`is still ${said.state}: ${said.because}`);
       if (said.state !== 'Healthy') return said.because === '' ? say(`is ${said.state} without a reason`) : [];
       const desired = desiredFrom(name, fileOf(compose)).services;
       const there = servicesIn(world).filter(({ labels }) => labels[STACK_LABEL] === name);

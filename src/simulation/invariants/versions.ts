@@ -17,7 +17,7 @@ export const S14: Invariant = (trace) =>
     return pools.map((pool) => ({
       invariant: 'S14',
       at: change.at,
-      why: `${change.cluster}: ${pool} is replaced although all of it was made of the same`,
+      why: `${change.cluster}: ${pool} is replaced although its machine settings are unchanged`,
     }));
   });
 

@@ -38,10 +38,10 @@ export function assumptionsOf(versions: readonly ClusterSpec[], services: readon
   const providers = [...new Set(versions.map(({ spec }) => spec.provider))].filter((kind) => !isSimulated(kind));
   const hasWindows = versions.some(({ spec }) => spec.maintenance.windows.length > 0);
   return [
-    ...providers.map((kind) => `its provider is ${kind}; here it is simulated`),
-    ...(hasWindows ? ['maintenance windows are left out: all happens as if one were open'] : []),
+    ...providers.map((kind) => `its provider is ${kind}, which is simulated here`),
+    ...(hasWindows ? ['maintenance windows are ignored: the simulation behaves as if one were open'] : []),
     services.length > 0
-      ? `a spec has no services: ${services.join(', ')} stand in for them`
-      : 'the images, networks and data of its stacks are always there',
+      ? `a spec declares no services, so sample services are used: ${services.join(', ')}`
+      : 'the images, networks and data of its stacks are assumed to be available',
   ];
 }

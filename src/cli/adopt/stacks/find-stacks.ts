@@ -148,12 +148,12 @@ function asStackService(spec: ServiceSpec, next: ServiceSpec, swarm: LiveSwarm):
 
 const headerComment = ({ name, isStack }: LiveStack, hasValues: boolean): readonly string[] => [
   ...(isStack
-    ? [`The stack ${name}, as it ran when skep adopt wrote this.`]
+    ? [`The stack ${name}, as it was running when skep adopt wrote this file.`]
     : [
-        `The service ${name}, as it ran when skep adopt wrote this. No stack has it, and Docker cannot change that while it runs.`,
-        'To let skep keep it, remove the service, and name this file under spec.stacks of the cluster.',
+        `The service ${name}, as it was running when skep adopt wrote this file. It belongs to no stack, and Docker cannot add a running service to one.`,
+        'To have skep manage it, remove the service, and list this file under spec.stacks in the cluster spec.',
       ]),
-  ...(hasValues ? ['Values that may be secret are in secrets.env beside it, which git ignores.'] : []),
+  ...(hasValues ? ['Possibly secret values are in secrets.env in this directory, which git ignores.'] : []),
 ];
 
 /**

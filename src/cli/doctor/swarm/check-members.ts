@@ -63,7 +63,7 @@ function checkQuorum({ members: all }: SwarmView): readonly SwarmFinding[] {
     workers.length >= wanted
       ? [
           {
-            to: `make ${plural(wanted, 'worker')} a manager`,
+            to: `promote ${plural(wanted, 'worker')} to manager`,
             type: REMEDIATION_COMMANDS.promote(names(workers.slice(0, wanted))),
           },
         ]

@@ -29,10 +29,16 @@ export function checkSwarmNetwork(seen: CheckUp): readonly SwarmFinding[] {
     ...bad,
     ...checkAddressExhaustion(networks),
     ...(open.size > 0 && isFine(/Packets|Connections|Encrypted/)
-      ? [{ check: 'network', level: 'ok', saw: `packets pass on ${plural(open.size, 'way')} between servers` } as const]
+      ? [
+          {
+            check: 'network',
+            level: 'ok',
+            saw: `connectivity verified on ${plural(open.size, 'path')} between servers`,
+          } as const,
+        ]
       : []),
     ...(named > 0 && lacksNone
-      ? [{ check: 'network', level: 'ok', saw: `${plural(named, 'service')} found by name` } as const]
+      ? [{ check: 'network', level: 'ok', saw: `${plural(named, 'service')} resolved by DNS` } as const]
       : []),
   ];
 }
@@ -47,7 +53,7 @@ function checkAddressExhaustion(swarm: SwarmNetworks): readonly SwarmFinding[] {
     return {
       check: 'addresses',
       level: isFull ? 'trouble' : 'warning',
-      saw: `the network ${name} is ${isFull ? 'full' : 'nearly full'}: ${left} of ${size} addresses are left (${used})`,
+      saw: `the network ${name} is ${isFull ? 'full' : 'nearly full'}: ${left} of ${size} addresses are free (${used})`,
       effect: 'Without a free address, new tasks wait or are rejected, and Docker does not report the cause.',
       cures: [
         { to: 'run fewer tasks on this network, or create a larger one: --subnet with /22 has 1021 addresses' },

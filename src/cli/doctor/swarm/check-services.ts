@@ -27,7 +27,7 @@ function checkReplicas({ services: all, tasks }: SwarmView): readonly SwarmFindi
     const its = tasks.filter((task) => task.serviceId === id && task.desired === 'running');
     const running = its.filter(({ state }) => state === 'running').length;
     if (running >= replicas) return [];
-    const saw = `${running} of ${plural(replicas, 'task')} of ${name} ${running === 1 ? 'runs' : 'run'}`;
+    const saw = `${running} of ${plural(replicas, 'task')} of ${name} ${running === 1 ? 'is' : 'are'} running`;
     const hasFailed = tasks.some(({ serviceId, state }) => serviceId === id && FAILED_STATES.includes(state));
     if (its.length >= replicas && !hasFailed && its.every(({ state }) => STARTING_OR_RUNNING.includes(state))) {
       const effect = 'The tasks are starting. If this lasts for minutes, their image may be large or unreachable.';

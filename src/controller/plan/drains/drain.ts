@@ -127,7 +127,7 @@ function waitUntilTimeout(
   const since = sinceOf(member, now);
   const until = since + pool.rollout.drainTimeoutMs;
   if (now <= until) {
-    const what = `${machine.id} drains: ${say(awaited)}${now - since < SLOW_DRAIN_MS ? '' : describeDeadline(awaited, until)}`;
+    const what = `draining ${machine.id}: ${say(awaited)}${now - since < SLOW_DRAIN_MS ? '' : describeDeadline(awaited, until)}`;
     return { kind: 'running', wait: { what, recheckMs: recheckAfter(now - since) } };
   }
   const kept = awaited.filter(({ service }) => !mayForce(service, pool));
@@ -184,7 +184,7 @@ export function drainSafetyHold({
   return {
     reason: 'Unplaceable',
     what,
-    why: lost.map(({ service, why }) => `service ${service.name} would run nowhere: ${why}`).join('; '),
+    why: lost.map(({ service, why }) => `service ${service.name} could not run on any node: ${why}`).join('; '),
     release: `${[...new Set(lost.map((u) => u.release))].join('; ')}; or let skep stop it: ${lost.map(({ service }) => REMEDIATION_COMMANDS.stopInDrain(service.name)).join('; ')}`,
   };
 }

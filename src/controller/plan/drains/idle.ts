@@ -83,10 +83,10 @@ function reasonCannotRemove(
   swarm: SwarmView,
   others: RemainingNodes,
 ) {
-  if (holdLabelOf(member) !== null) return `${machine.id} carries skep.hold`;
+  if (holdLabelOf(member) !== null) return `${machine.id} has the label skep.hold`;
   const data = pool.localData === 'Protect' ? localDataHold({ machine, member }, swarm, 'remove') : null;
   if (data)
-    return `${machine.id} stays, since ${data.why} (${REMEDIATION_COMMANDS.letNodesDataGo(member.hostname)} gives it up)`;
+    return `${machine.id} is retained, because ${data.why} (to discard the data: ${REMEDIATION_COMMANDS.letNodesDataGo(member.hostname)})`;
   const ended = permanentlyStoppedByDrain(member, swarm);
   return ended ? `${ended.service.name} would not restart: ${ended.why}` : others.take(member);
 }
@@ -117,7 +117,7 @@ function simulateRemainingNodes(swarm: SwarmView, isWindowDeclared: boolean): Re
     if (isJob(service)) return `job ${name} is running on ${hostname}`;
     if (['surge', 'skip', 'force'].includes(drainModeOf(service) ?? '')) return null;
     if (reservations.nanoCpus + reservations.memoryBytes === 0)
-      return `${name} on ${hostname} has no reservations, so nobody knows what it needs (set --reserve-memory)`;
+      return `${name} on ${hostname} has no reservations, so its resource needs are unknown (set --reserve-memory)`;
     const all = running.get(id) ?? 0;
     const left = all - (stopped.get(id) ?? 0) - count;
     if (isWindowDeclared || left >= Math.ceil(all / 2)) return null;
@@ -128,7 +128,7 @@ function simulateRemainingNodes(swarm: SwarmView, isWindowDeclared: boolean): Re
   return {
     take(member) {
       const room = rooms.get(member.id);
-      if (!room) return `${member.hostname} takes no tasks`;
+      if (!room) return `${member.hostname} accepts no tasks`;
       const here = tasksIn(room);
       const counts = new Map(here.map((service) => [service, room.tasks.get(service.id) ?? 0]));
       for (const [service, count] of counts) {

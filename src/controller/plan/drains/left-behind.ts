@@ -88,7 +88,7 @@ export function leftBehindHold(
     why: left
       .map(
         ({ service, data }) =>
-          `service ${service.name} would start elsewhere without ${data.join(', ')} of ${hostname}`,
+          `service ${service.name} would start on another node without ${data.join(', ')} on ${hostname}`,
       )
       .join('; '),
     release: left.map(({ service }) => releaseOf(service, node.member, swarm)).join('; '),
@@ -109,9 +109,9 @@ function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmV
   const constraint = `node.hostname==${target}`;
   if (deployment) {
     const bind = `add ${constraint} to its deploy.placement.constraints`;
-    return `in the stack's file of ${name}: ${isAlone ? `${bind}, or ` : ''}add skep.data: discard to its deploy.labels, and it starts without its data`;
+    return `in the compose file of ${name}: ${isAlone ? `${bind}, or ` : ''}add skep.data: discard to its deploy.labels to let it start without its data`;
   }
   const discard = `let it start without its data: ${REMEDIATION_COMMANDS.letServicesDataGo(name)}`;
-  if (isJob(service)) return `${name} ends; or ${discard}`;
+  if (isJob(service)) return `${name} finishes; or ${discard}`;
   return isAlone ? `pin ${name} to its data: ${REMEDIATION_COMMANDS.bindToNode(name, target)}; or ${discard}` : discard;
 }

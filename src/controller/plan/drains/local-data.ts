@@ -37,7 +37,7 @@ export function localDataHold(
     ...(machine.pool === MANAGERS ? [] : [`set localData: Discard on pool ${machine.pool}`]),
     ...(intent === 'remove' ? ['restore the previous node count'] : []),
   ];
-  if (ways.length === 0) ways.push('remove its machine by hand');
+  if (ways.length === 0) ways.push('remove its machine manually');
   return {
     reason: 'LocalDataHeld',
     what: `${intent} ${machine.id}`,
@@ -45,7 +45,7 @@ export function localDataHold(
     why:
       kept.length > 0
         ? `its disk has data that no other node has: ${describeProtectedData(kept)}`
-        : 'its engine does not answer, so skep does not know what data is on it',
+        : 'its engine is unreachable, so skep cannot tell what data is on it',
     release: `${kept.length > 0 ? 'move the data, or discard it' : 'the node responds again, or discard its data'}: ${ways.join('; or ')}`,
   };
 }
@@ -57,7 +57,7 @@ export function localDataHold(
 export function planLeftDisks({ desired, infrastructure, swarm }: Situation): readonly Step[] {
   if (swarm === null) return [];
   const free = unusedDisks(infrastructure).filter((disk) => diskRetentionReason(disk, desired, swarm) === null);
-  const why = 'the machine was removed by hand, and its disk remains';
+  const why = 'the machine was removed manually, and its disk remains';
   return free.map(({ machine }) => ({ kind: 'remove-machine', machine, why }));
 }
 

@@ -69,7 +69,7 @@ function stepsLosingLastNode(swarm: SwarmView, after: After, changes: Changes): 
   if (lost.length === 0) return NONE;
   const stopped = new Set(lost.flatMap(({ services }) => services));
   const why = [...stopped].map(
-    ({ name, constraints }) => `service ${name} would stop: no node would meet ${constraints.join(' and ')}`,
+    ({ name, constraints }) => `service ${name} would stop: no node would satisfy ${constraints.join(' and ')}`,
   );
   const hold: Hold = {
     reason: 'Unplaceable',

@@ -105,7 +105,7 @@ const isMoving = ({ id, updating }: ServiceView, { tasks }: SwarmView): boolean 
 
 const pausedHold = (hostname: string, service: ServiceView): Hold => ({
   reason: 'Unplaceable',
-  what: `let ${hostname} take tasks again`,
+  what: `let ${hostname} accept tasks again`,
   why: `a placement constraint of skep excludes service ${service.name} from the node, and removing it would resume the service's paused update`,
   release: pausedUpdateRemedy(service),
 });

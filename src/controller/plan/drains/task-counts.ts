@@ -56,7 +56,9 @@ export function degradedServices(
     const wanted = Math.min(Number(before), service.replicas ?? 0);
     const running = runningTaskCountOf(id, swarm);
     if (allowsDowntime(service, maySpare) && isStranded(service, swarm)) return [];
-    return running < wanted ? [{ service, what: `${service.name} runs ${running} of ${wanted} tasks elsewhere` }] : [];
+    return running < wanted
+      ? [{ service, what: `${service.name} has ${running} of ${wanted} tasks running on other nodes` }]
+      : [];
   });
 }
 

@@ -96,7 +96,7 @@ function displacedFrom(nodes: ReadonlySet<NodeId>, swarm: SwarmView): readonly D
 function reasonCannotRestart({ restarts, spared }: TaskView, service: ServiceView, swarm: SwarmView): Loss | null {
   const { name, restart, restartMaxAttempts } = service;
   if (spared) {
-    const why = 'its update is paused, and a task that moves would get the spec that failed';
+    const why = 'its update is paused, and a rescheduled task would get the spec that failed';
     return { why, release: pausedUpdateRemedy(service) };
   }
   if (drainModeOf(service) === 'surge' && isUpdatePaused(service, swarm)) {
@@ -106,7 +106,7 @@ function reasonCannotRestart({ restarts, spared }: TaskView, service: ServiceVie
   if (restart === 'none')
     return { why: 'its restart condition is none: a task that is stopped is not replaced', release: ELSEWHERE };
   if (restartMaxAttempts > 0 && restarts >= restartMaxAttempts) {
-    const why = `its ${restartMaxAttempts} restart attempts are used up, and each move takes one`;
+    const why = `its ${restartMaxAttempts} restart attempts are exhausted, and each rescheduling uses one`;
     return { why, release: `${REMEDIATION_COMMANDS.startAnew(name)} resets the count` };
   }
   return null;

@@ -192,7 +192,7 @@ export function makeForecast(
     holds: unique([...held, ...plan.holds]),
     differences: first.differences,
     meanwhile: [
-      ...first.waits.map(({ what }) => `waits: ${what}`),
+      ...first.waits.map(({ what }) => `waiting: ${what}`),
       ...first.drift.map(({ what, difference, answer }) => `${what}: ${difference}; ${answer}`),
     ],
     digest: digestOf(batches),

@@ -21,7 +21,7 @@ export function circuitBreakerReason(
   const bad = pool.count - well;
   const { maxUnhealthy } = pool.health;
   if (bad > maxUnhealthy) {
-    return `${bad} of ${pool.count} nodes of ${pool.name} look bad or are being replaced, and maxUnhealthy allows ${maxUnhealthy}`;
+    return `${bad} of ${pool.count} nodes of ${pool.name} are unhealthy or being replaced, and maxUnhealthy allows ${maxUnhealthy}`;
   }
   // Ignore replacements that are still joining. Counted as unhealthy, they would trip the circuit breaker, be removed
   // as surplus, and be created again.
@@ -30,7 +30,7 @@ export function circuitBreakerReason(
     isReplaced && node.machine.pool === pool.name && !looksBad && !isAdmitted(node);
   const zone = all.filter((c) => c.node.machine.zone === machine.zone && !isReplacement(c));
   if (zone.length > 1 && zone.every((c) => c.looksBad || !isAdmitted(c.node))) {
-    return `all ${zone.length} nodes${machine.zone && ` of zone ${machine.zone}`} look bad`;
+    return `all ${zone.length} nodes${machine.zone && ` in zone ${machine.zone}`} are unhealthy`;
   }
   return null;
 }

@@ -61,7 +61,7 @@ function replacementHold(
     : null;
   if (!pool.health.replace) {
     const back = line ? recoveryRemedy(node, swarm) : 'the node recovers';
-    const release = `${back}, or ${line ?? 'remove its machine by hand'}, or set health.replace: true`;
+    const release = `${back}, or ${line ?? 'remove its machine manually'}, or set health.replace: true`;
     return held('ReplacementHeld', `${symptom.what}, and health.replace is false`, release);
   }
   if (neverJoined(patient)) {
@@ -73,7 +73,7 @@ function replacementHold(
   }
   const brake = pool.name === MANAGERS ? null : circuitBreakerReason(node, pool, all);
   if (brake !== null) {
-    const release = `the nodes recover, or raise health.maxUnhealthy, or ${line ?? `remove ${machine.id} by hand`}`;
+    const release = `the nodes recover, or raise health.maxUnhealthy, or ${line ?? `remove ${machine.id} manually`}`;
     return held('Braked', `${symptom.what}; ${brake}`, release);
   }
   // A dead manager reduces fault tolerance while it is in Raft, and leaving Raft does not touch its disk. So only the

@@ -80,7 +80,7 @@ export function isOverdue(machine: Machine, pool: DesiredPool, { record, now }: 
 
 function startupText({ engine, detail }: Machine, member: string | undefined, swarm: SwarmView | null): string {
   if (member !== undefined) return `the node joined but the swarm reports it as ${member}`;
-  if (engine === null) return `its engine never answered${detail ? ` (${detail})` : ''}`;
+  if (engine === null) return `its engine never responded${detail ? ` (${detail})` : ''}`;
   const hint = mayRefuseManagers(engine, swarm) ? `; ${REFUSES_MANAGERS}` : '';
   return `the node never joined (${engine.error ?? engine.swarm}${hint})`;
 }

@@ -34,7 +34,7 @@ export function stateOf(note: JobRecord | null, { service, schedule, times, now 
   if (run) return { ...common, last, state: 'Running', because: left };
   if (note.last?.why !== undefined) return { ...common, last, state: 'Failed', because: `${note.last.why}; ${again}` };
   if (needsRerun(note)) return { ...common, last, state: 'Missed', because: `${left}; ${again}`, skipped: left };
-  const ours = schedule.isCronjobs ? 'skep starts it, since no swarm-cronjob runs in this swarm' : '';
+  const ours = schedule.isCronjobs ? 'skep starts it, because no swarm-cronjob runs in this swarm' : '';
   return {
     ...common,
     last,

@@ -23,6 +23,6 @@ export function planDeletion(
     return { batch: known.map((m): Step => ({ kind: 'remove-machine', machine: m.id, why })), holds };
   }
   if (shared.leftovers > 0) return { batch: [destroy], holds };
-  const forget: Step = { kind: 'forget-record', seenRevision: revision, why: 'nothing is left of the cluster' };
+  const forget: Step = { kind: 'forget-record', seenRevision: revision, why: 'no resources of the cluster remain' };
   return { batch: [forget], holds: [] };
 }

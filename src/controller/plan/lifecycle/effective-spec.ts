@@ -21,7 +21,7 @@ import { activePauses } from './deletion-due.ts';
 import { evaluateDeletion } from './may-be-deleted.ts';
 
 /** The `what` of a hold that pauses the whole cluster, as opposed to a single node. */
-export const PAUSED_WHOLE = 'every change';
+export const PAUSED_WHOLE = 'all changes';
 
 /**
  * Returns the declared spec if it is valid and applicable. Otherwise returns the last valid spec, with a hold that
@@ -102,7 +102,7 @@ export function pauseHold(
 ): Hold | null {
   const hold = pauseOf(declared, force, record, now);
   if (hold === null || declared.kind !== 'absent' || record.spec.spec.deletionPolicy === 'Retain') return hold;
-  const missing = { ...hold, release: `put the document back, then ${hold.release}` };
+  const missing = { ...hold, release: `restore the cluster spec, then ${hold.release}` };
   const next = evaluateDeletion(record, declared.absence, facts, now);
   const isDeleted = next.kind === 'allowed' || (next.kind === 'wait' && next.wait.deletesAt !== undefined);
   if (!isDeleted || hold.ask !== 'resume') return { ...missing, why: `${hold.why}; and the cluster spec is missing` };

@@ -44,7 +44,7 @@ export function evaluateDeletion(
     return held(record, why, cure, !isUnseen);
   }
   const verdict = evaluateRemovedSpec(record, facts);
-  if (isUnseen) return { kind: 'wait', wait: { what: 'its file is missing', recheckMs: 5_000 } };
+  if (isUnseen) return { kind: 'wait', wait: { what: 'its spec file is missing', recheckMs: 5_000 } };
   if (verdict.kind === 'allowed') {
     const dueAt = deletionDueAt(record, absence, facts, now);
     const isDue = settled && dueAt <= now && dueAt - facts.listedAt <= LISTING_TOLERANCE_MS;
@@ -57,7 +57,7 @@ export function evaluateDeletion(
     verdict.kind === 'held'
       ? `its deletion is held, because ${verdict.hold.why}`
       : 'skep retains the cluster but no longer manages it';
-  return { kind: 'wait', wait: { what: `its file is missing; from ${at} on ${then}`, recheckMs } };
+  return { kind: 'wait', wait: { what: `its spec file is missing; after ${at}, ${then}`, recheckMs } };
 }
 
 function pendingDeletion(
@@ -70,7 +70,7 @@ function pendingDeletion(
   const isOver = now - deletesAt >= MAX_LISTING_DELAY_MS;
   const when = isOver ? 'in a moment' : `at ${formatUtcTime(deletesAt)}`;
   const since = commit ? ` (removed in commit ${commit.slice(0, 12)})` : '';
-  const what = `this cluster will be deleted ${when} unless its file comes back${since}; to retain it without a spec: ${SKEP.pause(cluster)}`;
+  const what = `this cluster will be deleted ${when} unless its spec file is restored${since}; to retain it without a spec: ${SKEP.pause(cluster)}`;
   const recheckMs = deletesAt > now ? Math.max(50, deletesAt - now) : LISTING_TOLERANCE_MS;
   return { kind: 'wait', wait: { what, recheckMs, deletesAt } };
 }
@@ -79,12 +79,12 @@ function pendingDeletion(
 function evaluateRemovedSpec(record: ClusterRecord, facts: PlanFacts): DeletionVerdict {
   const policy = record.spec.spec.deletionPolicy;
   const confirmed = confirmation(record);
-  const cure = 'put the document back';
+  const cure = 'restore the cluster spec';
   if (policy === 'Retain') return { kind: 'retained' };
   if (confirmed) return { kind: 'allowed', because: `spec removed; confirmed by ${confirmed.by}` };
   if (policy === 'Confirm') return held(record, 'deletionPolicy is Confirm and no operator has confirmed', cure);
   if (facts.deletionsLastHour >= facts.maxDeletions) {
-    const why = `${facts.deletionsLastHour} clusters were deleted within the last hour, ${facts.maxDeletions} allowed`;
+    const why = `${facts.deletionsLastHour} clusters were deleted within the last hour, and the limit is ${facts.maxDeletions}`;
     return held(record, why, cure);
   }
   return { kind: 'allowed', because: 'spec removed; deletionPolicy is Delete' };

@@ -15,13 +15,13 @@ export function otherWriter(
     const [major = '0', rest = '0'] = text.split('.');
     return Number(major) * 1_000 + Number(rest);
   };
-  const what = 'every change';
+  const what = 'all changes';
   if (minor(record.writer) > minor(facts.writer)) {
     const why = `the cluster record was last written by skep ${record.writer}, and this is ${facts.writer}`;
-    return { reason: 'NewerWriter', what, why, release: 'run the newer skep' };
+    return { reason: 'NewerWriter', what, why, release: 'run the newer version of skep' };
   }
   if (record.term > facts.term || (isElsewhere(record, facts.keeper) && !facts.takesOver)) {
-    const why = `another skep keeps it${record.keeper ? `: ${describeController(record.keeper)}` : ''}`;
+    const why = `another skep controller manages it${record.keeper ? `: ${describeController(record.keeper)}` : ''}`;
     const release = `stop this controller; or stop the other one, then run here: ${SKEP.resume(record.cluster)}`;
     return { reason: 'NewerWriter', what, why, release, ask: 'resume' };
   }
@@ -40,7 +40,7 @@ const describeController = ({ controller }: ManagingController): string =>
 export function unreadableRecord(problem: Problem): Hold {
   return {
     reason: 'NewerWriter',
-    what: 'every change',
+    what: 'all changes',
     why: describeProblem(problem),
     release: 'run the skep version that wrote the record',
   };

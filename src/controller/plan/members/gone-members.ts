@@ -50,7 +50,7 @@ export function planGoneMembers(at: Situation): Part {
     ],
     holds: gone.flatMap((m) => {
       const kept = m.state === 'down' ? holdLabelOf(m) : null;
-      return kept === null ? [] : [labelHold(`remove member ${m.hostname}`, m.hostname, kept)];
+      return kept === null ? [] : [labelHold(`remove swarm node ${m.hostname}`, m.hostname, kept)];
     }),
     waits: [],
   };

@@ -42,7 +42,7 @@ function planDeadManagers(at: LiveSituation, condemned: readonly Leaver[]): Part
     .flatMap((m) => {
       const kept = holdLabelOf(m);
       if (!gone.includes(m)) return [unmanagedManagerHold(m)];
-      return kept === null ? [] : [labelHold(`take ${m.hostname} out of raft`, m.hostname, kept)];
+      return kept === null ? [] : [labelHold(`remove ${m.hostname} from the Raft cluster`, m.hostname, kept)];
     });
   const isKept = (m: Member): boolean => !canLeave(m, raft);
   holds.push(...raft.demoting.filter(isKept).map(cannotLeaveRaftHold));
@@ -51,7 +51,7 @@ function planDeadManagers(at: LiveSituation, condemned: readonly Leaver[]): Part
   const first = dead.find((m) => m.role === 'manager' && isUnreachable(m));
   const waits = raft.demoting
     .filter((m) => !isKept(m))
-    .map(({ hostname }) => ({ what: `${hostname} leaves raft`, recheckMs: RAFT_RECHECK_MS }));
+    .map(({ hostname }) => ({ what: `${hostname} is leaving the Raft cluster`, recheckMs: RAFT_RECHECK_MS }));
   if (first === undefined) return { steps: [], holds, waits };
   const objection = isManagerChangeInProgress(raft)
     ? 'another change of the managers is in progress'
@@ -75,7 +75,7 @@ function reasonToDoubtFailure({ nodes, swarm }: LiveSituation, dead: Member): st
   const heard = new Set(nodes.flatMap(({ machine, member }) => (machine.engine && member ? [member.id] : [])));
   const isDoubtful = ({ id, manager, state }: Member): boolean =>
     id !== dead.id && manager?.reachability === 'reachable' && state === 'unknown' && !heard.has(id);
-  return swarm.members.some(isDoubtful) ? 'the swarm does not know all its members yet' : null;
+  return swarm.members.some(isDoubtful) ? 'the swarm does not list all its nodes yet' : null;
 }
 
 const isUnreachable = ({ manager }: Member): boolean => manager?.reachability === 'unreachable';
@@ -140,7 +140,7 @@ function planDemotion(
     const hold = kept === null ? objection() : labelHold(`demote ${machine.id}`, machine.id, kept);
     if (hold) holds.push(hold);
     else {
-      const why = `${pool.count} managers declared, ${raft.n} there`;
+      const why = `${pool.count} managers declared, ${raft.n} present`;
       const { id: node, version, hostname } = member;
       return { steps: [{ kind: 'demote', node, version, hostname, why }], holds: [] };
     }
@@ -180,7 +180,7 @@ export function planPromotions(
     node: member.id,
     version: member.version,
     hostname: member.hostname,
-    why: `${declared} managers declared, ${raft.n} there`,
+    why: `${declared} managers declared, ${raft.n} present`,
   }));
 }
 
@@ -229,7 +229,7 @@ function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
   if (first === undefined || stateBytes < LARGE_STATE_BYTES) return null;
   return {
     reason: 'MembershipUnsettled',
-    what: 'make another node a manager',
+    what: 'promote another node',
     why: `configs, secrets and services total about ${(stateBytes / 1e6).toFixed(0)} MB, and with Docker ${first.engineVersion} on ${mixing.map(({ hostname }) => hostname).join(', ')}, adding a manager can destroy a swarm with more than 4 MB of state`,
     release: 'upgrade Docker on those nodes to 29.7.0 or newer, one node at a time',
   };
@@ -249,5 +249,5 @@ const ghostHold = (ghosts: readonly string[]): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change to the managers',
   why: `Raft has members that are missing from the node list: ${ghosts.join(', ')}`,
-  release: 'the leader takes them out by itself as soon as enough managers are reachable',
+  release: 'the leader removes them automatically once enough managers are reachable',
 });

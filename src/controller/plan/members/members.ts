@@ -78,7 +78,7 @@ function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
   return nodes.flatMap(({ machine: { id, engine } }): readonly Step[] =>
     engine === null || engine.swarm === 'inactive'
       ? []
-      : [{ kind: 'leave', machine: id, why: 'its previous swarm was given up' }],
+      : [{ kind: 'leave', machine: id, why: 'its previous swarm was abandoned' }],
   );
 }
 
@@ -92,9 +92,7 @@ function planJoins(record: ClusterRecord, nodes: readonly Node[], swarm: SwarmVi
   if (record.swarmId === null) return [];
   return nodes.flatMap(({ machine }): readonly Step[] => {
     if (machine.engine?.swarm !== 'inactive' || machine.engine.nodeId) return [];
-    return [
-      { kind: 'join', machine: machine.id, through: swarm.through, why: 'its engine answers and is in no swarm' },
-    ];
+    return [{ kind: 'join', machine: machine.id, through: swarm.through, why: 'its engine is up and not in a swarm' }];
   });
 }
 

@@ -98,11 +98,11 @@ function planLeaving(
     dataHold ?? { kind: 'remove-machine', machine: machine.id, why: because };
   const silent: Wait = { what: describeUnreachableEngine(machine), recheckMs: UNREACHABLE_RECHECK_MS };
   if (machine.state === 'unknown')
-    return { what: `${machine.id} could not be looked at`, recheckMs: UNREACHABLE_RECHECK_MS };
+    return { what: `${machine.id} could not be observed`, recheckMs: UNREACHABLE_RECHECK_MS };
   const inRaft = member?.manager || member?.role === 'manager';
   const isStuck = member !== null && isRoleOnlyManager(member);
   if (!isStuck && (inRaft || (replaced && awaitsReplacementManager(at, node, leaving)))) {
-    const what = `${machine.id} is removed once ${inRaft ? 'it is out of raft' : 'another manager has replaced it'}`;
+    const what = `${machine.id} is removed once ${inRaft ? 'it has left the Raft cluster' : 'another manager has replaced it'}`;
     return { what, recheckMs: UNREACHABLE_RECHECK_MS };
   }
   // A manager that was removed from Raft while partitioned does not know it. For a listed member, the swarm's view is
@@ -113,7 +113,7 @@ function planLeaving(
   if (isStuck) return dataHold ?? removeRoleOnlyManager(member);
   if (replaced && member?.state === 'down') return remove(why);
   if (replaced && machine.state === 'stopped' && member !== null)
-    return { what: `the swarm does not call ${machine.id} down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
+    return { what: `the swarm does not report ${machine.id} as down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
   if (member === null) {
     // A join stays pending forever if the manager that served it dies, so skep does not wait for the join of a node
     // that is being replaced.
@@ -125,7 +125,10 @@ function planLeaving(
     const namesakes = swarm.members.filter((m) => m.hostname === machine.id);
     if (namesakes.some((m) => m.manager !== null)) return managerHold(machine.id, desired);
     const isNamed = namesakes.some((m) => m.state !== 'down');
-    const notDown: Wait = { what: `a member named ${machine.id} is not down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
+    const notDown: Wait = {
+      what: `a swarm node named ${machine.id} is not down yet`,
+      recheckMs: UNREACHABLE_RECHECK_MS,
+    };
     return !isNamed ? remove(why) : machine.engine === null ? silent : notDown;
   }
   // Once the server is removed from the spec, only the drain label identifies its member as managed.
@@ -155,7 +158,7 @@ function planLeaving(
       const isUnsure =
         swarm.members.some((m) => m.state === 'unknown' && !isJoining(m)) &&
         servicesAwaitedOn(member, swarm).length > 0;
-      const what = `the swarm does not know all its members yet; then ${machine.id} is drained`;
+      const what = `the swarm does not list all its nodes yet; then ${machine.id} is drained`;
       if (isUnsure) return { what, recheckMs: DRAIN_RECHECK_MS };
       return mayBegin ? drain.step : { what: `${machine.id} is drained next`, recheckMs: DRAIN_RECHECK_MS };
     }

@@ -161,7 +161,7 @@ export function automaticRepairOf(
   if (!isRepairEnabled(at) || !isLive(at)) return null;
   if (fault.kind === 'WayLost') {
     const isKept = at.swarm.members.some((one) => fault.servers.includes(one.id) && holdLabelOf(one) !== null);
-    return isKept ? null : { answer: 'skep puts that right', waits: false };
+    return isKept ? null : { answer: 'skep is repairing it', waits: false };
   }
   const service = fault.kind === 'NameLost' ? serviceOf(fault.service?.id, at) : undefined;
   const recent = recentRestartsIn(at);

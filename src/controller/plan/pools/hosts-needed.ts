@@ -42,7 +42,7 @@ function hostNeededHold(pool: DesiredPool, there: number, { desired, infrastruct
   const reasons = [...new Set(barred.map((each) => each.why))];
   const namesFor = (why: string): string => barred.flatMap((each) => (each.why === why ? [each.id] : [])).join(', ');
   const why = [
-    `${pool.count} declared, ${there} there`,
+    `${pool.count} declared, ${there} present`,
     ...reasons.map((each) => `${namesFor(each)}: ${each}`),
     ...(aside.length > 0 ? [`${aside.join(', ')}: previously taken out of service as unhealthy`] : []),
   ];

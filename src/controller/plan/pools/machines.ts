@@ -61,7 +61,7 @@ export function planGrowth(ask: GrowthRequest): readonly Step[] {
     const surge = ask.surge.get(pool.name) ?? 0;
     const missing = pool.count + surge - have.length;
     if (missing <= 0) return [];
-    const why = `${pool.name}: ${pool.count} declared, ${have.length} there${surge > 0 ? `, ${surge} more to replace outdated ones` : ''}`;
+    const why = `${pool.name}: ${pool.count} declared, ${have.length} present${surge > 0 ? `, ${surge} more to replace outdated ones` : ''}`;
     // A provider that manages machines by count stops counting one as soon as it starts terminating it.
     const going = ask.going.filter((m) => m.pool === pool.name && m.leaving?.cause !== 'terminating');
     const count = pool.count + surge + going.length;
@@ -209,7 +209,7 @@ function planInfrastructure({ desired, record, infrastructure, nodes, swarm }: S
     return [ensure(shared.differences.join('; ') || 'part of the infrastructure is missing')];
   if (traitsOf(desired.spec).publishes(desired.spec).length > 0) {
     const same = shared.forwardTo !== null && [...shared.forwardTo].sort().join() === forwardTo.join();
-    if (!same) return [ensure('published ports follow the ready nodes')];
+    if (!same) return [ensure('port forwarding must target the ready nodes')];
   }
   return [];
 }

@@ -153,7 +153,7 @@ function describeAutoscaling(
           `at maximum size, with no capacity for ${tasks}: ${SKEP.scale('NAME', pool.name, `${min}..${max + 1}`)} raises the limit`,
         ]
       : []),
-    ...(coming > 0 ? [`${coming} more ${coming === 1 ? 'comes' : 'come'}`] : []),
+    ...(coming > 0 ? [`${coming} more requested`] : []),
     ...(waiting.size > 0 && !isFull && (coming > 0 || wanted.has(pool.name)) ? [`no capacity yet for ${tasks}`] : []),
     ...(isLate ? ['a requested machine is overdue'] : []),
     ...(most < count && pool.range

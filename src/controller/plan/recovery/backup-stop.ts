@@ -20,17 +20,18 @@ export function planBackupStop({ record, infrastructure, swarm, nodes, now, fact
   const { id, state } = node.machine;
   const managers = infrastructure.machines.filter((m) => m.pool === node.machine.pool);
   const isStopped = state === 'stopped';
-  if (managers.length === 1 && isStopped) return waitingFor(`${id} is read until ${formatUtcTime(until)}`);
-  if (swarm === null) return over('the swarm does not answer');
+  if (managers.length === 1 && isStopped)
+    return waitingFor(`the swarm state of ${id} is being backed up until ${formatUtcTime(until)}`);
+  if (swarm === null) return over('the swarm is unreachable');
   const others = raftOf(swarm.members.filter(({ id: other }) => other !== node.member?.id));
   if (others.reachable < others.n) return over('another manager is not reachable');
-  if (isStopped) return waitingFor(`${id} is read until ${formatUtcTime(until)}`);
+  if (isStopped) return waitingFor(`the swarm state of ${id} is being backed up until ${formatUtcTime(until)}`);
   const raft = raftOf(swarm.members);
   const isAlone = raft.n === 1 && managers.length === 1;
   if (isManagerChangeInProgress(raft)) return waitingFor('another change of the managers is in progress');
   if (!isAlone && raft.margin < 1) return over('stopping a manager would lose the quorum');
   if (!isAlone && node.member?.manager?.leader !== false) return over(`${id} is the swarm leader, or is not a manager`);
   return planWithSteps([
-    { kind: 'stop-machine', machine: id, why: 'its swarm state is read while its engine is stopped' },
+    { kind: 'stop-machine', machine: id, why: 'its engine is stopped for a backup of its swarm state' },
   ]);
 }

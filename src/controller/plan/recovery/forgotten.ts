@@ -19,6 +19,6 @@ export const planForgotten = ({ nodes, mayShrink, desired }: Situation): Partial
   steps: (mayShrink ? nodes.filter(isForgotten) : []).map(({ machine }) => ({
     kind: usesExistingMachines(desired.spec.spec.provider) ? 'remove-machine' : 'leave',
     machine: machine.id,
-    why: 'it came back after its swarm had removed it from the node list',
+    why: 'it returned after it was removed from the swarm',
   })),
 });

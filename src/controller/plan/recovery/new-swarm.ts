@@ -15,17 +15,17 @@ import { type OverridePlan, planWithSteps, waitingFor } from './override-plan.ts
  */
 export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: readonly Node[]): OverridePlan {
   const leaving = nodes.flatMap(({ machine: { id, state, neverStarted, engine } }): readonly Step[] => {
-    const why = 'its previous swarm was given up';
+    const why = 'its previous swarm was abandoned';
     if (state === 'stopped' && !neverStarted) return [{ kind: 'start-machine', machine: id, why }];
     return engine === null || engine.swarm === 'inactive' ? [] : [{ kind: 'leave', machine: id, why }];
   });
   if (leaving.length > 0) return planWithSteps(leaving);
   const unseen = nodes.filter(({ machine }) => machine.state === 'booting' || machine.state === 'unknown');
-  if (unseen.length > 0) return waitingFor(...unseen.map(({ machine }) => `${machine.id} does not answer yet`));
+  if (unseen.length > 0) return waitingFor(...unseen.map(({ machine }) => `${machine.id} is not reachable yet`));
   return planWithSteps([
     recordStep(
       stamp({ ...resetRecord(desired, record, nodes), recoveredAt: now }, facts),
-      `swarm ${record.swarmId} is given up`,
+      `swarm ${record.swarmId} is abandoned`,
     ),
   ]);
 }

@@ -33,13 +33,13 @@ export function splitBrainRisks(
     const { id, state, engine, detail } = machine;
     if (removes.includes(id)) return [];
     if (state === 'stopped') return [`${id} is stopped, and its disk holds the swarm state`];
-    if (state === 'unknown') return [`${id} could not be looked at`];
+    if (state === 'unknown') return [`${id} could not be observed`];
     if (engine !== null) return [];
     // skep cannot tell whether a user-provided server is running.
     return [
       isTheirs
         ? describeUnreachableEngine(machine)
-        : `${id} runs and its engine does not answer${detail ? ` (${detail})` : ''}`,
+        : `${id} is running, but its engine is unreachable${detail ? ` (${detail})` : ''}`,
     ];
   });
 }
@@ -79,7 +79,7 @@ export function holdOldManagersStopped(plan: OverridePlan, { record, swarm, node
   const hold: Hold = {
     reason: 'QuorumLost',
     what: WHAT,
-    why: `${survivor} was told to continue as the only manager, and its swarm does not answer; ${removes.join(', ')} would form a second swarm (split brain), and stay stopped`,
+    why: `${survivor} was chosen to continue as the only manager, and its swarm is unreachable; ${removes.join(', ')} would form a second swarm (split brain), and stay stopped`,
     release: machine?.engine
       ? SKEP.recover(record.cluster)
       : usesExistingMachines(record.spec.spec.provider)

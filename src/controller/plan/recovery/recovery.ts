@@ -74,7 +74,7 @@ export function planRecovery(at: Situation): OverridePlan | null {
     // The survivor's disk may hold a swarm that has continued without the others.
     return nodes.some(({ machine }) => machine.id === recovery.survivor)
       ? null
-      : over(`${why}, and ${recovery.survivor} is gone`);
+      : over(`${why}, and ${recovery.survivor} no longer exists`);
   }
   const isUnlocked = recovery.how === 'survivor' && recovery.isUnlocked === true;
   const locked = isUnlocked ? null : lockedHold(nodes, desired.spec);
@@ -90,7 +90,7 @@ export function planRecovery(at: Situation): OverridePlan | null {
     );
   }
   if (recovery.how !== 'survivor' && olds.some(({ machine }) => machine.engine?.isManager)) {
-    return over('a manager of the swarm answers: the operator approved the recovery while none did');
+    return over('a manager of the swarm is reachable again, but the operator approved the recovery while none was');
   }
   const dangers = splitBrainRisks(olds, recovery.removes, isTheirs);
   if (dangers.length > 0) {
@@ -133,7 +133,7 @@ function recoverFromSurvivor(
   const machine = nodes.find((n) => n.machine.id === survivor)?.machine;
   const again = (why: string) => heldBy([survivorHold(record, survivor, why)]);
   if (machine === undefined) return again('it no longer exists');
-  const why = 'it is to be the only manager of its swarm';
+  const why = 'it becomes the only manager of its swarm';
   if (machine.state === 'stopped') return planWithSteps([{ kind: 'start-machine', machine: survivor, why }]);
   if (machine.engine === null) return waitingFor(describeUnreachableEngine(machine));
   // An engine reads the keys on its disk only when it starts, so stop it first.
@@ -180,7 +180,7 @@ function prepareRestoreTarget(
     const why = 'a backup will be restored to this machine';
     return planWithSteps([{ kind: 'grow-pool', pool: MANAGERS, count: pool.count, machines: [request], why }]);
   }
-  if (machine.state === 'stopped' && !machine.neverStarted) return waitingFor(`${id} waits for the backup`);
+  if (machine.state === 'stopped' && !machine.neverStarted) return waitingFor(`${id} is waiting for the backup`);
   if (machine.state === 'stopped')
     return planWithSteps([{ kind: 'start-machine', machine: id, why: 'the machine was never started' }]);
   if (machine.engine === null) return waitingFor(describeUnreachableEngine(machine));
@@ -195,7 +195,7 @@ const isManager = (nodes: readonly Node[], id: MachineId | null): boolean =>
 const splitBrainHold = ({ cluster }: ClusterRecord, dangers: readonly string[], cure: string): Hold => ({
   reason: 'QuorumLost',
   what: WHAT,
-  why: `an old manager may come back: ${dangers.join('; ')}`,
+  why: `an old manager may return: ${dangers.join('; ')}`,
   release: `${cure}; then ${SKEP.recover(cluster)}`,
 });
 
@@ -211,6 +211,6 @@ const keysHold = (record: ClusterRecord): Hold => ({
 const survivorHold = ({ cluster }: ClusterRecord, survivor: MachineId, why: string): Hold => ({
   reason: 'QuorumLost',
   what: WHAT,
-  why: `${survivor} was to be the only manager, and ${why}`,
+  why: `${survivor} should have become the only manager, but ${why}`,
   release: `${SKEP.recover(cluster)} with another survivor`,
 });

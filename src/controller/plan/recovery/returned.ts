@@ -21,7 +21,7 @@ export function planReturned(at: Situation): OverridePlan | null {
   if (back) return back;
   const free = returned.filter(({ as }) => as === 'free').map(({ id }) => id);
   const next = withoutFree(record, free, isUnborn);
-  const noted = next === record ? [] : [recordStep(stamp(next, facts), `${free.join(', ')} came back`)];
+  const noted = next === record ? [] : [recordStep(stamp(next, facts), `${free.join(', ')} returned`)];
   const isLive = swarm !== null && (record.swarmId ?? swarm.id) === swarm.id;
   const steps = isUnborn ? [] : returned.flatMap((one) => stepFor(one, isLive));
   return noted.length + steps.length === 0 ? null : planWithBatch([...noted, ...steps]);
@@ -81,7 +81,7 @@ function reinstateOldSwarm({ record, facts }: Situation, returned: readonly Retu
 
 function stepFor({ id, as }: ReturnedMachine, isLive: boolean): readonly Step[] {
   if (as === 'free' || (as === 'stopped' && !isLive)) return [];
-  const was = 'it was given up as lost, and came back with the swarm as it knew it';
+  const was = 'it was declared lost, and returned with outdated swarm state';
   return isLive
     ? [{ kind: 'leave', machine: id, why: `${was}; it then rejoins as a new node` }]
     : [{ kind: 'stop-machine', machine: id, why: `${was}, which would cause a split brain` }];

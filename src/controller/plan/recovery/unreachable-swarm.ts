@@ -26,7 +26,7 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
     const orLeave =
       runs > 0
         ? ''
-        : `; or, since nothing runs in ${swarm.id}, on each of its machines: ${REMEDIATION_COMMANDS.leave(swarm.through, record.spec.spec.provider)}`;
+        : `; or, because nothing runs in ${swarm.id}, on each of its machines: ${REMEDIATION_COMMANDS.leave(swarm.through, record.spec.spec.provider)}`;
     return { reason: 'IdentityConflict', what, why, release: `swarm ${record.swarmId} responds again${orLeave}` };
   }
   const seen = new Map<string, string>();
@@ -47,7 +47,7 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
       reason: 'IdentityConflict',
       what,
       why,
-      release: `if nothing runs in the swarm of ${machine.id} that is missing in the other one: ${REMEDIATION_COMMANDS.leave(machine.id, record.spec.spec.provider)}, or remove its machine`,
+      release: `if the swarm of ${machine.id} runs nothing that the other swarm lacks: ${REMEDIATION_COMMANDS.leave(machine.id, record.spec.spec.provider)}, or remove its machine`,
     };
   }
   const locked = lockedHold(nodes, record.spec);
@@ -101,7 +101,7 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
     const alone = `if the other managers are permanently lost: ${SKEP.recover(record.cluster, { unlockKeyFile: 'FILE' })}`;
     return held({
       ...locked,
-      release: `${locked.release}, and repeat on a majority of the managers, since the swarm needs a quorum; ${alone}`,
+      release: `${locked.release}, and repeat on a majority of the managers, because the swarm needs a quorum; ${alone}`,
     });
   }
   const managers = nodes.filter((n) => n.machine.pool === MANAGERS);
@@ -122,7 +122,7 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
   const leaderlessSince = mayElect ? silentSince : null;
   const isOver = leaderlessSince !== null && now - leaderlessSince >= ELECTION_TIMEOUT_MS;
   if (isBeingMade || (mayElect && !isOver)) {
-    const what = isBeingMade ? detail : 'the managers elect a leader';
+    const what = isBeingMade ? detail : 'the managers are electing a leader';
     return waitingFor({ what, recheckMs: RECHECK_MS });
   }
   if (silent.length > 0 && alive.length + silent.length > total / 2) {
@@ -132,7 +132,7 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
       const { why, release } = silentServers(record, machines);
       return held({ reason: 'SwarmUnreachable', what: WHAT, why: `${why}; ${count} are unreachable`, release });
     }
-    const why = `${count} run and are silent: ${machines.map(describeUnreachableEngine).join('; ')}`;
+    const why = `${count} are running but unreachable: ${machines.map(describeUnreachableEngine).join('; ')}`;
     const release = machines.every(({ isPaused }) => isPaused)
       ? REMEDIATION_COMMANDS.unpause(machines.map(({ id }) => id).join(' '))
       : `their engines respond: ${unreachableManagerAdvice(false)}`;
@@ -144,7 +144,9 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
     return held({ reason: 'QuorumLost', what: WHAT, why, release: recoverCommand(record) });
   }
   const what =
-    leaderlessSince === null ? 'the swarm has no quorum' : `no manager leads since ${formatUtcTime(leaderlessSince)}`;
+    leaderlessSince === null
+      ? 'the swarm has no quorum'
+      : `the swarm has had no leader since ${formatUtcTime(leaderlessSince)}`;
   // Docker's no-leader error would only repeat this message.
   const said = at.silence?.kind === 'no-leader' ? '' : ` (${detail})`;
   const why = `${alive.length} of ${total} managers respond and ${what}${said}`;
@@ -224,7 +226,7 @@ export function planUnreachableManagers(at: Situation): Silence {
     const { why, release } = silentServers(record, silent);
     return held({ reason: 'SwarmUnreachable', what: WHAT, why: `${why}; ${others}`, release });
   }
-  const why = `the engine of ${machines.map(({ id }) => id).join(', ')} does not answer, and ${others}`;
+  const why = `the engine of ${machines.map(({ id }) => id).join(', ')} is unreachable, and ${others}`;
   const release = `their engines respond: ${unreachableManagerAdvice(false)}; if they are permanently lost: ${recoverCommand(record)}`;
   return held({ reason: 'SwarmUnreachable', what: WHAT, why, release });
 }
@@ -246,7 +248,7 @@ export function swarmGoneHold(record: ClusterRecord, machines: readonly Machine[
   const [rest, release] =
     holders.length > 0
       ? [`the disk of ${holders.join(', ')} holds that swarm's state`, recoverCommand(record)]
-      : ['skep never starts a second swarm by itself', noSurvivorRemedy(record.cluster)];
+      : ['skep never creates a second swarm automatically', noSurvivorRemedy(record.cluster)];
   const why = `the cluster record names swarm ${record.swarmId} but no machine is in a swarm; ${rest}`;
   return { reason: 'SwarmUnreachable', what: WHAT, why, release };
 }

@@ -63,7 +63,7 @@ export function underReplicatedServices(swarm: SwarmView): readonly { readonly i
   return swarm.services.flatMap(({ id, name, mode, replicas, restart }) => {
     if (mode !== 'replicated' || restart !== 'any') return [];
     const runs = running.get(id) ?? 0;
-    return runs < (replicas ?? 0) ? [{ id, what: `service ${name} runs ${runs} of ${replicas} tasks` }] : [];
+    return runs < (replicas ?? 0) ? [{ id, what: `service ${name} has ${runs} of ${replicas} tasks running` }] : [];
   });
 }
 
@@ -106,11 +106,11 @@ function describeNodeTransition(now: PoolSnapshot): string | null {
   const { pool } = now;
   const spares = sparesIn(now);
   const here = now.here.filter((n) => !spares.includes(n));
-  if (here.length !== pool.count) return `${pool.name}: ${pool.count} declared, ${here.length} there`;
+  if (here.length !== pool.count) return `${pool.name}: ${pool.count} declared, ${here.length} present`;
   const mover = here.find((n) => isLeaving(n) || n.member === null || isJoining(n.member));
-  if (mover) return `${mover.machine.id} is on its way`;
+  if (mover) return `${mover.machine.id} is joining or leaving`;
   const changing = here.find(({ member }) => member && (member.role === 'manager') !== (member.manager !== null));
-  return changing ? `${changing.machine.id} changes its role` : null;
+  return changing ? `${changing.machine.id} is changing its role` : null;
 }
 
 /** Unhealthy admitted nodes. A manual drain, pause or hold does not make a node unhealthy. */
@@ -189,7 +189,7 @@ export function gateOf(at: Situation, next: GateInput): Gate {
     };
   }
   if (rollout === null) return waitFor('the rollout is starting');
-  if (seen.unsure) return waitFor('the swarm does not know all its members yet');
+  if (seen.unsure) return waitFor('the swarm does not list all its nodes yet');
   if (seen.moving !== null) return { open: false };
   if (isRolloutForced(record)) return { open: true };
   if (seen.dip !== null) return regressionGate(at, next, rollout, seen.dip);

@@ -126,7 +126,8 @@ function restartBlocker(
 function begin(at: LiveSituation, { node, isAsked, needed, ...wanted }: PendingRestart, isDrained: boolean): Restarts {
   const { id } = node.machine;
   const away = node.member && !isDrained ? servicesDownDuringDrain(node.member, at.swarm) : [];
-  const why = away.length > 0 ? `${wanted.why}; until it is back nothing runs of ${away.join(', ')}` : wanted.why;
+  const why =
+    away.length > 0 ? `${wanted.why}; until it is back, these services are down: ${away.join(', ')}` : wanted.why;
   const note: Restart = {
     machine: id,
     why,
@@ -273,6 +274,6 @@ const failedHold = ({ record }: Situation, { machine }: Restart, why: string, is
 const lostHold = ({ record }: Situation, { machine, at }: Restart): Hold => ({
   reason: 'CanaryFailed',
   what: 'restart other servers',
-  why: `${machine} was restarted at ${formatUtcTime(at)} and does not answer`,
+  why: `${machine} was rebooted at ${formatUtcTime(at)} and is unreachable`,
   release: `check the server's console; wait until it is back, or continue without it: ${SKEP.retry(record.cluster)}`,
 });

@@ -49,7 +49,7 @@ function reactivationBlocker(node: Node, { infrastructure: { network }, record, 
   return {
     reason: 'CanaryFailed',
     what: `let ${machine.id} accept tasks`,
-    why: `it is up to date, and ${fault.saw}`,
+    why: `it is up to date, but ${fault.saw}`,
     release: `${remedyForFault(fault)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
     ask: 'rollout',
   };

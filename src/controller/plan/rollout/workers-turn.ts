@@ -74,7 +74,8 @@ export function planWorkers(now: PoolSnapshot, may: WorkerRolloutLimits, all: re
 
 export const OUTDATED = 'it was created from another machine spec';
 
-const tooMany = ({ pool, here }: PoolSnapshot): string => `${pool.name}: ${pool.count} declared, ${here.length} there`;
+const tooMany = ({ pool, here }: PoolSnapshot): string =>
+  `${pool.name}: ${pool.count} declared, ${here.length} present`;
 
 /** A new leader has not heard from the node yet. Its state is unknown, so skep leaves it alone. */
 const isMemberStateUnknown = (node: Node): boolean =>

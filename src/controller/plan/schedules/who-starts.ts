@@ -23,7 +23,7 @@ export function nextCronjobRun(schedule: Schedule, { timeZone }: ServiceView, no
   return zone === undefined || intervalOf(schedule.text) !== null ? null : cachedStartTimes(schedule, zone).next(now);
 }
 
-const STARTED_BY_SKEP = 'skep starts it, since no swarm-cronjob runs in this swarm';
+const STARTED_BY_SKEP = 'skep starts it, because no swarm-cronjob runs in this swarm';
 
 /** Describes the schedule of a new service. Empty if the service is not a job. */
 export const describeJobSchedule = ({ job }: DesiredService, swarm: SwarmView | null): string =>

@@ -150,7 +150,7 @@ function evaluateStoppedUpdates(
   if (name === undefined || why === undefined) return null;
   const others = own.filter((one) => one !== paused && !(one.name in rolledBack)).length;
   const rest =
-    others > 0 ? `; the other ${others === 1 ? 'service has' : `${others} services have`} the new version` : '';
+    others > 0 ? `; the other ${others === 1 ? 'service runs' : `${others} services run`} the new version` : '';
   const what = paused ? `the update of ${name} stopped` : `${name} was rolled back`;
   // With start-first, Docker stops no old task before a new one is healthy.
   const goesOn =
@@ -161,7 +161,7 @@ function evaluateStoppedUpdates(
 
 function retryHint({ images }: StackSituation['declared']): string {
   const moved = images === 'Follow' ? 'a new image for the tag, ' : '';
-  return `${moved}a new commit or ${SKEP.retry('NAME')} tries again`;
+  return `${moved}a new commit or ${SKEP.retry('NAME')} retries the deployment`;
 }
 
 /** Pins services with `skep.data: home` to the node where they first started. Null if there is nothing to pin now. */

@@ -72,7 +72,7 @@ export function evaluatePendingDeployment(
     return { state: 'Deploying', because: 'Docker is updating the services', recheckMs: STACK_RECHECK_MS };
   const unready = declared.after.filter((name) => !isSettled(before.find((other) => other.name === name)));
   if (unready.length > 0)
-    return { state: 'Waiting', because: `it is deployed when ${unready.join(', ')} is healthy`, waitsFor: 'Stacks' };
+    return { state: 'Waiting', because: `waiting for ${unready.join(', ')} to be healthy`, waitsFor: 'Stacks' };
   const isTheirs = !note && seen.length > 0 && seen.every(({ labels }) => labels[LABEL.deployed] === undefined);
   if (isTheirs) {
     const held = takeover(one);

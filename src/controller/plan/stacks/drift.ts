@@ -50,7 +50,9 @@ function describe(drifted: readonly Drifted[]): string {
   };
   const changed = drifted.filter(({ mismatches }) => mismatches === 0);
   const uncorrected = drifted.filter(({ mismatches }) => mismatches > 0);
-  return [...list('changed by hand', changed), ...list('still different after the deployment', uncorrected)].join('; ');
+  return [...list('changed manually', changed), ...list('still different after the deployment', uncorrected)].join(
+    '; ',
+  );
 }
 
 /** Returns null if no service has drifted. */

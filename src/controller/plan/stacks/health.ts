@@ -35,7 +35,9 @@ interface HealthContext {
 export function explainTaskError(why: string, { registryAuth }: StackDeclaration): string {
   if (REGISTRY_UNREACHABLE.test(why)) return `${why}: the node cannot reach the registry`;
   if (!mayLackLogin(why)) return why;
-  const cure = registryAuth ? `log in where skep runs, then ${SKEP.retry('NAME')}` : 'set registryAuth: true';
+  const cure = registryAuth
+    ? `run docker login on the controller host, then ${SKEP.retry('NAME')}`
+    : 'set registryAuth: true';
   return `${why}: the image is not in the registry, or the nodes are denied access; for a private image, ${cure}`;
 }
 
@@ -57,8 +59,8 @@ export function firstHealthProblem(
         (t) => t.serviceId === service.id && t.desired === 'running' && t.state !== 'running',
       );
       const detail = describePinnedWait(service, swarm) ?? why ?? withPinNamed(waiting, service);
-      const end = service.deployment?.givenUp ? ', and Docker does not start them again' : '';
-      return `${service.name} runs ${running} of ${declared} tasks${detail ? ` (${detail})` : ''}${end}`;
+      const end = service.deployment?.givenUp ? ', and Docker does not restart them' : '';
+      return `${service.name} has ${running} of ${declared} tasks running${detail ? ` (${detail})` : ''}${end}`;
     }
     if (service.updating) return `${service.name} is being updated`;
     // Ignore a future timestamp from a node whose clock is ahead.

@@ -29,7 +29,7 @@ export function homesOf({ desired, seen, at }: StackSituation, names: readonly s
     const [home] = hostnames;
     if (hostnames.length > 1) return { at: found, because: ambiguousHomeMessage(name, hostnames) };
     if (home === undefined && places.length === 0 && unknown.length > 0) {
-      const because = `${name} starts only where its data is, and ${unknown.join(', ')} has not reported whether it has the data; it goes on once every node has responded or the compose files specify a node`;
+      const because = `${name} starts only where its data is, and ${unknown.join(', ')} has not reported whether it has the data; the deployment continues once every node has responded or the compose files specify a node`;
       return { at: found, because };
     }
     if (home === undefined) continue;

@@ -84,7 +84,7 @@ const rolledBackIn = (services: readonly ServiceView[], note: StackRecord | unde
 
 const AWAITING_CLUSTER: StackPlan = {
   state: 'Waiting',
-  because: 'it is deployed when the cluster is Ready',
+  because: 'waiting for the cluster to be Ready',
   waitsFor: 'Cluster',
 };
 
@@ -95,14 +95,14 @@ function evaluateStack(
   beside: readonly Step[],
 ): StackPlan {
   const declared = at.desired.spec.spec.stacks?.find(({ name }) => name === look.name);
-  if (!isLive(at)) return { state: 'Waiting', because: 'the swarm does not answer', isUnseen: true };
+  if (!isLive(at)) return { state: 'Waiting', because: 'the swarm is unreachable', isUnseen: true };
   if (!declared || look.desired === null) return evaluateRemovedStack(look, at);
   const seen = servicesOf(look.name, at.swarm);
   if (!look.desired.ok) {
     const { problem } = look.desired;
     const rest = seen.length > 0 ? '; until then its services run unchanged' : '';
     return look.desired.isEnvMissing
-      ? { state: 'Held', because: `${problem}; the file may be ignored by git: copy it there${rest}` }
+      ? { state: 'Held', because: `${problem}; the file may be ignored by git: copy it to the controller host${rest}` }
       : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${rest}` };
   }
   const one: StackSituation = { look, declared, desired: look.desired.value, seen, at };
@@ -130,7 +130,7 @@ function stoppedForDataOperation({
   const stopped = [...servicesStoppedBy(operation), ...(work?.still ? [work.service] : [])];
   if (stopped.length > 0) return { services: stopped, what: `is stopped for a ${operation?.kind ?? 'backup'}` };
   if (!move || !isStoppedByMove(move)) return null;
-  return { services: servicesInMove(move), what: `is on its way from ${move.from} to ${move.to} with its data` };
+  return { services: servicesInMove(move), what: `is moving from ${move.from} to ${move.to} with its data` };
 }
 
 /**

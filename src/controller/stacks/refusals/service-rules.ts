@@ -144,7 +144,7 @@ const valueAt = (fields: object, path: string): unknown =>
 function constraintProblem(constraint: string): string | null {
   const [, key, value] = /^(.*?)(?:==|!=)(.*)$/s.exec(constraint) ?? [];
   if (key === undefined || value === undefined) return 'expected == or !=';
-  if (!/^[a-z_][\w\-.]+$/i.test(key.trim())) return `${key.trim() || 'nothing'} is no name of a property`;
+  if (!/^[a-z_][\w\-.]+$/i.test(key.trim())) return `${key.trim() || 'nothing'} is not a valid property name`;
   if (!/^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i.test(value.trim())) return 'the value contains invalid characters';
   return null;
 }

@@ -81,7 +81,7 @@ function* contentRefusals(
   for (const [key, { file = '', name }] of Object.entries(all)) {
     const path = [`${kind}s`, key];
     const size = sizes.get(file);
-    if (size === null) yield { path: [...path, 'file'], why: `there is no file ${file}` };
+    if (size === null) yield { path: [...path, 'file'], why: `the file ${file} does not exist` };
     if (size === 0)
       yield { path: [...path, 'file'], why: `the file for ${kind} ${key} is empty, which Docker does not allow` };
     if (size && size >= SIZE_LIMIT_BYTES[kind])

@@ -96,5 +96,7 @@ export function missingDigestWarnings(services: readonly RunningService[]): read
     TaskTemplate.ContainerSpec?.Image && !DIGEST.test(TaskTemplate.ContainerSpec.Image) ? Name : [],
   );
   if (names.length === 0) return [];
-  return [`no registry told the digest of the image of ${names.sort().join(', ')}: nodes may run different versions`];
+  return [
+    `no registry returned a digest for the image of ${names.sort().join(', ')}: nodes may run different versions`,
+  ];
 }

@@ -86,7 +86,7 @@ export const resolveTag: ResolveTag = async (
     return digest === null ? refusal(answer) : { ok: true, digest };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    return refused(limit.aborted ? 'does not answer' : `cannot be reached (${code ?? 'invalid response'})`);
+    return refused(limit.aborted ? 'does not respond' : `cannot be reached (${code ?? 'invalid response'})`);
   }
 
   function refusal({ statusCode, headers }: IncomingMessage): TagLookupResult {
@@ -94,11 +94,11 @@ export const resolveTag: ResolveTag = async (
     if (statusCode === 401 || statusCode === 403)
       return refused(
         login
-          ? 'refuses the login: log in where skep runs (docker login)'
-          : 'requires authentication: log in where skep runs (docker login)',
+          ? 'rejected the credentials: run docker login on the controller host'
+          : 'requires authentication: run docker login on the controller host',
       );
     if (statusCode === 404) return refused(`has no ${repository}:${tag}, or denies access to it`);
-    return refused(`answers ${statusCode}`, retryAfterMs(headers, now));
+    return refused(`returned HTTP ${statusCode}`, retryAfterMs(headers, now));
   }
 };
 

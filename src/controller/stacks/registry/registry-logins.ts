@@ -66,7 +66,7 @@ export function createLogins(run: RunProgram, env: Env): FindLogins {
     const answer = ran.stdout.toString();
     if (ran.code !== 0) {
       if (/credentials not found/.test(answer)) return null;
-      throw new Error(`${program} has no login for ${registry}: ${ran.said || answer.trim() || 'timed out'}`);
+      throw new Error(`${program} has no credentials for ${registry}: ${ran.said || answer.trim() || 'timed out'}`);
     }
     const { Username = '', Secret = '' } = JSON.parse(answer) as {
       readonly Username?: string;

@@ -85,7 +85,7 @@ function launchActivity(group: Group, member: Member) {
       code === 'Failed'
         ? `Launching a new EC2 instance.  Status Reason: ${failure}`
         : `Launching a new EC2 instance: ${id}`,
-    Cause: 'the group had fewer instances than it is to have',
+    Cause: 'the group was below its desired capacity',
     StatusCode: code,
     StatusMessage: failure ?? undefined,
   };
@@ -97,7 +97,7 @@ export function terminationActivity(group: Group, { id, state, endingAt, goneAt 
     ...activity(group, `${id} terminating`, endingAt ?? 0, goneAt),
     ...{
       Description: `Terminating EC2 instance: ${id}`,
-      Cause: 'the instance was ill, not needed any more or replaced',
+      Cause: 'the instance was unhealthy, no longer needed, or replaced',
     },
     StatusCode: goneAt === null ? code : 'Successful',
   };

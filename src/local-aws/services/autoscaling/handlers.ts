@@ -85,7 +85,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
     const reconciler = reconcilerOf(context);
     const name = resource.returnValues.ref;
     const before = reconciler.get(name) ?? createGroup(name, resource.key, clock.now());
-    if (before.key !== resource.key) return fail(`there is an Auto Scaling group ${name} already`);
+    if (before.key !== resource.key) return fail(`Auto Scaling group ${name} already exists`);
     const { properties } = resource.definition;
     const Tags = [...listAt(properties, 'Tags'), ...stackTags(resource, context)];
     const group = withSettings(before, { ...properties, Tags }, reconciler.context);
@@ -141,7 +141,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
   ) => {
     const name = textAt(properties, 'AutoScalingGroupName');
     const put = reconcilerOf(context).change(name, (now) => withHook(now, hookOf(ref, properties)));
-    return put ? ok({}) : fail(`there is no Auto Scaling group ${name}`);
+    return put ? ok({}) : fail(`Auto Scaling group ${name} does not exist`);
   };
   const hook: ResourceHandler = {
     create: putHook,
@@ -183,7 +183,7 @@ const SCALED_TO_ZERO = { min: 0, max: 0, desired: 0, suspended: {}, rolling: nul
  * is still converging.
  */
 function convergenceResultOf(group: Group | null, since: number): Result<readonly string[], string> | null {
-  if (!group) return fail('the group is gone');
+  if (!group) return fail('the group no longer exists');
   const failures = failuresIn(group).filter(({ begunAt }) => begunAt >= since);
   if (failures.length >= MAX_LAUNCH_FAILURES) return fail(failures[0]?.failure ?? '');
   const counted = group.members.filter(countsTowardCapacity);

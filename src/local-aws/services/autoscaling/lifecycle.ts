@@ -68,7 +68,7 @@ export function withLifecycleResult(
   now: number,
 ): Group {
   const isComing = group.members.some((one) => one.id === id && one.endingAt === null);
-  if (isComing && result === 'ABANDON') return withFailed(group, id, `the lifecycle hook ${hook} gave ${id} up`, now);
+  if (isComing && result === 'ABANDON') return withFailed(group, id, `the lifecycle hook ${hook} abandoned ${id}`, now);
   return change(group, id, (member) => {
     const holds = result === 'ABANDON' ? [] : member.holds.filter(({ name }) => name !== hook);
     const next = isComing ? 'InService' : 'Terminating:Proceed';
@@ -109,7 +109,7 @@ export const withObservation = (group: Group, { running, lookedAt, revives }: In
     };
     const isEarly = !isRunning && member.endingAt === null && lookedAt - startedAt < MIN_UPTIME_MS;
     return isEarly
-      ? { ...seen, failure: `${id} ended ${Math.round((lookedAt - startedAt) / 1_000)} s after its start` }
+      ? { ...seen, failure: `${id} exited ${Math.round((lookedAt - startedAt) / 1_000)} s after its start` }
       : seen;
   });
 

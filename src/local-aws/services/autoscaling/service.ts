@@ -93,7 +93,8 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
   function processesIn(input: JsonMap): readonly string[] {
     const asked = stringListIn(own(input, 'ScalingProcesses')) ?? [];
     const unknown = asked.find((each) => !PROCESSES.includes(each));
-    if (unknown) throw validationError(`There is no scaling process ${unknown}. There are: ${PROCESSES.join(', ')}`);
+    if (unknown)
+      throw validationError(`The scaling process ${unknown} is invalid. Valid values: ${PROCESSES.join(', ')}`);
     return asked.length > 0 ? asked : PROCESSES;
   }
 
@@ -227,7 +228,7 @@ function filterIn(input: JsonMap): (group: Group) => boolean {
   const tests = listAt(input, 'Filters').map((each) => {
     const name = textAt(each, 'Name');
     const values = stringListIn(at(each, 'Values')) ?? [];
-    if (!/^tag(-key|-value|:.+)$/.test(name)) throw validationError(`There is no filter ${name}`);
+    if (!/^tag(-key|-value|:.+)$/.test(name)) throw validationError(`The filter ${name} is invalid`);
     return ({ key, value }: Group['tags'][number]): boolean =>
       name === 'tag-key'
         ? values.includes(key)

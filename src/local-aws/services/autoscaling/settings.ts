@@ -73,7 +73,7 @@ export function withSettings(group: Group, given: JsonMap, context: GroupContext
   };
   if (next.subnets.length === 0) return fail('At least one Availability Zone or VPC Subnet is required.');
   const current = withLaunch(next, context.find);
-  if (!launchOf(next.launched, context.find)) return fail('there is no such launch template or launch configuration');
+  if (!launchOf(next.launched, context.find)) return fail('the launch template or launch configuration does not exist');
   const hooks = listAt(given, 'LifecycleHookSpecificationList');
   return ok(
     hooks.reduce<Group>((all, hook) => withHook(all, hookOf(textAt(hook, 'LifecycleHookName'), hook)), current),

@@ -25,7 +25,7 @@ export interface ActionDeps extends Pick<PlanOptions, 'isMade' | 'missing' | 'st
 }
 
 const NESTED_TEMPLATE_HINT =
-  'Such files are found when the template comes as TemplateURL, e.g. file:///home/me/swarm.yaml, or after aws cloudformation package';
+  'Nested templates are found only if the template is passed as TemplateURL, e.g. file:///home/me/swarm.yaml, or after aws cloudformation package';
 const STACK_NAME_PATTERN = /^[A-Za-z][-A-Za-z0-9]{0,127}$/;
 
 export function createRecord(
@@ -35,7 +35,9 @@ export function createRecord(
   room: ActionDeps,
 ): StackRecord {
   if (!STACK_NAME_PATTERN.test(name))
-    throw validationError(`StackName ${name}: a letter comes first, then up to 127 letters, digits and hyphens`);
+    throw validationError(
+      `StackName ${name} must start with a letter, followed by up to 127 letters, digits and hyphens`,
+    );
   // Use the UUID format, because templates split the ID at its hyphens to get a string that is unique to the stack.
   const id = `arn:aws:cloudformation:${region}:${account}:stack/${name}/${uuid(room.random.id(32))}`;
   return newRecord(id, revision, room.clock.now());
@@ -67,7 +69,7 @@ export function plan(
 /** Throws if the stack cannot be updated in its current state. */
 export function assertUpdatable(record: StackRecord): void {
   const { id, name, parent, stack } = record;
-  if (parent !== null) throw validationError(`Stack ${name} is nested: change the stack that it belongs to`);
+  if (parent !== null) throw validationError(`Stack ${name} is nested: update its parent stack instead`);
   const status = statusOf(record);
   const isKept =
     stack?.operation.phase === 'over' && stack.operation.kind !== 'delete' && stack.operation.staysOnFailure;

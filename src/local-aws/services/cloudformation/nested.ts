@@ -31,7 +31,7 @@ export function nestedStacks({ recordsOf, goneOf, begin, work, now, ...options }
   ) => {
     const records = recordsOf(context);
     const outer = records.find(context.stackId);
-    if (!outer?.stack) return fail('the stack that it is nested in is gone');
+    if (!outer?.stack) return fail('its parent stack no longer exists');
     const { url, tags, capabilities } = outer.wanted;
     const parameters = own(properties, 'Parameters') ?? {};
     const given = Object.fromEntries(
@@ -59,7 +59,7 @@ export function nestedStacks({ recordsOf, goneOf, begin, work, now, ...options }
     await work(record, signal);
     signal.throwIfAborted();
     const stack = records.find(ref)?.stack;
-    if (!stack || stack.operation.trouble !== null) return fail(stack?.operation.trouble ?? 'it is gone');
+    if (!stack || stack.operation.trouble !== null) return fail(stack?.operation.trouble ?? 'it no longer exists');
     return ok({
       attributes: Object.fromEntries(outputsOf(stack).map(({ name, value }) => [`Outputs.${name}`, value])),
     });
@@ -79,7 +79,7 @@ export function nestedStacks({ recordsOf, goneOf, begin, work, now, ...options }
       await work(record, signal);
       signal.throwIfAborted();
       const left = records.find(ref)?.stack?.resources ?? [];
-      return left.length === 0 ? ok({}) : fail(`these are left: ${left.map(({ name }) => name).join(', ')}`);
+      return left.length === 0 ? ok({}) : fail(`these resources remain: ${left.map(({ name }) => name).join(', ')}`);
     },
   };
 }

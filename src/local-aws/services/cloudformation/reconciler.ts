@@ -75,7 +75,7 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
     const latest = (): StackRecord => records.find(id) ?? record;
     const { kind, phase, trouble } = stack.operation;
     if (limitMs !== null && kind === 'create' && phase === 'forward' && trouble === null) {
-      const why = `it was not made within ${Math.round(limitMs / 60_000)} min`;
+      const why = `it was not created within ${Math.round(limitMs / 60_000)} min`;
       const giveUp = (): void => {
         const now = latest();
         if (now.stack) begin({ ...now, stack: withOperationFailure(now.stack, why) }, why);

@@ -25,7 +25,7 @@ export async function templateIn(input: JsonMap, previous: Revision | undefined,
   if ((body === '') === (url === '')) throw validationError('Either Template URL or Template Body must be specified.');
   const reach = async (at: string): Promise<string | null> => (URL.canParse(at) ? fetch(at) : null);
   const text = body || (await reach(url));
-  if (text === null) throw validationError(`There is no template at ${url}`);
+  if (text === null) throw validationError(`No template was found at ${url}`);
   const read = async (file: string, where: string): Promise<string | null> => {
     const beside = url === '' ? null : await reach(new URL(file, url).href);
     // A nested template URL must not give a remote template access to local files.

@@ -75,7 +75,7 @@ export function stackActions(room: ActionDeps): Service {
       const status = record && statusOf(record);
       if (!record || status === 'DELETE_COMPLETE' || status === 'DELETE_IN_PROGRESS') return {};
       const { id, name, parent, isProtected, stack } = record;
-      if (parent !== null) throw validationError(`Stack ${name} is nested: delete the stack that it belongs to`);
+      if (parent !== null) throw validationError(`Stack ${name} is nested: delete its parent stack instead`);
       if (isProtected)
         throw validationError(`Stack [${name}] cannot be deleted while TerminationProtection is enabled`);
       const token = textAt(input, 'ClientRequestToken');

@@ -42,7 +42,7 @@ function changeAt(value: Value, path: Path, change: (old: Value | undefined) => 
 }
 
 const invalidUpdatePathError = () =>
-  validationException('The path of an update leads into something that the item does not have');
+  validationException('The update path refers to an attribute that the item does not have');
 
 /** Combines an update action's operand with the existing value. */
 const COMBINE: Readonly<Record<UpdateAction['verb'], (operand: Value, old: Value | undefined) => Value | undefined>> = {

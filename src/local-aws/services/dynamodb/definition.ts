@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { OutputMap } from '../../protocol/service.ts';
 import { type Item, kindOf, own, sortableText, validationException } from './value.ts';
 
-const name = z.string().regex(/^[\w.-]{3,255}$/, 'takes 3 to 255 letters, digits, dots, dashes and underscores');
+const name = z.string().regex(/^[\w.-]{3,255}$/, 'must have 3 to 255 letters, digits, dots, dashes and underscores');
 const attribute = z.string().min(1);
 /** Also accepts strings, because requests use numbers and booleans but templates use strings. */
 export const flag = z.preprocess((given) => (given === 'true' ? true : given === 'false' ? false : given), z.boolean());
@@ -15,7 +15,7 @@ const keySchema = z
   .array(z.strictObject({ AttributeName: attribute, KeyType: z.enum(['HASH', 'RANGE']) }))
   .refine(
     (keys) => /^HASH(,RANGE)?$/.test(`${keys.map((key) => key.KeyType)}`),
-    'takes a HASH key, then perhaps a RANGE key',
+    'must have a HASH key, optionally followed by a RANGE key',
   );
 export const indexSchema = z.strictObject({
   IndexName: name,
@@ -61,10 +61,12 @@ export function checkDefinition({ BillingMode, ProvisionedThroughput, ...definit
   const defined = new Set(definition.AttributeDefinitions.map((each) => each.AttributeName));
   const odd = [...keys, ...defined].filter((name) => !keys.has(name) || !defined.has(name));
   if (odd.length > 0)
-    throw validationException(`AttributeDefinitions are those of all keys, and no others: see ${odd.join(', ')}`);
+    throw validationException(`AttributeDefinitions must list exactly the key attributes: see ${odd.join(', ')}`);
   const isPaidByRequest = BillingMode === 'PAY_PER_REQUEST';
   if (isPaidByRequest === (ProvisionedThroughput !== undefined))
-    throw validationException('ProvisionedThroughput is for tables whose BillingMode is PROVISIONED, and they need it');
+    throw validationException(
+      'ProvisionedThroughput is required if BillingMode is PROVISIONED, and not allowed otherwise',
+    );
 }
 
 /** The key attributes of a table or index. */
@@ -107,7 +109,7 @@ export function checkIndexed({ definition }: Table, item: Item): void {
   for (const { AttributeName, AttributeType } of definition.AttributeDefinitions) {
     const value = own(item, AttributeName);
     if (value && (kindOf(value) !== AttributeType || value.S === '' || value.B === ''))
-      throw validationException(`${AttributeName} is a key of an index: it needs a value of type ${AttributeType}`);
+      throw validationException(`${AttributeName} is an index key, and must have a value of type ${AttributeType}`);
   }
 }
 

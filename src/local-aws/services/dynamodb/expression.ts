@@ -71,7 +71,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       at += 1;
       if (token.startsWith('#')) return taken(names, token);
       if (RESERVED.has(token.toUpperCase()))
-        throw validationException(`${token} is a reserved word: use a name with a #`);
+        throw validationException(`${token} is a reserved word: use an expression attribute name (#name)`);
       return token;
     }
     function path(): Path {
@@ -89,7 +89,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
     function apply(op: string, args: readonly Term[]): OperatorTerm {
       const takesTruths = ['AND', 'OR', 'NOT'].includes(op);
       if (args.some((each) => isBooleanTerm(each) !== takesTruths))
-        throw validationException(`${op} cannot be used like that: "${text}"`);
+        throw validationException(`Invalid use of ${op}: "${text}"`);
       checkOperands(op, args);
       return { op, args };
     }
@@ -98,7 +98,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       if (skip('(')) {
         const from = at;
         const inner = term();
-        if (closed.get(from) === at) throw validationException(`There are parentheses too many in "${text}"`);
+        if (closed.get(from) === at) throw validationException(`The expression has redundant parentheses: "${text}"`);
         expect(')');
         closed.set(from - 1, at);
         return inner;
@@ -107,12 +107,13 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       if (tokens[at + 1] !== '(') return { op: 'path', path: path() };
       const called = next();
       const count = own(functions, called);
-      if (count === undefined) throw validationException(`There is no function ${called} in this kind of expression`);
+      if (count === undefined)
+        throw validationException(`The function ${called} is not allowed in this kind of expression`);
       at += 2;
       const args = list(() => term());
       expect(')');
       const isFitting = args.length === count && (args[0]?.op === 'path' || !PATH_FUNCTIONS.includes(called));
-      if (!isFitting) throw validationException(`${called} takes other arguments: "${text}"`);
+      if (!isFitting) throw validationException(`Invalid arguments for ${called}: "${text}"`);
       return apply(called, args);
     }
     /** @param bound stop at operators of this precedence or lower */

@@ -13,7 +13,7 @@ export function tableHandlers(store: TableStore, clock: Clock): ResourceHandlers
   /** Returns null if the table does not exist, and fails if this resource does not own it. */
   const find = (name: string, key: string, context: Parameters<TableStore['tables']>[0]) => {
     const there = store.tables(context).find(({ definition }) => definition.TableName === name) ?? null;
-    return there === null || there.madeFor === key ? ok(there) : fail(`there is a table ${name} already`);
+    return there === null || there.madeFor === key ? ok(there) : fail(`table ${name} already exists`);
   };
 
   const create: ResourceHandler['create'] = async ({ key, returnValues, definition }, _, context) => {
@@ -29,7 +29,7 @@ export function tableHandlers(store: TableStore, clock: Clock): ResourceHandlers
       const there = find(returnValues.ref, key, context);
       if (!there.ok) return there;
       if (there.value && keyTypes(there.value.definition) !== keyTypes(definition))
-        return fail('the type of a key cannot change: give the table another name');
+        return fail('the type of a key cannot be changed: give the table another name');
       const expiry = textAt(life, 'Enabled') === 'true' ? textAt(life, 'AttributeName') : null;
       store.save(context, { definition, expiry, madeFor: key, since: there.value?.since ?? clock.now() });
       return ok({});

@@ -74,5 +74,5 @@ export function checkOperands(op: string, args: readonly Term[]): void {
     throw validationException(`${op} has the same operand twice`);
   const isRange = op === 'BETWEEN' && from && to && 'value' in from && 'value' in to;
   if (isRange && !(compare(from.value, to.value) <= 0))
-    throw validationException('BETWEEN takes the lower bound first');
+    throw validationException('BETWEEN requires the lower bound first');
 }

@@ -45,7 +45,7 @@ export function queryOrScan(store: TableStore, table: Table, asked: QueryOrScanR
     Limit = Number.POSITIVE_INFINITY,
   } = asked;
   if (asked.ConsistentRead && table.definition.GlobalSecondaryIndexes.some((index) => index.IndexName === IndexName))
-    throw validationException('A global secondary index has no consistent reads');
+    throw validationException('Consistent reads are not supported on global secondary indexes');
   const expressions = createExpressions(asked.ExpressionAttributeNames, asked.ExpressionAttributeValues);
   const order = keysOf(table, IndexName);
   const keys =
@@ -56,11 +56,11 @@ export function queryOrScan(store: TableStore, table: Table, asked: QueryOrScanR
   const paths = ProjectionExpression === undefined ? null : expressions.paths(ProjectionExpression);
   expressions.end();
   if (keys && filter && namesIn(filter).some((name) => order.includes(name)))
-    throw validationException('FilterExpression cannot ask about keys: KeyConditionExpression does');
+    throw validationException('FilterExpression cannot refer to key attributes: use KeyConditionExpression');
 
   const { ExclusiveStartKey: start, ScanIndexForward = true } = asked;
   if (keys && start && !matchesCondition(keys.condition, start))
-    throw validationException('ExclusiveStartKey is not among the keys that are asked for');
+    throw validationException('ExclusiveStartKey is outside the queried key range');
   const range = { partition: keys?.partition, start, isBackward: !ScanIndexForward };
   const ordered = IndexName === undefined ? itemsOf(store, table, range) : itemsOfIndex(store, table, IndexName, range);
   const found: Item[] = [];
@@ -157,7 +157,7 @@ function parseKeyCondition(condition: Term, [hash, range]: readonly string[]) {
   const ranges = about(range, ['=', '<', '<=', '>', '>=', 'BETWEEN', 'begins_with']);
   const isWhole = parts.length === (ranges.length > 0 ? 2 : 1);
   if (!partition || others.length > 0 || !isWhole)
-    throw validationException('KeyConditionExpression asks for one partition, and for one range within it');
+    throw validationException('KeyConditionExpression must select one partition, and at most one range within it');
   return { partition, condition };
 }
 

@@ -30,7 +30,7 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
     `arn:aws:dynamodb:${caller.region}:${caller.account}:table/${definition.TableName}`;
   const find = (name: string): Table => {
     const found = store.tables(caller).find(({ definition }) => definition.TableName === name);
-    if (!found) throw new ServiceError('ResourceNotFoundException', `There is no table ${name}`);
+    if (!found) throw new ServiceError('ResourceNotFoundException', `Table ${name} does not exist`);
     return found;
   };
   const told = (name: string): OutputMap => {
@@ -53,7 +53,7 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
     CreateTable(definition) {
       const { TableName } = definition;
       if (store.tables(caller).some((table) => table.definition.TableName === TableName))
-        throw new ServiceError('ResourceInUseException', `There is a table ${TableName} already`);
+        throw new ServiceError('ResourceInUseException', `Table ${TableName} already exists`);
       return save({ definition, expiry: null, madeFor: null, since: clock.now() });
     },
     DescribeTable: ({ TableName }) => ({ Table: told(TableName) }),
@@ -97,7 +97,7 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
             : write({ Delete: { TableName, ...one.DeleteRequest } }),
         ),
       );
-      if (writes.length === 0 || writes.length > 25) throw validationException('One request writes 1 to 25 items');
+      if (writes.length === 0 || writes.length > 25) throw validationException('A request must write 1 to 25 items');
       for (const { run } of assertDistinctItems(writes)) run();
       return { UnprocessedItems: {} };
     },
@@ -129,8 +129,8 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
       const targets = wanted.flatMap(({ name, table, Keys }) =>
         Keys.map((key) => JSON.stringify([name, exactStorageKeyOf(table, key)])),
       );
-      if (targets.length === 0 || targets.length > 100) throw validationException('One request reads 1 to 100 items');
-      if (new Set(targets).size < targets.length) throw validationException('One request reads an item twice');
+      if (targets.length === 0 || targets.length > 100) throw validationException('A request must read 1 to 100 items');
+      if (new Set(targets).size < targets.length) throw validationException('A request cannot read an item twice');
       const Responses = wanted.map(({ name, table, Keys, how }): [string, readonly Item[]] => {
         const get = prepareGet(store, table, how);
         return [name, Keys.map(get).filter((item) => item !== undefined)];

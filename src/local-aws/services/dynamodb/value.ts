@@ -61,15 +61,14 @@ function readValue(given: unknown, depth: number): Value {
   if (depth > MAX_NESTING_DEPTH) throw validationException(`An item may have at most ${MAX_NESTING_DEPTH} levels`);
   const [[kind, inner] = [''], another] = Object.entries(given ?? {});
   const read = Object.hasOwn(VALUE_PARSERS, kind) && !another ? VALUE_PARSERS[kind as Kind](inner, depth) : undefined;
-  if (read === undefined)
-    throw validationException(`This is no value of an attribute: ${JSON.stringify(given)?.slice(0, 200)}`);
+  if (read === undefined) throw validationException(`Invalid attribute value: ${JSON.stringify(given)?.slice(0, 200)}`);
   return { [kind]: read };
 }
 
 /** Parses and validates the attributes in a request. */
 export function readItem(given: unknown, depth = 0): Item {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw validationException('Attributes are a map');
+    throw validationException('Attributes must be a map');
   return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, readValue(value, depth + 1)]));
 }
 

@@ -82,13 +82,13 @@ const CONDITION_FAILED_CODE = 'ConditionalCheckFailedException';
 /** The key must contain only the key attributes. */
 export function exactStorageKeyOf(table: Table, key: Item): StorageKey {
   if (Object.keys(key).length !== keysOf(table).length)
-    throw validationException('The key has other attributes than the keys of this table');
+    throw validationException("The key does not match the table's key schema");
   return storageKeyOf(table, key);
 }
 
 export function assertDistinctItems(writes: readonly Write[]): readonly Write[] {
   if (new Set(writes.map(({ target }) => target)).size < writes.length)
-    throw validationException('One request writes an item twice');
+    throw validationException('A request cannot write an item twice');
   return writes;
 }
 

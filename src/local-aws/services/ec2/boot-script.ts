@@ -25,7 +25,7 @@ export function bootScript(userData: string): Boot {
   const left = [...parts.filter(({ kind }) => kind === 'other').map(({ name }) => name), ...undone];
   const hooks = of('boothook').map((text) => text.replace(/^#cloud-boothook.*\n/, ''));
   const lines = [
-    ...left.map((name) => `echo ${shellQuote(`user data: ${name} does nothing here`)}`),
+    ...left.map((name) => `echo ${shellQuote(`user data: ${name} is ignored locally`)}`),
     ...hooks.flatMap((text, i) => runFile(`boothook-${i + 1}`, text)),
     ...early,
     ...of('script').flatMap((text, i) => runFile(`part-${i + 1}`, text)),

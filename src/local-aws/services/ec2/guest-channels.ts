@@ -68,7 +68,7 @@ export function createGuestChannels({ engine, clock, answer, onSignal, closed }:
         const heard = startGuestSession(await attached, all, hears);
         say = heard.say;
         await heard.end;
-        throw new Error(`${container} ended`);
+        throw new Error(`${container} exited`);
       }
       async function follow(): Promise<never> {
         for (;;) {

@@ -48,7 +48,7 @@ export function createImages({ engine, clock, say, closed }: ImagesOptions): Com
   const coming = new Map<string, Promise<void>>();
 
   async function build({ image, kind, directory, dockerfile }: (typeof BUILT_IN_IMAGES)[number]): Promise<void> {
-    say(`Docker builds the image for ${kind}s. This happens once and takes some minutes.`);
+    say(`Building the image for ${kind}s. This happens once and takes a few minutes.`);
     const body = tarOf({ Dockerfile: dockerfile });
     const call = {
       method: 'POST',
@@ -62,13 +62,13 @@ export function createImages({ engine, clock, say, closed }: ImagesOptions): Com
       .then(readProgress)
       .catch(() => {
         throw new ImageUnavailableError(
-          `Docker could not build the image for ${kind}s (to see why, type: docker build --tag ${image} ${directory})`,
+          `Docker could not build the image for ${kind}s (to see why, run: docker build --tag ${image} ${directory})`,
         );
       });
   }
 
   async function pull(image: string): Promise<void> {
-    say(`Docker pulls ${image}.`);
+    say(`Pulling ${image}.`);
     await pullImage(engine, image, closed).catch((error: Error) => {
       throw new ImageUnavailableError(
         `${image} is not on this Docker engine and could not be pulled: ${oneLine(error.message)}`,

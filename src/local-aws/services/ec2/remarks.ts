@@ -18,8 +18,10 @@ export function remarksOn({ userData, subnets, template }: LaunchDetails, find: 
   const there = find(textAt(template, 'LaunchTemplateId') || textAt(template, 'LaunchTemplateName'))?.version;
   const isOlder = there !== undefined && /^\d+$/.test(asked) && asked !== String(there);
   return [
-    ...(undone.length > 0 ? [`parts of the user data do nothing here: ${undone.join(', ')}`] : []),
-    ...(strange.length > 0 ? [`there is no ${strange.join(', ')} here, so it is in Docker's own network`] : []),
-    ...(isOlder ? [`its launch template has version ${there} here, and no longer ${asked}`] : []),
+    ...(undone.length > 0 ? [`these parts of the user data are ignored locally: ${undone.join(', ')}`] : []),
+    ...(strange.length > 0
+      ? [`${strange.join(', ')} does not exist locally, so the instance uses Docker's default network`]
+      : []),
+    ...(isOlder ? [`its launch template has version ${there} locally, instead of ${asked}`] : []),
   ].join('; ');
 }

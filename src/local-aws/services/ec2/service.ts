@@ -87,7 +87,8 @@ export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Servi
     DescribeInstanceAttribute(input, caller) {
       const [instance] = namedIn(caller, [textAt(input, 'InstanceId')]);
       const attribute = textAt(input, 'Attribute');
-      if (attribute !== 'userData') throw new ServiceError('InvalidParameterValue', `${attribute} is not told here`);
+      if (attribute !== 'userData')
+        throw new ServiceError('InvalidParameterValue', `The attribute ${attribute} is not emulated`);
       const value = Buffer.from(instance?.spec.userData ?? '').toString('base64');
       return { instanceId: instance?.id, userData: { value } };
     },
@@ -105,7 +106,7 @@ export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Servi
       if (single)
         throw new ServiceError(
           'OperationNotPermitted',
-          `${single.id} belongs to a stack: delete it there (to see what happens without it, type: ${ON_CONTROLLER_HOST.stop(single.id)})`,
+          `${single.id} belongs to a stack: delete it through the stack (to simulate its loss, run: ${ON_CONTROLLER_HOST.stop(single.id)})`,
         );
       for (const { id, group } of named) {
         const removed = await instances.remove(id, signal);

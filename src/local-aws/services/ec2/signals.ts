@@ -100,7 +100,7 @@ export function createSignals(clock: Clock, logOf: (instance: string) => Promise
         if (isOver) {
           const silent = from().find((id) => !found.some((each) => each.from === id));
           const log = silent ? `, none from ${silent} (${await logOf(silent)})` : '';
-          return fail(`${found.length} of ${count} signals came within ${Math.round(limitMs / 1_000)} s${log}`);
+          return fail(`received ${found.length} of ${count} signals within ${Math.round(limitMs / 1_000)} s${log}`);
         }
         await clock.sleep(POLL_INTERVAL_MS, signal);
       }
@@ -116,7 +116,7 @@ function readBody(body: string): Omit<Signal, 'to'> {
       .replace(/\s*\n\s*/g, ': ');
     return { id: String(UniqueId), isGood: Status === 'SUCCESS', reason, data: String(Data) };
   } catch {
-    return { id: '', isGood: false, reason: 'it sent a signal that is no JSON', data: '' };
+    return { id: '', isGood: false, reason: 'it sent a signal that is not valid JSON', data: '' };
   }
 }
 

@@ -46,7 +46,7 @@ export function readParts(text: string): readonly Part[] {
   if (/^(From |MIME-Version:|Content-Type:)/i.test(text)) return parseMimeMessage(text);
   // A Jinja template without any expressions is equivalent to its body.
   if (text.startsWith(JINJA) && !/\{[{%]/.test(text)) return readParts(text.slice(JINJA.length));
-  const [name = 'what begins with neither #! nor #cloud-config', kind = 'other'] =
+  const [name = 'content that starts with neither #! nor #cloud-config', kind = 'other'] =
     FORMAT_PREFIXES.find(([beginning]) => text.startsWith(beginning)) ?? [];
   return [{ kind, name, text }];
 }

@@ -37,13 +37,13 @@ export function createAttachVolume(engine: Engine, attachments: Pick<Attachments
   return async (name, instance, disk, find, signal) => {
     const [device, volume] = [textAt(disk, 'Device'), textAt(disk, 'VolumeId')];
     const letters = deviceSuffixOf(device);
-    if (letters === null) return fail(`no disk can have the name '${device}' here: take one like /dev/sdf`);
+    if (letters === null) return fail(`invalid device name '${device}': use one such as /dev/sdf`);
     const gib = Number(textAt(find(volume)?.definition.properties, 'Size'));
     const attached = { instance, volume, letters, gib };
     const refused = await tryEngineCall(instance, signal, async () =>
       (await isThere(volume, signal))
         ? attachments.attach(name, attached, signal)
-        : `there is no volume '${volume}' here`,
+        : `volume '${volume}' does not exist`,
     );
     if (!refused.ok) return withProblemMessage(refused);
     return refused.value === null ? ok({}) : fail(refused.value);
@@ -64,7 +64,7 @@ export function volumeHandlers(
         const made = withProblemMessage(await tryEngineCall(Name, signal, () => engine.call(call, signal)));
         if (!made.ok) return made;
         const isCopy = textAt(properties, 'SnapshotId') !== '';
-        return ok(isCopy ? { remark: 'there are no snapshots here, so it is empty' } : {});
+        return ok(isCopy ? { remark: 'snapshots are not emulated, so the volume is empty' } : {});
       },
       // The size is applied when the volume is attached.
       update: noUpdate,

@@ -46,7 +46,7 @@ export function balancerHandlers(
     context: BalancerContext,
     signal: AbortSignal,
   ): Promise<Result<readonly string[], string>> {
-    const lacks = isUdp(protocol) ? [`UDP is not carried here (port ${port})`] : [];
+    const lacks = isUdp(protocol) ? [`UDP is not forwarded locally (port ${port})`] : [];
     if (protocol === 'UDP' || textAt(balancer.definition.properties, 'Scheme') === 'internal') return ok(lacks);
     const opened = await forwarders.publish(publisher, port, containerOf(balancer, context), signal);
     if (opened === null)
@@ -77,11 +77,11 @@ export function balancerHandlers(
     const arn = textAt(properties, 'LoadBalancerArn');
     const known = contextOf(context);
     const balancer = find(known, arn);
-    if (!balancer) return fail(`there is no load balancer ${arn} here`);
+    if (!balancer) return fail(`load balancer ${arn} does not exist`);
     const listener = { port: Number(textAt(properties, 'Port')), protocol: textAt(properties, 'Protocol') };
     const opened = await open(nameOf(resource), listener, balancer, known, signal);
     if (!opened.ok) return opened;
-    const undone = unsupportedActions(listAt(properties, 'DefaultActions')).map((type) => `${type} is not done here`);
+    const undone = unsupportedActions(listAt(properties, 'DefaultActions')).map((type) => `${type} is not emulated`);
     return ok({ remark: [...opened.value, ...undone].join('; ') });
   };
 
@@ -91,8 +91,8 @@ export function balancerHandlers(
     const rewrites = listAt(properties, 'Transforms').map((each) => textAt(each, 'Type'));
     const undone = [...unsupportedActions(listAt(properties, 'Actions')), ...rewrites];
     const remarks = [
-      ...(asked.length > 0 ? [`it fits no request, since ${asked.join(' and ')} is not looked at here`] : []),
-      ...undone.map((each) => `${each} is not done here`),
+      ...(asked.length > 0 ? [`it matches no request, because ${asked.join(' and ')} is not evaluated locally`] : []),
+      ...undone.map((each) => `${each} is not emulated`),
     ];
     return ok({ remark: remarks.join('; ') });
   };

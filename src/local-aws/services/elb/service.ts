@@ -110,7 +110,7 @@ function selectRequested(input: JsonMap, all: readonly StackResource[], what: st
     const found = all.find(({ returnValues }) =>
       [returnValues.ref, textAt(returnValues.attributes, `${what}Name`)].includes(name),
     );
-    if (!found) throw new ServiceError(`${what}NotFound`, `There is no ${name} here.`);
+    if (!found) throw new ServiceError(`${what}NotFound`, `${name} does not exist.`);
     return found;
   };
   return names.length > 0 ? names.map(find) : all;

@@ -78,7 +78,7 @@ export function createFunctions(options: FunctionsOptions): Functions {
   const running = new Map<string, Promise<unknown>>();
 
   const run: Functions['run'] = async (container, what, event, owner, signal) => {
-    let end: InvocationResult = { answer: '', end: 'was broken off', output: '' };
+    let end: InvocationResult = { answer: '', end: 'was aborted', output: '' };
     const app = new Hono()
       .put(RESPONSE_PATH, async ({ req }) => {
         end = { ...end, answer: await req.text() };

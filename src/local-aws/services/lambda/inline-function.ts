@@ -29,7 +29,7 @@ export function reasonCannotRun({ name, properties }: Pick<ResourceDefinition, '
   if (at(properties, 'Code', 'ZipFile') === undefined) return `the code of its function ${name} is not in the template`;
   const runtime = textAt(properties, 'Runtime');
   if (languageOf(runtime) !== null) return null;
-  return `its function ${name} is for ${runtime || 'no Runtime'}, and only Python and Node run here`;
+  return `its function ${name} uses ${runtime || 'no Runtime'}, but only Python and Node.js are supported locally`;
 }
 
 /** @param find looks up the function's subnet */

@@ -56,5 +56,5 @@ export async function resumeProcesses(client: AutoScalingClient, group: Group, s
 export const isPaused = ({ suspended, givenUp, instances, desired }: Group): boolean =>
   instances.length < desired && suspended.includes('Launch') && !givenUp.includes('Launch');
 
-export const PAUSED = 'the Launch process of its Auto Scaling group was suspended by hand';
+export const PAUSED = 'the Launch process of its Auto Scaling group was suspended manually';
 export const resumeLaunchesCommand = ({ name }: Group): string => AWS_CLI.resumeLaunches(name);

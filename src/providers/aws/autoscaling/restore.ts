@@ -16,7 +16,7 @@ const NAMES: Readonly<Record<keyof GroupSettings, string>> = {
   healthCheckType: 'HealthCheckType',
   protectsNew: 'NewInstancesProtectedFromScaleIn',
   subnets: 'VPCZoneIdentifier',
-  launches: 'the version of its launch template',
+  launches: 'the launch template version',
 };
 
 /** The group's expected settings, from skep's template and the stack's parameters and outputs. */
@@ -37,7 +37,7 @@ export const settingDifferences = ({ name, settings }: Group, stack: Stack): rea
   const wanted = expectedSettingsOf(stack);
   return (Object.keys(NAMES) as (keyof GroupSettings)[])
     .filter((key) => `${settings[key]}` !== `${wanted[key]}`)
-    .map((key) => `${name}: ${NAMES[key]} is ${settings[key]}, its stack says ${wanted[key]}`);
+    .map((key) => `${name}: ${NAMES[key]} is ${settings[key]}, but its stack specifies ${wanted[key]}`);
 };
 
 /**

@@ -72,7 +72,7 @@ export function destructiveEffectsOf(
     const name = `${change.LogicalResourceId} (${change.ResourceType})`;
     const loss = lossOf(change);
     if (desired.own && isLaunchChange(change))
-      return [`change what machines are made from, ${name}: an UpdatePolicy replaces them without draining them`];
+      return [`change the launch settings in ${name}: an UpdatePolicy replaces the machines without draining them`];
     if (isReplaced(change, desired)) {
       const how = change.Replacement === 'True' ? 'replace' : 'possibly replace';
       return [`${how} ${name}${causeOf(change)}: this loses ${describeLoss(change, loss)}`];

@@ -64,7 +64,7 @@ function planSurplus({ stack, groups }: ClusterStack, mayGo: boolean): StackPlan
 /** A stack retains its template, and version 1 does not support additional node policies. */
 const policiesFault = ({ parameters }: DesiredStack, stack: Stack | undefined): string | null =>
   parameters.NodePolicies && stack && !isCreateFailed(stack.status) && !('NodePolicies' in stack.parameters)
-    ? 'its template is of version 1 and gives no nodePolicies: docs/reference/aws-reference.md says how you attach them yourself'
+    ? 'its template is version 1, which does not attach nodePolicies: see docs/reference/aws-reference.md to attach them manually'
     : null;
 
 /** Base stack parameters that provide a resource to the machines, and remove it when `false`. */

@@ -59,5 +59,5 @@ function unmanagedReason(tags: Stack['tags'], owner: string): string {
   if (whose !== owner) return `it belongs to owner ${whose}`;
   return TAG.template in tags
     ? 'it was created from a custom template that the cluster spec no longer references'
-    : "it is made from skep's own template";
+    : "it was created from skep's built-in template";
 }

@@ -47,7 +47,7 @@ export function groupDifferences(its: PoolGroup, around: StackContext, isAtRest:
   if (bound === null)
     return [
       ...(lostTargets.length > 0
-        ? [`${name}: Auto Scaling launches nothing for it while it is attached to a balancer that is gone`]
+        ? [`${name}: Auto Scaling launches no instances while the group is attached to a deleted load balancer`]
         : []),
       ...processDifferences(group),
       ...(desired === size

@@ -24,7 +24,7 @@ export async function previewStacks(
     const stored = desired && !desired.fault ? await options.templates.put(desired, stack, signal) : ok(undefined);
     if (!stored.ok) return stored;
     if (stack === null || answer !== 'change') {
-      lines.push(`${name}: ${stack === null ? 'would be made' : `is ${stack.status}`}`);
+      lines.push(`${name}: ${stack === null ? 'would be created' : `is ${stack.status}`}`);
     } else if (desired === null) {
       lines.push(`${name}: would be deleted`);
     } else if (desired.fault) {
@@ -78,7 +78,7 @@ export async function previewChange(
         change ? [`${desired.name}: ${change.Action} ${change.LogicalResourceId} (${change.ResourceType})`] : [],
       );
       const taken = destructiveEffectsOf(seen.value, desired).map(
-        (each) => `${desired.name}: waits for skep confirm: it would ${each}`,
+        (each) => `${desired.name}: requires skep confirm, because it would ${each}`,
       );
       return ok([...changes, ...taken]);
     }

@@ -146,7 +146,7 @@ function launchBlockerOf(plan: StackPlan, { group, bound }: PoolGroup): Stuck | 
   const isAtRest = answer === 'change' && desired !== null && changes.length === 0;
   if (bound === null && stack && isAtRest && hasLaunchTemplateDrift(group, stack)) {
     const release = AWS_CLI.setLaunchTemplate(group.name, `${stack.outputs.LaunchTemplateVersion}`);
-    return stuckOf(plan, 'its group makes machines that are not as declared', release);
+    return stuckOf(plan, 'its Auto Scaling group launches machines that differ from the spec', release);
   }
   return isPaused(group) ? stuckOf(plan, PAUSED, resumeLaunchesCommand(group)) : null;
 }

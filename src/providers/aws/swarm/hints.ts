@@ -22,7 +22,7 @@ export async function watchViews(
   const known = new Map<ClusterName, string>();
   for (; !signal.aborted; await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {})) {
     const names = await clusters(signal);
-    const rows = await callAws('the views', signal, () => table.read(names.map(viewKey), signal));
+    const rows = await callAws('the swarm snapshots', signal, () => table.read(names.map(viewKey), signal));
     if (!rows.ok) continue;
     for (const [i, name] of names.entries()) {
       const row = rows.value[i];

@@ -52,6 +52,6 @@ export function createInit(swarm: TableSwarmOptions): Swarm['init'] {
       signal,
     );
     if (founded?.ok) return ok(undefined);
-    return founded ?? fail({ kind: 'unreachable', what: machine, detail: 'its agent did not found the swarm' });
+    return founded ?? fail({ kind: 'unreachable', what: machine, detail: 'its agent did not initialize the swarm' });
   };
 }

@@ -47,6 +47,6 @@ export async function readBootFailures(
 
 /** Formats the failed step and the last line of output. */
 export function describeBootFailure({ step, lines }: BootFailure): string {
-  const last = lines.findLast((line) => line.trim() !== '') ?? 'it said nothing';
+  const last = lines.findLast((line) => line.trim() !== '') ?? 'no output';
   return `its boot failed at "${step}": ${last.trim()}`;
 }

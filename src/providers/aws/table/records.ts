@@ -12,7 +12,7 @@ import type { Table } from './table.ts';
 /** One owner's records. A serialized record includes its format version, and all providers parse it the same way. */
 export function createTableRecords(table: Table, owner: string): Records {
   const reader = createRecordReader();
-  const what = (cluster: ClusterName): string => `the record of ${cluster}`;
+  const what = (cluster: ClusterName): string => `the cluster record of ${cluster}`;
 
   return {
     async list(signal) {

@@ -31,7 +31,7 @@ export interface ViewHead {
 }
 
 export const HEAD: ItemFormat<ViewHead> = {
-  what: 'the view of the swarm',
+  what: 'the swarm snapshot',
   format: 1,
   schema: z.object({
     look: z.int(),

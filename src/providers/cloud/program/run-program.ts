@@ -59,7 +59,7 @@ async function run(
   const over = new AbortController();
   const ended = new Promise<string | null>((resolve) => {
     child.once('error', (error: Error) => resolve(spawnErrorMessage(error)));
-    child.once('close', (code, by) => resolve(code === 0 ? null : `it ended with ${code ?? by}`));
+    child.once('close', (code, by) => resolve(code === 0 ? null : `it exited with ${code ?? by}`));
   }).finally(() => over.abort(SLEEP_CANCELLED));
   const closeOutput = (): void => [child.stdout, child.stderr].forEach((stream) => void stream.destroy());
   child.once('exit', (code) => {

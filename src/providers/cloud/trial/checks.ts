@@ -153,7 +153,7 @@ export const CHECKS_WITH_MACHINE: readonly Check[] = [
       const isIt = ({ name }: ListedMachine): boolean => name === request.machine.name;
       for (const machine of (await bench.listed((all) => all.some(isIt), signal)).filter(isIt))
         await bench.delete(machine, signal);
-      if (isKilled) throw new CheckFailed('the plugin process was still there 30 s after SIGTERM');
+      if (isKilled) throw new CheckFailed('the plugin process was still running 30 s after SIGTERM');
     },
   },
   {

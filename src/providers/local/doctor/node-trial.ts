@@ -127,7 +127,7 @@ async function waitForEngine(
     const log = await logOf(host, name, signal);
     if (log.includes('API listen on')) return null;
     if (!State.Running)
-      return `its engine ended with code ${State.ExitCode}: ${log.trim().split('\n').at(-1)?.slice(-200) ?? ''}`;
+      return `its engine exited with code ${State.ExitCode}: ${log.trim().split('\n').at(-1)?.slice(-200) ?? ''}`;
     await clock.sleep(200, signal);
   }
   return `its engine did not respond within ${NODE_START_TIMEOUT_MS / 1_000} s`;

@@ -32,13 +32,13 @@ echo "$name $is $why"
 export const REBOOT_BLOCKERS = `
 command -v systemctl >/dev/null || no "it has no systemctl, which skep needs to restart it"
 case $(systemctl is-enabled docker.service 2>/dev/null) in enabled|enabled-runtime) ;; *)
-  [ "$(systemctl is-enabled docker.socket 2>/dev/null)" = enabled ] || no "its Docker does not start at boot: systemctl enable docker there" ;;
+  [ "$(systemctl is-enabled docker.socket 2>/dev/null)" = enabled ] || no "its Docker does not start at boot; run on the host: systemctl enable docker" ;;
 esac
-[ -z "$(dpkg --audit 2>/dev/null)" ] || no "packages are half installed: dpkg --configure -a there"
+[ -z "$(dpkg --audit 2>/dev/null)" ] || no "packages are half-installed; run on the host: dpkg --configure -a"
 busy=$(cat /proc/[0-9]*/comm 2>/dev/null | grep -Em 1 '^(dpkg|dnf5?|yum|rpm|update-initramf|mkinitramfs|dracut)$')
-[ -z "$busy" ] || no "$busy is at work there: skep waits for its end"
+[ -z "$busy" ] || no "$busy is running on the host: skep waits until it finishes"
 newest=$(ls /boot/vmlinuz-[0-9]* 2>/dev/null | sed 's/.*vmlinuz-//' | sort -V | tail -n 1)
-[ -z "$newest" ] || [ ! -d /etc/initramfs-tools ] || [ -e "/boot/initrd.img-$newest" ] || no "its newest kernel has no initrd: update-initramfs -c -k $newest there"
+[ -z "$newest" ] || [ ! -d /etc/initramfs-tools ] || [ -e "/boot/initrd.img-$newest" ] || no "its newest kernel has no initrd; run on the host: update-initramfs -c -k $newest"
 `;
 
 /**
@@ -69,7 +69,7 @@ elif [ "$is" = over ]; then echo over
 elif [ "$(cat ${MARK} 2>/dev/null)" = $want ]; then restart
 else
   no() { tell back "$1"; echo "failed $1"; exit 0; }
-  systemctl start docker.service || no "its engine does not start (journalctl -u docker.service there says why)"
+  systemctl start docker.service || no "its engine failed to start (for details, run on the host: journalctl -u docker.service)"
   ${CANARY}
   # The first start may be cut off: then the next call has the list again.
   cat ${CONTAINER_LIST} >>${PENDING_CONTAINERS_FILE} 2>/dev/null

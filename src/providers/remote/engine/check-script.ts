@@ -14,7 +14,7 @@ export const UNVERIFIED_ENGINE_VOLUME = 'skep-unproven';
 /** Sets `package` and `version`. `version` is empty if only Docker's own repository may have it. */
 export const FIND_PACKAGE = String.raw`
 command -v apt-get >/dev/null ||
-  no "it has no apt, and skep installs and upgrades Docker on Debian and Ubuntu only: do it there by hand, or leave spec.engine.version out"
+  no "it has no apt, and skep installs and upgrades Docker on Debian and Ubuntu only: install it manually, or omit spec.engine.version"
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 LC_ALL=C DOCKER_HOST=unix:///var/run/docker.sock
 # Runs a command, and keeps what it says.
 try() { words=$("$@" 2>&1); ended=$?; [ -z "$words" ] || echo "$words"; return $ended; }
@@ -31,7 +31,7 @@ apt() {
 said() { echo "$words" | awk '/^dpkg: error/ { getline; s = $0 } /^(E: |W: Failed to fetch)/ && !/Sub-process|Unable to (acquire|lock)/ { s = $0 } END { sub(/^([EW]:)? */, "", s); print s }'; }
 room() {
   free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
-  [ "$free" -ge "$2" ] || no "only $free MB are free in $1, and new packages of Docker take up to $2: apt-get clean, or docker system prune there"
+  [ "$free" -ge "$2" ] || no "only $free MB are free in $1, and the new Docker packages need up to $2 MB; run on the host: apt-get clean, or docker system prune"
 }
 room /var/lib 2048
 room /usr 1024
@@ -46,15 +46,15 @@ installed() { dpkg -s "$1" 2>/dev/null | grep -q '^Status: .* ok installed$' && 
 package= daemon=$(command -v dockerd)
 if has docker-ce; then package=docker-ce; elif has docker.io; then package=docker.io; fi
 [ -z "$daemon" ] || dpkg -S "$(readlink -f "$daemon")" >/dev/null 2>&1 ||
-  no "its $daemon is of no package of apt, so skep cannot upgrade it: drain the host, take that Docker away, and skep installs another"
+  no "its $daemon was not installed by apt, so skep cannot upgrade it: drain the host and uninstall that Docker, and skep installs the packaged one"
 if [ -z "$package" ]; then
-  [ ! -e /snap/docker ] || no "its Docker is a snap, which restarts the engine whenever it likes: snap remove --purge docker there, which ends its containers and removes its volumes"
-  ! has podman-docker || no "its docker is Podman's: apt-get remove podman-docker there"
+  [ ! -e /snap/docker ] || no "its Docker is a snap, which can restart the engine at any time; to remove it with its containers and volumes, run on the host: snap remove --purge docker"
+  ! has podman-docker || no "its docker command is provided by Podman; run on the host: apt-get remove podman-docker"
   for each in /run/user/*/docker.sock; do
-    [ ! -S "$each" ] || no "a user has a rootless Docker there ($each), which no swarm can use: dockerd-rootless-setuptool.sh uninstall as that user"
+    [ ! -S "$each" ] || no "a user runs rootless Docker ($each), which Swarm does not support; run as that user: dockerd-rootless-setuptool.sh uninstall"
   done
   other=$(cat /proc/[0-9]*/comm 2>/dev/null | grep -Em 1 '^(containerd-shim|conmon|crio|kubelet|lxc-start)')
-  [ -z "$other" ] || no "containers run there already ($other is one of their processes), and skep takes only unused hosts: stop them"
+  [ -z "$other" ] || no "containers are already running on the host ($other is one of their processes), and skep adds only unused hosts: stop them"
 fi
 candidates=$package
 [ -n "$package" ] || candidates="docker-ce docker.io"
@@ -70,10 +70,10 @@ unread=
 renew() {
   apt update >/dev/null
   unread=$(said) version=
-  [ -z "$unread" ] || unread="; and it could not read all its sources: $unread"
+  [ -z "$unread" ] || unread="; some apt sources could not be read: $unread"
   seek
 }
-lacks() { no "apt has no $package $want there; on offer: $(offers "$package" | head -n 3 | paste -sd ' ')$unread"; }
+lacks() { no "apt has no $package $want; available: $(offers "$package" | head -n 3 | paste -sd ' ')$unread"; }
 seek
 [ -n "$version" ] || renew
 [ -n "$version" ] || [ -z "$package" ] || lacks
@@ -87,7 +87,7 @@ plan() {
     *) [ -z "$(offers docker-cli)" ] || others=docker-cli wanted="$wanted docker-cli" ;;
   esac
   gone=$(apt install --allow-change-held-packages -s -o APT::Get::Remove=true $wanted 2>/dev/null | sed -n 's/^Remv \([^ ]*\).*/\1/p' | paste -sd ' ')
-  [ -z "$gone" ] || no "apt would remove $gone for Docker $want, and skep removes no packages: apt-get remove $gone there, if nothing needs that"
+  [ -z "$gone" ] || no "apt would remove $gone for Docker $want, and skep removes no packages: if nothing needs them, run on the host: apt-get remove $gone"
 }
 # Fetches these packages, once: they have 100 MB.
 fetched=/run/skep-fetched
@@ -118,7 +118,7 @@ if [ -r "/proc/$pid/cmdline" ] && [ "$pid" != 0 ] && [ -n "$version" ] && [ "$ma
     ([ -n "$work" ] && cd "$work" && apt-get -qq -o APT::Sandbox::User=root download "$package=$version" && dpkg-deb -x ./*.deb .) >/dev/null 2>&1
     new=$(find "$work" -name dockerd -type f)
     said=$([ -z "$new" ] || xargs -0 sh -c 'shift; "$0" --validate "$@" 2>&1; [ $? != 1 ] || echo refused' "$new" <"/proc/$pid/cmdline")
-    case $said in *refused) no "Docker $want would not start with its settings ($(echo "$said" | sed '$d' | grep -v "^See '" | tail -n 1)): take that out of /etc/docker/daemon.json" ;; esac
+    case $said in *refused) no "Docker $want would not start with its settings ($(echo "$said" | sed '$d' | grep -v "^See '" | tail -n 1)): remove that setting from /etc/docker/daemon.json" ;; esac
     [ -z "$new" ] || echo "$these" >$read_before
   fi
 fi
@@ -143,9 +143,9 @@ if [ -n "$version" ] && [ "$(installed "$package")" != "$version" ]; then
   ${ROOT}  # What an upgrade of skep left half done, the next one finishes.
   if systemctl is-active --quiet docker.service && [ ! -e "$root/volumes/${UNVERIFIED_ENGINE_VOLUME}" ]; then
     # No node is drained while its packages are still on their way, or while apt could not install them.
-    get || no "apt cannot install $wanted there: $(said)"
+    get || no "apt cannot install $wanted: $(said)"
     half=$(dpkg -l | awk '/^.[UFH]/ && $2 !~ /^(docker|containerd|runc)/ { print $2 }' | paste -sd ' ')
-    [ -z "$half" ] || no "packages are half installed there ($half), and apt would fail: dpkg --configure -a"
+    [ -z "$half" ] || no "packages are half-installed ($half), so apt would fail; run on the host: dpkg --configure -a"
   fi
 fi
 ${VALIDATE_SETTINGS}

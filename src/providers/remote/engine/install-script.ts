@@ -11,22 +11,22 @@ import { ROOT } from './switch-scripts.ts';
 const REPOSITORY = `
 if [ -z "$version" ]; then
   . /etc/os-release
-  case $ID in debian|ubuntu) ;; *) no "its sources have no Docker $want, and skep adds those of Docker only on Debian and Ubuntu, not on $ID: see docs.docker.com/engine/install" ;; esac
+  case $ID in debian|ubuntu) ;; *) no "its apt sources have no Docker $want, and skep adds Docker's repository only on Debian and Ubuntu, not on $ID: see docs.docker.com/engine/install" ;; esac
   docker=https://download.docker.com/linux/$ID key=/etc/apt/keyrings/docker.asc list=/etc/apt/sources.list.d/docker.list
   # With a second source for the same address and another key, apt reads no source at all. One that is switched off does not count.
   if ! apt-cache policy | grep -qF "$docker"; then
     mkdir -p /etc/apt/keyrings
     [ -e /etc/ssl/certs/ca-certificates.crt ] || apt install ca-certificates
-    try /usr/lib/apt/apt-helper download-file "$docker/gpg" $key || no "it cannot fetch $docker/gpg: $(said)"
+    try /usr/lib/apt/apt-helper download-file "$docker/gpg" $key || no "cannot download $docker/gpg: $(said)"
     chmod a+r $key
     echo "deb [arch=$(dpkg --print-architecture) signed-by=$key] $docker $VERSION_CODENAME stable" >$list
     # A source that fails would stay in the way of every later apt-get update there.
-    apt update || { rm -f $list; no "it cannot read $docker: $(said)"; }
+    apt update || { rm -f $list; no "cannot read the repository $docker: $(said)"; }
   fi
   package=docker-ce
   version=$(offers docker-ce | wanted)
   [ -n "$version" ] ||
-    no "there is no Docker $want for $ID $VERSION_CODENAME; on offer: $(offers docker-ce | head -n 3 | paste -sd ' ')"
+    no "Docker $want is not available for $ID $VERSION_CODENAME; available: $(offers docker-ce | head -n 3 | paste -sd ' ')"
 fi
 `;
 
@@ -63,7 +63,7 @@ trouble=$(canary 2>&1)
 ended=$?
 docker image rm -f skep-canary >/dev/null 2>&1
 [ $ended = 0 ] ||
-  no "its engine answers and starts no container: $(echo "$trouble" | grep -Ev "^$|^See |^Run '" | tail -n 1 | sed 's/^docker: //')"
+  no "its engine is running, but cannot start a container: $(echo "$trouble" | grep -Ev "^$|^See |^Run '" | tail -n 1 | sed 's/^docker: //')"
 docker volume rm ${UNVERIFIED_ENGINE_VOLUME} >/dev/null 2>&1
 `;
 
@@ -120,11 +120,11 @@ if [ "$before" != "$version" ] || [ -n "$(dpkg --audit $package $others)" ]; the
   # An interrupted installation may have left half-installed packages. If this fails, the packages below may repair them.
   [ -z "$before" ] || [ -z "$(dpkg --audit $package $others)" ] || sh $at/stop
   [ -z "$(dpkg --audit; ls /var/lib/dpkg/updates)" ] || try dpkg --configure -a
-  get || later "apt could not fetch $wanted: $(said) (apt-get update there shows more)"
+  get || later "apt could not fetch $wanted: $(said) (for details, run on the host: apt-get update)"
   rm -f $fetched
   install() { apt install --allow-change-held-packages -o "DPkg::Pre-Invoke::=sh $at/stop" $wanted; }
   install || { [ -n "$(dpkg --audit)" ] && { try dpkg --configure -a; install; }; } ||
-    later "apt could not install $wanted: $(said) (apt-get -f install there shows more)"
+    later "apt could not install $wanted: $(said) (for details, run on the host: apt-get -f install)"
   rm -f $at/failures
   # An old containerd that still runs cannot talk to newer shims: its engine answers, and starts no container. Running containers go on.
   case " $others " in *" containerd.io "*) systemctl restart containerd.service ;; *) systemctl try-restart containerd.service ;; esac
@@ -142,7 +142,7 @@ systemctl start docker.service || { sleep 10; systemctl is-active --quiet docker
   systemctl stop docker.socket; rm -f /var/run/docker.sock # so that no client waits for an answer there
   why=$(journalctl _SYSTEMD_UNIT=docker.service --since "@$since" -o cat | grep -Ev '^$|level=(info|debug|warning)' | tail -n 1)
   [ -n "$why" ] || why=$(tail -n 1 $at/log)
-  no "its engine does not start: $(echo "$why" | sed -E 's/^time=.* msg="(.*)"$/\\1/') (journalctl -u docker.service there says more)"
+  no "its engine failed to start: $(echo "$why" | sed -E 's/^time=.* msg="(.*)"$/\\1/') (for details, run on the host: journalctl -u docker.service)"
 }
 mark
 ${CANARY}rm -f ${INSTALL_MARKER}
@@ -155,8 +155,8 @@ ${START_STANDALONE}
  */
 const NEW_HOST_CHECKS = `
 if [ ! -e ${INSTALL_MARKER} ] && [ -n "$(installed "$package")" ] && ! systemctl is-active --quiet docker.service; then
-  case $(systemctl is-enabled docker.service 2>/dev/null) in disabled|masked) no "its Docker is switched off: systemctl enable --now docker there" ;; esac
-  ${ROOT}  [ -z "$(ls "$root/containers" 2>/dev/null)" ] || no "its Docker does not run, and has containers: systemctl start docker there, and see whose they are"
+  case $(systemctl is-enabled docker.service 2>/dev/null) in disabled|masked) no "its Docker service is disabled; run on the host: systemctl enable --now docker" ;; esac
+  ${ROOT}  [ -z "$(ls "$root/containers" 2>/dev/null)" ] || no "its Docker is stopped, but has containers; to check whether they are needed, run on the host: systemctl start docker"
 fi
 touch ${INSTALL_MARKER}
 `;
@@ -183,5 +183,5 @@ SKEP
   sleep 0.2
 fi
 while runs; do sleep 0.3; done
-cat $at/end 2>/dev/null || echo "that ended without a message: see $at/log there"
+cat $at/end 2>/dev/null || echo "the installation exited without a message: see $at/log on the host"
 `;

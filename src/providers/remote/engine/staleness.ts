@@ -10,7 +10,7 @@ import { sshTargetOf } from '../ssh/ssh-args.ts';
 import { isEngineUnverified } from './install-engine.ts';
 import type { UpgradeBlockers } from './upgrade-blockers.ts';
 
-const UNPROVEN_ENGINE = 'its new engine has not started a container yet';
+const UNPROVEN_ENGINE = 'its upgraded engine has not started a container yet';
 
 /** How a host's engine differs from the declared one. Null if it matches or skep cannot tell. */
 export type Staleness = (

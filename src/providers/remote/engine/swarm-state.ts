@@ -22,19 +22,19 @@ const COPY_TIMEOUT_MS = 10 * 60_000;
 const KEY = '$root/swarm/certificates/swarm-node.key';
 
 /** A running engine writes to the swarm state, which would invalidate what skep read. */
-const REQUIRE_STOPPED = `! runs || no "its engine runs: it must be stopped"`;
+const REQUIRE_STOPPED = `! runs || no "its engine is running, and must be stopped first"`;
 
 const READ = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
-[ -e "$root/swarm" ] || no "$root/swarm is not there"
+[ -e "$root/swarm" ] || no "$root/swarm does not exist"
 tar -cf - -C "$root" swarm || no "its swarm state could not be read"
 ${REQUIRE_STOPPED}
 `;
 
 /** Extracts the upload into a staging directory, so that a dropped connection leaves no partial swarm state. */
 const RECEIVE = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
-[ ! -e "$root/swarm/docker-state.json" ] || no "it has swarm state already"
+[ ! -e "$root/swarm/docker-state.json" ] || no "it already has swarm state"
 rm -rf "$root/skep-restore"; umask 077; mkdir -p "$root/skep-restore"
-tar -xpf - -C "$root/skep-restore" || no "its disk did not take the swarm state"
+tar -xpf - -C "$root/skep-restore" || no "the swarm state could not be written to its disk"
 `;
 
 /**
@@ -42,10 +42,10 @@ tar -xpf - -C "$root/skep-restore" || no "its disk did not take the swarm state"
  * instead of deleted.
  */
 const INSTALL_STATE = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
-[ ! -e "$root/swarm/docker-state.json" ] || no "it has swarm state already"
-[ -e "$root/skep-restore/swarm/docker-state.json" ] || no "what was sent holds no swarm state"
+[ ! -e "$root/swarm/docker-state.json" ] || no "it already has swarm state"
+[ -e "$root/skep-restore/swarm/docker-state.json" ] || no "the archive contains no swarm state"
 rmdir "$root/swarm" 2>/dev/null
-[ ! -e "$root/swarm" ] || mv "$root/swarm" "$root/swarm.until-$(date +%s)" || no "its former swarm state could not be set aside"
+[ ! -e "$root/swarm" ] || mv "$root/swarm" "$root/swarm.until-$(date +%s)" || no "its previous swarm state could not be moved aside"
 mv "$root/skep-restore/swarm" "$root/swarm" && rmdir "$root/skep-restore" && sync
 `;
 
@@ -139,7 +139,7 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
       );
       if (!found.ok) return found;
       const plain = unlockKeyFile(found.value, unlockKey);
-      if (plain === null) return refused('the unlock key does not fit');
+      if (plain === null) return refused('the unlock key is incorrect');
       if (plain === found.value) return ok(false);
       // The old key is retained as a backup.
       const receive = `${SCRIPT_PREAMBLE}umask 077; cat >"${KEY}.skep"\n`;

@@ -56,7 +56,7 @@ export interface Stop {
 
 /** An attempt that was interrupted may have done this already. */
 const SET_ASIDE = `state=$root/swarm/docker-state.json
-[ ! -e "$state" ] || mv -f "$state" "$state.aside" || no "its swarm state could not be set aside"`;
+[ ! -e "$state" ] || mv -f "$state" "$state.aside" || no "its swarm state could not be moved aside"`;
 
 export function stopScript({ isForGood, why, setsAside }: Stop): string {
   const mark = isForGood ? FOR_GOOD : UNTIL_BOOT;
@@ -69,20 +69,20 @@ export function stopScript({ isForGood, why, setsAside }: Stop): string {
   const back = [...startCommands([UNTIL_BOOT]), START_STANDALONE].join('; ');
   return `${SCRIPT_PREAMBLE}
 systemctl stop skep-on.timer 2>/dev/null
-${isForGood ? '' : `systemd-run --quiet --collect --on-active=${AUTO_START_MINUTES}m --unit=skep-on sh -c "${back}" || no "systemd there takes no timer"`}
+${isForGood ? '' : `systemd-run --quiet --collect --on-active=${AUTO_START_MINUTES}m --unit=skep-on sh -c "${back}" || no "systemd-run could not create the timer that restarts Docker"`}
 mkdir -p ${dirOf(mark)} ${dirOf(socketOf(mark))}
 printf "${text}\\n" | tee ${mark} >${socketOf(mark)} || no "skep cannot write ${mark}"
 systemctl daemon-reload
 ${setsAside ? SET_ASIDE : ''}
 ${RECORD_STANDALONE}
 systemctl stop docker.socket docker.service
-! runs || no "its engine does not stop"
+! runs || no "its engine did not stop"
 `;
 }
 
 export const startScript = `${SCRIPT_PREAMBLE}${WRITE_STARTER}
 ${startCommands(ENGINE_OFF_DROP_INS).join('\n')} ||
-  no "its engine does not start: $(journalctl -u docker.service -n 50 -o cat | grep -E "failed|level=(error|fatal)" | tail -n 1)"
+  no "its engine failed to start: $(journalctl -u docker.service -n 50 -o cat | grep -E "failed|level=(error|fatal)" | tail -n 1)"
 ${START_STANDALONE}
 systemctl stop skep-on.timer 2>/dev/null || true
 `;

@@ -87,7 +87,7 @@ export function createBastions(
           troubles.push(`${jump}: ${error instanceof Error ? error.message : error}`);
         }
       }
-      throw new NotReached(`no way through the bastion ${troubles.join('; nor ')}`, {
+      throw new NotReached(`cannot connect through the bastion ${troubles.join('; nor ')}`, {
         kind: 'no-way',
         through: bastions.join(', '),
       });

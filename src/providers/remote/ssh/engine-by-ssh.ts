@@ -38,11 +38,11 @@ export async function engineBySsh(
 ): Promise<Duplex> {
   const child = started(run('ssh', [...args], { stdio: ['pipe', 'pipe', 'pipe'] }));
   const { stdin, stdout, stderr } = child;
-  if (!stdin || !stdout || !stderr) throw new Error('ssh without pipes');
+  if (!stdin || !stdout || !stderr) throw new Error('ssh was started without pipes');
   const said = tailOf(stderr, MAX_DETAIL);
   const failed = new Promise<never>((_, reject) => {
     child.once('error', reject);
-    child.once('close', (code) => reject(new Error(lastLine(said()) || `ssh ended with ${code}`)));
+    child.once('close', (code) => reject(new Error(lastLine(said()) || `ssh exited with code ${code}`)));
   });
   failed.catch(() => {}); // the race below reports it; later the stream just ends
   stdin.on('error', () => {}); // reported when ssh exits

@@ -31,9 +31,9 @@ export interface Tunnel extends Login {
 }
 
 const NO_ENGINE_MESSAGES = {
-  bare: () => 'there is no Docker',
+  bare: () => 'Docker is not installed',
   none: () =>
-    `its Docker does not run: ${ON_SERVER.startEngine()} on the host starts it, and ${ON_SERVER.showEngineLog()} shows why it stopped`,
+    `its Docker is not running: ${ON_SERVER.startEngine()} on the host starts it, and ${ON_SERVER.showEngineLog()} shows why it stopped`,
   no: (user: string) =>
     `${user} has no permission to use the Docker socket on the host: ${ON_SERVER.allowDocker(user)}`,
 } as const;
@@ -69,14 +69,14 @@ export async function openTunnel(
   const args = [...options.flatMap((option) => ['-o', option]), ...greetingArgs(way, how)];
   const child = started(run('ssh', args, { stdio: ['pipe', 'pipe', 'pipe'] }));
   const { stdin, stdout, stderr } = child;
-  if (!stdin || !stdout || !stderr) throw new Error('ssh without pipes');
+  if (!stdin || !stdout || !stderr) throw new Error('ssh was started without pipes');
   const err = tailOf(stderr);
   stdin.on('error', () => {}); // reported when ssh exits
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const failed = new Promise<never>((_, reject) => {
     child.once('error', (error: NodeJS.ErrnoException) =>
       reject(
-        new NotReached(error.code === 'ENOENT' ? 'there is no ssh on the PATH' : error.message, {
+        new NotReached(error.code === 'ENOENT' ? 'ssh was not found in PATH' : error.message, {
           kind: 'ssh-not-started',
         }),
       ),

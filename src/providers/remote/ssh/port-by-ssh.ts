@@ -16,7 +16,7 @@ export function portBySsh(
   const to = `${address.includes(':') ? `[${address}]` : address}:${port}`;
   const child = started(run('ssh', ['-W', to, ...multiplexArgs(control)], { stdio: ['pipe', 'pipe', 'pipe'] }));
   const { stdin, stdout, stderr } = child;
-  if (!stdin || !stdout || !stderr) throw new Error('ssh without pipes');
+  if (!stdin || !stdout || !stderr) throw new Error('ssh was started without pipes');
   stderr.resume();
   stdin.on('error', () => {}); // reported when ssh exits
   const stream: Duplex = new Duplex({
@@ -38,7 +38,7 @@ export function portBySsh(
     // Over a master connection, ssh reports the same error for both causes.
     else
       stream.destroy(
-        new Error(`nothing answers at ${to}, or the ssh server does not allow port forwarding (AllowTcpForwarding)`),
+        new Error(`nothing responds at ${to}, or the ssh server does not allow port forwarding (AllowTcpForwarding)`),
       );
   });
   return stream;

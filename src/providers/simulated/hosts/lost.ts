@@ -26,7 +26,7 @@ export function observeLostManagers(
   for (const { one, machine } of seen) {
     const id = one.machine;
     if (machine?.host?.isOff && machine.host.closed === undefined) returned.push({ id, as: 'stopped' });
-    else if (!machine || !isReached(machine)) away.set(id, machine?.host?.closed?.said ?? 'no answer');
+    else if (!machine || !isReached(machine)) away.set(id, machine?.host?.closed?.said ?? 'no response');
     else {
       const as = classifyLostHost(world, machine, one, goneOn);
       if (as === 'stranger') strangers.push({ what: `host ${id}`, why: 'it is in another swarm' });
@@ -55,10 +55,10 @@ function classifyLostHost(world: World, machine: WorldMachine, lost: LostManager
 export const createStop =
   ({ worlds }: SimulatedOptions): Infrastructure['stopMachine'] =>
   async ({ cluster, lost = [] }, id, _setsAside, signal) => {
-    if (!lost.some(({ machine }) => machine === id)) return refused('skep cannot do that to a simulated host yet');
+    if (!lost.some(({ machine }) => machine === id)) return refused('this is not supported on a simulated host');
     return worlds.change(cluster, 'stop-machine', signal, ({ world }) => {
       const machine = world ? machineOf(world, id) : undefined;
-      if (!machine?.host || !isReached(machine)) return unreachableResult(id, 'no answer');
+      if (!machine?.host || !isReached(machine)) return unreachableResult(id, 'no response');
       halt(machine, 'skep stopped its Docker');
       machine.host.isOff = true;
       return { ok: true, value: undefined };
@@ -79,7 +79,7 @@ export const withLostLeaving = (swarm: Swarm, { owner, worlds }: SimulatedOption
       const machine = world ? machineOf(world, id) : undefined;
       if (!machine?.host) return gone(`host ${id}`);
       const { host } = machine;
-      if (host.closed || (!host.isOff && !isEngineUp(machine))) return unreachableResult(id, 'no answer');
+      if (host.closed || (!host.isOff && !isEngineUp(machine))) return unreachableResult(id, 'no response');
       if (host.isOff) Object.assign(machine, { state: 'booting', bootsAt: now + RESTART_MS, detail: null });
       delete host.isOff;
       delete machine.trouble;

@@ -32,15 +32,16 @@ export function createHostMachines(
   const onHost = (ref: ClusterRef, id: MachineId, cause: Cause, signal: AbortSignal, act: Act): Answer =>
     worlds.change(ref.cluster, cause, signal, ({ world, now }) => {
       const machine = world ? machineOf(world, id) : undefined;
-      return world && machine && isReached(machine) ? act(machine, world, now) : unreachableResult(id, 'no answer');
+      return world && machine && isReached(machine) ? act(machine, world, now) : unreachableResult(id, 'no response');
     });
 
   function take(ref: ClusterRef, request: MachineRequest, signal: AbortSignal): Answer {
     return onHost(ref, request.id, 'grow-pool', signal, (machine, { cluster }, now) => {
       const { host } = machine;
       if (!host) return gone(`host ${request.id}`);
-      if (machine.membership || machine.joining?.node) return refused(`${request.id} is in a swarm already`);
-      if (machine.things?.some(({ kind }) => kind === 'container')) return refused(`containers run on ${request.id}`);
+      if (machine.membership || machine.joining?.node) return refused(`${request.id} is already in a swarm`);
+      if (machine.things?.some(({ kind }) => kind === 'container'))
+        return refused(`containers are running on ${request.id}`);
       const { pool, zone, hash } = request;
       host.claim ??= { owner, cluster, pool, zone, hash, since: now };
       const isOurs = host.claim.owner === owner && host.claim.cluster === cluster;
@@ -51,7 +52,7 @@ export function createHostMachines(
   /** An unreachable host may come back. It is not reused until the operator requests it. */
   function exclude({ cluster }: ClusterRef, id: MachineId, signal: AbortSignal): Answer {
     return worlds.change(cluster, 'remove-machine', signal, ({ world, now }) => {
-      if (!world?.record) return gone(`the record of ${cluster}`);
+      if (!world?.record) return gone(`the cluster record of ${cluster}`);
       places.exclude(cluster, id, now);
       world.places = places.of(cluster);
       return ok(undefined);
@@ -75,7 +76,7 @@ export function createHostMachines(
     /** The upgrade continues if the caller stops waiting. The next call waits for it to finish. */
     async upgradeInPlace(ref, id, signal) {
       const want = ref.spec.spec.engine.version;
-      if (places.find(ref.cluster, id) === null) return gone(`the line of ${id}`);
+      if (places.find(ref.cluster, id) === null) return gone(`the spec entry of ${id}`);
       if (want === null) return ok(undefined);
       const now = (): WorldMachine | undefined => {
         const world = worlds.read(ref.cluster);
@@ -91,7 +92,9 @@ export function createHostMachines(
         if (!begun.ok) return begun;
       }
       while (now()?.host?.upgrade !== undefined) await clock.sleep(UPGRADE_POLL_MS, signal);
-      return now()?.engineVersion === want ? ok(undefined) : unreachableResult(id, 'ssh ended in the middle');
+      return now()?.engineVersion === want
+        ? ok(undefined)
+        : unreachableResult(id, 'the ssh connection was interrupted');
     },
     restartMachine: (ref, id, at, signal) =>
       onHost(ref, id, 'restart-machine', signal, (machine, _world, now) => {

@@ -58,7 +58,7 @@ function recordOwnersOf({ record, owner, cluster }: World, hosts: readonly Obser
   );
 }
 
-const OFF = { silence: { kind: 'no-answer' }, said: 'no answer' } as const;
+const OFF = { silence: { kind: 'no-answer' }, said: 'no response' } as const;
 
 function seenHost(world: World, place: SshMachine): ObservedHost {
   const id = place.line.name as MachineId;

@@ -49,12 +49,12 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
     async ask(cluster, machine, question) {
       const world = worlds.read(cluster);
       const findings = world && probeSimulatedNetwork(world, machine, question);
-      if (!findings) throw new Error(`${machine} does not answer`);
+      if (!findings) throw new Error(`${machine} is unreachable`);
       return findings;
     },
   });
   const machines = createHostMachines(parts, places, clock);
-  const notYet = async () => refused('skep cannot do that to a host yet');
+  const notYet = async () => refused('this is not supported on a host');
   const infrastructure: Omit<Infrastructure, 'hints'> = {
     async observe({ cluster, spec, swarm = null, lost = [] }) {
       if (spec.spec.hosts) places.declare(cluster, spec.spec.hosts);
@@ -72,7 +72,7 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
       watch.askAgain(ref.cluster);
       return done;
     },
-    startMachine: async (_, machine) => refused(`skep cannot switch ${machine} on`),
+    startMachine: async (_, machine) => refused(`skep cannot power on ${machine}`),
     stopMachine: createStop(parts),
     readSwarmState: notYet,
     writeSwarmState: notYet,

@@ -14,7 +14,7 @@ export function createHostRecords(options: SimulatedOptions, places: SshMachines
   const { worlds, owner } = options;
   const records = createRecords(options, (world, next) => {
     if (world.record === null && next !== null && hasOnlyUnmanagedSwarms(world, next)) {
-      return `${world.cluster} is in a swarm that skep does not keep, so skep leaves it alone`;
+      return `${world.cluster} is in a swarm that skep does not manage`;
     }
     if (next === null) delete world.places;
     else world.places = places.of(world.cluster);

@@ -27,8 +27,8 @@ const programOf = ({ name, type }: Custom): string => (type.startsWith('Custom::
  */
 export function findProgram(url: string | null, custom: Custom): Result<string, string> {
   const name = programOf(custom);
-  const needed = `${custom.type} is made by a program of yours`;
-  if (!url?.startsWith('file:')) return fail(`${needed}, which lies beside the template: give the template as a file`);
+  const needed = `${custom.type} requires a custom resource provider program`;
+  if (!url?.startsWith('file:')) return fail(`${needed} next to the template: pass the template as a file`);
   const template = fileURLToPath(url);
   const directory = dirname(template);
   // The directory may no longer exist when the stack is deleted.
@@ -40,7 +40,7 @@ export function findProgram(url: string | null, custom: Custom): Result<string, 
   const [other] = named;
   return fail(
     other === undefined
-      ? `${needed}: there is no ${name} in ${directory}`
+      ? `${needed}: ${name} was not found in ${directory}`
       : `${needed}, but ${other} is not executable: chmod +x ${other}`,
   );
 }

@@ -125,9 +125,9 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
     });
     if (!said.ok) return said;
     const answer = parseProviderResponse(said.value);
-    if (!answer) return fail(`${name} gave no answer that can be read: ${said.value.slice(0, 200)}`);
+    if (!answer) return fail(`${name} returned an invalid response: ${said.value.slice(0, 200)}`);
     const { Status, Reason, PhysicalResourceId: ref, Data } = answer;
-    if (Status === 'FAILED') return fail(Reason ?? `${name} says that it failed`);
+    if (Status === 'FAILED') return fail(Reason ?? `${name} reported a failure`);
     return ok({ ...(ref === undefined ? {} : { ref }), attributes: Data ?? {} });
   }
 
@@ -157,7 +157,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
     const gone = await ask(resource, deletionOf(made), signal, context);
     if (!gone.ok) return gone;
     const { replaced } = await clear(resource, made, signal, context);
-    return replaced.length > 0 ? fail(`these are left: ${replaced.map((old) => old.id).join(', ')}`) : ok({});
+    return replaced.length > 0 ? fail(`these resources remain: ${replaced.map((old) => old.id).join(', ')}`) : ok({});
   };
 
   const create: ResourceHandler['create'] = async (resource, signal, context) => {
@@ -212,7 +212,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
           if (made.told !== null || !maker.ok || !maker.value.isFunction) return gone;
         }
         collection.remove(resource.key);
-        return ok(gone.ok ? {} : { remark: `it was never made, and its deletion failed too: ${gone.problem}` });
+        return ok(gone.ok ? {} : { remark: `it was never created, and its deletion also failed: ${gone.problem}` });
       },
     },
   };

@@ -68,16 +68,16 @@ function invocationFailureOf({ answer, end, output }: InvocationResult, request:
     const lines = output.trim().split('\n');
     // The stack trace precedes the error line in Python, and follows it in Node.
     const cause = lines.findLast((line) => /^[\w.]*(Error|Exception)\b/.test(line)) ?? lines.at(-1);
-    return `${end} and gave no answer, for which AWS would wait an hour${cause ? `: ${cause}` : ''}`;
+    return `${end} and sent no response, for which AWS would wait an hour${cause ? `: ${cause}` : ''}`;
   }
   const said = readJson(answer);
   const missing = [
     ...ECHOED_FIELDS.filter((each) => textAt(said, each) !== request[each]),
     ...(textAt(said, 'PhysicalResourceId') === '' ? ['PhysicalResourceId'] : []),
   ];
-  if (missing.length > 0) return `gave an answer without the right ${missing.join(', ')}: ${answer.slice(0, 200)}`;
+  if (missing.length > 0) return `sent a response with an invalid ${missing.join(', ')}: ${answer.slice(0, 200)}`;
   if (at(said, 'Status') === 'SUCCESS') return null;
-  return `answered ${textAt(said, 'Status') || 'without a Status'}: ${textAt(said, 'Reason')}`;
+  return `responded with ${textAt(said, 'Status') || 'no Status'}: ${textAt(said, 'Reason')}`;
 }
 
 function readJson(text: string): Json {

@@ -75,10 +75,10 @@ export async function invokeProgram(
     if (put !== '') return ok(put);
     if (status === 0) return ok(printed?.() ?? '');
     const last = complained?.().split('\n').at(-1);
-    return fail(`${program} ended with ${status ?? child.signalCode}${last ? `: ${last}` : ''}`);
+    return fail(`${program} exited with ${status ?? child.signalCode}${last ? `: ${last}` : ''}`);
   } catch (error) {
     signal.throwIfAborted();
-    return fail(`${program} does not run: ${(error as Error).message}`);
+    return fail(`${program} could not be started: ${(error as Error).message}`);
   } finally {
     signal.removeEventListener('abort', kill);
     void close();
