@@ -107,7 +107,7 @@ it('the page shows the progress and changes of a rollout, and counts its nodes a
   const changed = '  deletionPolicy: Confirm\n  rollout: {settle: 1s}\n  engine: {config: {debug: true}}\n';
   await place.commit('shop.yaml', spec('shop', 2, changed));
   const page = await open('clusters/shop');
-  await page.getByText(/^ *\d of 5 nodes renewed/).waitFor();
+  await page.getByText(/^ *\d of 5 nodes updated/).waitFor();
   await page.getByText('engine.config.debug: changed', { exact: true }).waitFor();
   await page.getByText('5 of 5 nodes ready').waitFor();
   await page.getByRole('link', { name: 'History' }).click();
@@ -178,8 +178,8 @@ it('behind a proxy that rewrites Host, a shared link asks for the token, redirec
   // A name that is not localhost: there the browser says less of where a form comes from.
   await page.goto(`http://ops.example:${(proxy.address() as AddressInfo).port}/ops/clusters/blog/do/pause`);
   await page.getByLabel('Token').fill(token);
-  await page.getByRole('button', { name: 'Go on' }).click();
-  await page.getByLabel('Why, for your colleagues').fill('disks');
+  await page.getByRole('button', { name: 'Sign in' }).click();
+  await page.getByLabel('Reason, for other operators').fill('disks');
   await page.getByRole('button', { name: 'Pause' }).click();
   await page.locator('.phase', { hasText: 'Paused' }).waitFor();
   expect(new URL(page.url()).pathname).toBe('/ops/clusters/blog');
@@ -238,6 +238,6 @@ it('the page counts down to a pending deletion, and the primary button prevents 
   await page.getByRole('button', { name: 'Pause' }).click();
   await page.locator('.phase', { hasText: 'Paused' }).waitFor();
   await page.getByRole('link', { name: 'Resume…' }).click();
-  await page.getByText('This begins the deletion of last').waitFor();
+  await page.getByText('This starts the deletion of last').waitFor();
   expect(complaints).toEqual([]);
 });

@@ -36,7 +36,7 @@ describe('after manual changes to a swarm', () => {
   it('a drained worker is reported within seconds, with a remediation that runs as printed', async () => {
     await c.swarm('node', 'update', '--availability', 'drain', worker);
     const { status } = await c.until('told', (file) => file.status.drift.length > 0, 30_000);
-    expect(status.because).toContain(`node ${worker}: availability is drain by hand`);
+    expect(status.because).toContain(`node ${worker}: availability was manually set to drain`);
     await obey(status.drift[0]?.answer ?? '', withName(REMEDIATION_COMMANDS.activate(worker), c.name), paste);
     await c.until('well', (file) => file.status.drift.length === 0, 30_000);
   });
@@ -46,10 +46,10 @@ describe('after manual changes to a swarm', () => {
       c.engine.docker('exec', worker, 'iptables', how, 'INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP');
     await rule('-I');
     const text = await paste.said('skep doctor hand');
-    expect(text).toContain(`packets between ${worker} and the other servers get lost`);
+    expect(text).toContain(`overlay network packets between ${worker} and the other servers are dropped`);
     const [, open = ''] = /(iptables -I INPUT -s .*)/.exec(text) ?? [];
     await obey(text, ON_CONTROLLER_HOST.inContainer(worker, open), paste);
-    expect(await paste('skep doctor hand')).toContain('packets pass on 10 ways');
+    expect(await paste('skep doctor hand')).toContain('connectivity verified on 10 paths');
     await rule('-D');
   });
 
@@ -93,7 +93,7 @@ describe('after manual changes to a swarm', () => {
     const leader = (await c.members()).find(({ manager }) => manager === 'leader')?.hostname ?? '';
     await c.engine.docker('pause', leader);
     const { status } = await c.until('told', (file) => file.status.phase !== 'Ready', 30_000);
-    expect(status.because).toContain('the managers elect a leader');
+    expect(status.because).toContain('the managers are electing a leader');
     await c.engine.docker('unpause', leader);
     await c.until('well', (file) => file.status.phase === 'Ready', 120_000);
   });

@@ -85,7 +85,7 @@ describe('a swarm on machines from a cloud plugin', { timeout: 900_000 }, () => 
     // The known hosts of this machine are not those of a test.
     const options = 'ssh -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=/dev/null';
     await obey(text, ON_CONTROLLER_HOST.asRootBySsh(login, open), (line) => shell(line.replace('ssh', options)));
-    expect(await shell(`skep doctor ${CLUSTER}`)).toContain('packets pass on 10 ways');
+    expect(await shell(`skep doctor ${CLUSTER}`)).toContain('connectivity verified on 10 paths');
     await rule('-D');
   });
 

@@ -60,7 +60,7 @@ it("the advised commands show an instance's log, serve the stacks, and delete a 
   );
 
   const serving = await obey(up, SKEP.serveStacks(), type.keep);
-  await expect.poll(serving.said, { timeout: 30_000 }).toContain('Type these lines');
+  await expect.poll(serving.said, { timeout: 30_000 }).toContain('Run these lines');
   const [, url = ''] = /AWS_ENDPOINT_URL=(\S+)/.exec(serving.said()) ?? [];
   const aws = await openAwsTerminal(url);
   const exports = serving.said().match(/^export .*/gm) ?? [];

@@ -45,6 +45,6 @@ it('the swarm of the shipped template gets a larger manager, and returns after a
   await engine.restart();
   await skep('list');
   expect(await running()).toEqual(before);
-  expect(await up()).toContain('The swarm answers');
+  expect(await up()).toContain('The swarm is up');
   await skep('down', 'swarm');
 });

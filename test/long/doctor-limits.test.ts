@@ -50,7 +50,7 @@ afterAll(async () => {
 });
 
 it('does not report closed ports between free servers when one has no nc', async () => {
-  expect(await doctor('root', NAMES)).toEqual({ code: 0, said: expect.stringContaining('answer the others') });
+  expect(await doctor('root', NAMES)).toEqual({ code: 0, said: expect.stringContaining('are open between all servers') });
   await uninstall('nc');
   expect(await doctor('root', NAMES)).toEqual({
     code: 0,
@@ -86,7 +86,7 @@ describe('in a swarm with --data-path-addr', () => {
 
   it('reports missing tools, and no network fault', async () => {
     const before = await doctor();
-    expect(before).toEqual({ code: 0, said: expect.stringContaining('✓ 1 service found by name') });
+    expect(before).toEqual({ code: 0, said: expect.stringContaining('✓ 1 service resolved by DNS') });
     expect(before.said).not.toMatch(/service DNS|overlay|VXLAN/);
     await uninstall('nc', 'nslookup', 'bridge', 'df');
     const { code, said } = await doctor();
@@ -100,7 +100,7 @@ describe('in a swarm with --data-path-addr', () => {
     const { code, said } = await doctor('deploy');
     expect(said).toContain("(the ssh user is not root): the node's certificate, the kernel log");
     expect(said).toContain('(the ssh user is not root): overlay connectivity');
-    expect(said).not.toMatch(/certificates|packets pass|found by name/);
+    expect(said).not.toMatch(/certificates|connectivity verified|resolved by DNS/);
     expect(code).toBe(0);
   });
 
@@ -109,7 +109,7 @@ describe('in a swarm with --data-path-addr', () => {
     onTestFinished(async () => void (await on('bravo')('iptables -D INPUT -p udp --dport 4789 -j DROP')));
     const { said } = await doctor();
     await obey(said, ON_SERVER.openPort(4789, 'udp', [dataAddressOf('alpha')]), on('bravo'));
-    expect(await doctor()).toEqual({ code: 0, said: expect.stringContaining('packets pass on 1 way') });
+    expect(await doctor()).toEqual({ code: 0, said: expect.stringContaining('connectivity verified on 1 path') });
   });
 
   it('repairs a lost forwarding entry with the data path address, and reports skipped checks', async () => {
@@ -148,6 +148,6 @@ describe('in a swarm with --data-path-addr', () => {
     await eventually('ingress is recreated', 60_000, () =>
       hosts.docker('alpha', 'network', 'create', '--driver=overlay', '--ingress', '--opt', option, 'ingress'),
     );
-    await expect.poll(doctor).toEqual({ code: 0, said: expect.stringContaining('packets pass on 1 way') });
+    await expect.poll(doctor).toEqual({ code: 0, said: expect.stringContaining('connectivity verified on 1 path') });
   });
 });

@@ -79,7 +79,7 @@ describe("the doctor's host check", () => {
 
   it('reports why a node does not run', async () => {
     const trial = await exam.tryNode(await local({ privileged: false }), false, never);
-    expect(trial).toMatchObject({ kind: 'fails', why: expect.stringMatching(/its engine ended with code \d+: ./) });
+    expect(trial).toMatchObject({ kind: 'fails', why: expect.stringMatching(/its engine exited with code \d+: ./) });
     expect(await probes()).toBe('');
   });
 

@@ -70,7 +70,7 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
       async () => (await inspect('web', '{{.UpdateStatus.State}}')) === 'paused',
     );
     await c.commit(wish(2));
-    await held(/^service web would run nowhere: its update is paused/);
+    await held(/^service web could not run on any node: its update is paused/);
     expect(await running('web')).toHaveLength(3);
     await c.swarm('service', 'rollback', '--detach', 'web');
     await c.whole(3);
@@ -85,7 +85,7 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
     await eventually('it has moved', 30_000, async () => ![first, undefined].includes((await running('few'))[0]));
     await c.swarm('node', 'update', '--availability', 'active', first);
     await c.commit(wish(0));
-    await held(/^service few would run nowhere: its 1 restart attempts are used up/);
+    await held(/^service few could not run on any node: its 1 restart attempts are exhausted/);
     expect(await running('few')).toHaveLength(1);
   });
 });

@@ -40,7 +40,7 @@ describe('ports that follow services', () => {
     await create('api', API);
     const { status } = await c.until('it says so', (f) => f.status.notices !== undefined);
     expect(status).toMatchObject({ phase: 'Ready', notices: [{ kind: 'PortClosed' }] });
-    expect(status.notices?.[0]?.what).toMatch(/^api cannot .* 18088\/tcp of 127.0.0.1: something else .* uses/);
+    expect(status.notices?.[0]?.what).toMatch(/^api cannot .* 18088\/tcp of 127.0.0.1: another process .* uses/);
     await new Promise((resolve) => other.close(resolve));
     await c.swarm('service', 'rm', 'api');
     await c.until('it is closed', (f) => f.status.notices === undefined);

@@ -80,7 +80,7 @@ describe('a manager', () => {
     for (const node of frozen) await c.engine.docker('pause', node);
     try {
       const held = await c.until('held', (f) => f.status.holds.some((h) => h.reason === 'SwarmUnreachable'));
-      expect(held.status.because).toContain('2 of 3 managers run and are silent');
+      expect(held.status.because).toContain('2 of 3 managers are running but unreachable');
       await new Promise((resolve) => setTimeout(resolve, 8_000));
       expect(await c.nodes()).toEqual(nodes);
     } finally {

@@ -86,7 +86,7 @@ describe('a worker', () => {
     const frozen = await c.nodes('web');
     for (const node of frozen) await c.engine.docker('pause', node);
     const held = await c.until('Braked', (file) => file.status.holds.some((hold) => hold.reason === 'Braked'));
-    expect(held.status.because).toMatch(/Braked|look bad/);
+    expect(held.status.because).toMatch(/Braked|are unhealthy/);
     for (const node of frozen) await c.engine.docker('unpause', node);
     await c.whole(4);
     expect(await c.nodes('web')).toEqual(frozen);

@@ -71,7 +71,7 @@ describe('the bundled plugins', { timeout: 900_000 }, () => {
     await writeFile(settings, JSON.stringify({ image: MACHINE_IMAGES[0], options: rented.options }));
     const args = ['provider', 'test', 'docker', '--settings', settings, '--yes-i-know', 'docker'];
     const tried = startProgram(launcher, place, args, { DOCKER_HOST: rented.engine.dockerHost }, []);
-    expect([await tried.ended, tried.log()]).toEqual([0, expect.stringContaining('The program does what skep needs.')]);
+    expect([await tried.ended, tried.log()]).toEqual([0, expect.stringContaining('The plugin passed all checks.')]);
     expect(await rented.engine.docker('ps', '-aq')).toBe('');
   });
 

@@ -114,7 +114,7 @@ it('the advice for a server leads to a swarm that skep can adopt', async () => {
   await eventually('the swarm knows its name', LIMIT_MS, async () => !(await refusal()).includes('are called'));
   await obey(await refusal(), ON_SERVER.promote('bravo-2'), on('alpha'));
   const { code, said } = await adopting('--yes-i-know', 'prod');
-  expect([code, said]).toEqual([0, expect.stringContaining('prod is adopted')]);
+  expect([code, said]).toEqual([0, expect.stringContaining('Adopted prod')]);
 }, 600_000);
 
 it('the doctor reports engine problems, and passes once its advice is followed', async () => {

@@ -117,7 +117,7 @@ it(
     await Promise.all(
       ['foxtrot', 'charlie', 'bravo', 'alpha'].map((name) => hosts.docker(name, 'swarm', 'leave', '--force')),
     );
-    const words = 'skep never starts a second swarm by itself';
+    const words = 'skep never creates a second swarm automatically';
     await place.until('prod', words, ({ status }) => status.because.includes(words), LIMIT_MS);
     expect(await hosts.docker('alpha', 'info', '-f', '{{.Swarm.LocalNodeState}}')).toBe('inactive');
   },

@@ -75,8 +75,8 @@ it('a swarm is initialized on servers without Docker, and a spare replaces one t
   const doctor = startSkep(place, ['doctor', join(place.specs, 'prod.yaml')]);
   await doctor.ended;
   const said = doctor.log().replace(/\s+/g, ' ');
-  expect(said).toContain('charlie: no Docker yet: skep installs 28.5.2');
-  expect(said).toContain('bravo: no Docker, and none can be installed: containers run there already (conmon');
+  expect(said).toContain('charlie: Docker is not installed yet: skep installs 28.5.2');
+  expect(said).toContain('bravo: Docker is not installed, and cannot be installed: containers are already running on the host (conmon');
   await place.untilPhase('prod', 'Ready', 300_000);
   expect((await membersOf(engine, 'alpha')).map(({ hostname }) => hostname)).toEqual(['alpha', 'charlie']);
   expect((await hosts.on('alpha', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');
@@ -110,7 +110,7 @@ it("a non-root user is told what is missing, and a version that the host's sourc
 
 it('apt upgrades Docker again after skep releases the servers', async () => {
   const release = startSkep(place, ['release', 'prod', '--yes-i-know', 'prod']);
-  expect([await release.ended, release.log()]).toEqual([0, expect.stringContaining('prod is yours again')]);
+  expect([await release.ended, release.log()]).toEqual([0, expect.stringContaining('Released prod')]);
   await obey(release.log(), ON_SERVER.letAptUpgrade(), (line) => sh('alpha', line));
   expect(await hosts.on('alpha', 'apt-mark', 'showhold')).toBe('');
 }, 300_000);

@@ -50,7 +50,7 @@ beforeAll(async () => {
     '--yes-i-know',
     'prod',
   );
-  expect([adopted.code, adopted.said]).toEqual([0, expect.stringContaining('prod is adopted')]);
+  expect([adopted.code, adopted.said]).toEqual([0, expect.stringContaining('Adopted prod')]);
   controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
   await place.untilPhase('prod', 'Ready', LIMIT_MS);
 });
@@ -90,13 +90,13 @@ it('a refused login does not count as a lost server, so no engine stops even if 
   expect(refused.said).not.toContain('--lost');
   const all = ['--start-over', '--lost', NAMES.join(','), '--yes-i-know', 'prod'];
   const giving = skep('recover', 'prod', ...all);
-  await heldWith('skep takes its old swarm back when it answers with it');
+  await heldWith('skep discards its old swarm state once it is reachable');
   const again = await skep('recover', 'prod');
-  expect([again.code, again.said]).toEqual([1, expect.stringContaining('skep takes the old one back')]);
+  expect([again.code, again.said]).toEqual([1, expect.stringContaining('skep resumes managing the old swarm')]);
   await moveKeys('away', 'authorized');
   await place.untilPhase('prod', 'Ready', LIMIT_MS);
   const { code, said } = await giving;
-  expect([code, said]).toEqual([0, expect.stringContaining('So a server lives there')]);
+  expect([code, said]).toEqual([0, expect.stringContaining('A server is therefore still running at that address')]);
   expect(await Promise.all(NAMES.map(swarmOf))).toEqual([swarm, swarm, swarm]);
   expect(await engines()).toEqual(before);
 }, 300_000);
@@ -116,9 +116,9 @@ it('servers behind a bastion that is down do not count as lost, and another bast
   await place.until('prod', 'reached through the bastion', isNew, LIMIT_MS);
   await engine.docker('kill', 'alpha');
   const release = await heldWith(
-    `there is no way to alpha, bravo, charlie but through root@${hosts.addressOf('alpha')}`,
+    `alpha, bravo, charlie can be reached only through root@${hosts.addressOf('alpha')}`,
   );
-  expect(release).toContain('name another server as ssh.jump in the document');
+  expect(release).toContain('set ssh.jump to another server in the cluster spec');
   expect(release).not.toContain('--lost');
   await through('alpha', 'bravo');
   await place.until('prod', 'seen again', ({ status }) => status.managers?.reachable === 2, LIMIT_MS);

@@ -89,7 +89,7 @@ afterAll(async () => {
 
 it('two managers and a worker that all need a reboot are rebooted one at a time, and no request is lost', async () => {
   const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
-  expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('swarm is adopted')]);
+  expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('Adopted swarm')]);
   await needRestart('bravo', 'charlie', 'delta');
   const file = join(place.specs, 'swarm.yaml');
   const document = await readFile(file, 'utf8');

@@ -55,7 +55,7 @@ afterAll(async () => {
 
 it('manager engines are upgraded one at a time despite controller crashes, and standalone containers are restarted', async () => {
   const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
-  expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('swarm is adopted')]);
+  expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('Adopted swarm')]);
   const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
   const wish = '  engine: {version: "28.5.2"}\n  rollout: {settle: 1s}\n';
   await place.commit('swarm.yaml', document.replace('  managers:\n', `${wish}  managers:\n`));

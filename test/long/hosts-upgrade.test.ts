@@ -102,14 +102,14 @@ const isHeldFor =
 async function obey(reason: string, update: RegExp): Promise<void> {
   const { status } = await place.until('swarm', reason, isHeldFor(reason), 300_000);
   const [hold] = status.holds;
-  expect(hold?.what).toBe('bring delta up to date');
+  expect(hold?.what).toBe('upgrade delta in place');
   const [typed = ''] = update.exec(hold?.release ?? '') ?? [];
   await hosts.docker('alpha', 'service', 'update', '--detach', ...typed.split(' '), 'db');
 }
 
 it('engines are upgraded in place one at a time, despite a controller crash at each step', async () => {
   const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
-  expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('swarm is adopted')]);
+  expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('Adopted swarm')]);
   const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
   const wish = '  engine: {version: "28.5.2"}\n  rollout: {settle: 2s}\n';
   await place.commit('swarm.yaml', document.replace('  managers:\n', `${wish}  managers:\n`));
@@ -135,7 +135,7 @@ it('engines are upgraded in place one at a time, despite a controller crash at e
   await obey('Unplaceable', /--label-add skep.drain=force(?= db)/);
   expect(await started()).toBe(first);
   const { status } = await place.until('swarm', 'held for runc', isHeldFor('CanaryFailed'), 300_000);
-  expect(status.holds).toMatchObject([{ why: expect.stringContaining('its engine answers and starts no container') }]);
+  expect(status.holds).toMatchObject([{ why: expect.stringContaining('its engine is running, but cannot start a container') }]);
   const before = await membersOf(engine, 'alpha');
   expect(before.map(({ availability }) => availability).sort()).toEqual(['active', 'active', 'active', 'drain']);
   await hosts.on('delta', 'rm', RUNC);
@@ -170,6 +170,6 @@ it('a blocker on one host is reported before any host is changed', async () => {
   const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
   await place.commit('swarm.yaml', document.replace('28.5.2', '29.9.9'));
   const told = await place.until('swarm', 'held', ({ status }) => status.holds.length > 0, 60_000);
-  expect(told.status.because).toContain('apt has no docker-ce 29.9.9 there; on offer: 5:28.5.2');
+  expect(told.status.because).toContain('apt has no docker-ce 29.9.9; available: 5:28.5.2');
   expect((await membersOf(engine, 'alpha')).map(({ availability }) => availability)).not.toContain('drain');
 });

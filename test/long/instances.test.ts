@@ -112,7 +112,7 @@ it('an instance runs its user data, calls AWS, and is found again after a restar
     await instances.start('i-1', { group: 'g', launch: 'l' }, wish(userData), signal);
     expect(await instances.signals.wait(waiting, signal)).toMatchObject({ ok: true });
   });
-  expect(said.splice(0)).toEqual([expect.stringMatching(/^Docker builds the image for instances/)]);
+  expect(said.splice(0)).toEqual([expect.stringMatching(/^Building the image for instances/)]);
   expect(asked).toEqual([
     '123456789012 eu-west-1 Action=DescribeStackResource&StackName=shop&LogicalResourceId=Manager',
   ]);

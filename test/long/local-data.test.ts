@@ -86,7 +86,7 @@ describe('local data', () => {
       180_000,
     );
     const [notice] = status.notices ?? [];
-    expect(notice).toMatchObject({ kind: 'LeftDisk', what: expect.stringContaining(`${home} was removed by hand`) });
+    expect(notice).toMatchObject({ kind: 'LeftDisk', what: expect.stringContaining(`${home} was removed manually`) });
     expect(notice?.what).toContain('volume rows');
     const disk = notice?.cure.split(' ').at(-1) ?? '';
     expect(

@@ -40,7 +40,7 @@ describe('a cluster that was down until its certificates expired', { timeout: 1_
     const { status } = await c.until('held', (f) => f.status.holds.some((h) => h.reason === 'QuorumLost'), 60_000);
     expect(status.holds).toMatchObject([{ release: 'skep recover off' }]);
     const run = startSkep(c.place, ['recover', 'off', '--yes-i-know', 'off'], { DOCKER_HOST: c.engine.dockerHost });
-    expect([await run.ended, run.log()]).toEqual([0, expect.stringContaining('its swarm is back')]);
+    expect([await run.ended, run.log()]).toEqual([0, expect.stringContaining('the swarm is recovered')]);
 
     await c.whole(2, since);
     expect([await c.nodes(), await c.swarmId()]).toEqual([nodes, swarm]);

@@ -58,7 +58,7 @@ it(`skep detects each of ${FAULTS} closed ports, and their reopening`, { timeout
       world.hosts.on(server, 'iptables', how, 'INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP');
     await rule('-I');
     await world.until('told', ({ lost }) =>
-      lost.some((what) => what.startsWith(`packets between ${server} and the other`)),
+      lost.some((what) => what.startsWith(`overlay network packets between ${server} and the other`)),
     );
     await rule('-D');
     await world.until('well', ({ network }) => network?.faults.length === 0);
@@ -71,7 +71,7 @@ it(`skep restores each of ${FAULTS} lost DNS records with one restart of the ser
   const before = await world.tasksOfApi();
   for (let i = 0; i < FAULTS; i += 1) {
     await world.loseName();
-    await world.until('told', ({ lost }) => lost.some((what) => /do not find api by its name/.test(what)));
+    await world.until('told', ({ lost }) => lost.some((what) => /do not resolve api \(DNS record missing\)/.test(what)));
     await world.until('well', ({ lost, network }) => lost.length + (network?.faults.length ?? 0) === 0);
     // A service restarts once an hour.
     await world.look(HOUR_MS);

@@ -112,7 +112,7 @@ describe('a stack with a private image', () => {
     const web = await running('shop_web');
     registry.setPassword('fourth');
     await c.commit(wish(3, [shop]));
-    await until('Degraded', 6, (because) => because.includes('log in where skep runs'));
+    await until('Degraded', 6, (because) => because.includes('run docker login on the controller host'));
     registry.logIn('fourth');
     await startSkep(c.place, ['retry', 'pi'], { DOCKER_HOST: c.engine.dockerHost }).ended;
     await until('Healthy', 6);

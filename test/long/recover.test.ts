@@ -98,7 +98,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     await c.until('held', (f) => f.status.holds.length > 0);
     const nodes = await c.nodes();
     const { code, said } = await skep('recover', 'rec', ...unlockKey(), '--yes-i-know', 'rec');
-    expect([code, said]).toEqual([1, expect.stringContaining(`${second} runs and its engine does not answer`)]);
+    expect([code, said]).toEqual([1, expect.stringContaining(`${second} is running, but its engine is unreachable`)]);
     expect(await c.nodes()).toEqual(nodes);
     expect(c.controller.log()).not.toContain('force-new-cluster');
   });
@@ -112,7 +112,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     const untold = async () => (await skep('recover', 'rec', ...unlockKey())).said;
     await expect.poll(untold, { interval: 5_000 }).toContain('Nothing was done');
     const locked = await skep('recover', 'rec', '--yes-i-know', 'rec');
-    expect([locked.code, locked.said]).toEqual([1, expect.stringContaining('Give the unlock key')]);
+    expect([locked.code, locked.said]).toEqual([1, expect.stringContaining('Provide the unlock key')]);
     expect(await c.engine.inNode(survivor, 'info', '-f', '{{.Swarm.LocalNodeState}}')).toBe('active');
     const since = now();
     const { code, said } = await skep('recover', 'rec', ...unlockKey(), '--yes-i-know', 'rec');
@@ -148,9 +148,9 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     const since = now();
     const from = ['--from', file(), '--key-file', key()];
     const locked = await skep('recover', 'rec', ...from, '--yes-i-know', 'rec');
-    expect([locked.code, locked.said]).toEqual([1, expect.stringContaining('Give the unlock key')]);
+    expect([locked.code, locked.said]).toEqual([1, expect.stringContaining('Provide the unlock key')]);
     const { code, said } = await skep('recover', 'rec', ...from, ...unlockKey(), '--yes-i-know', 'rec');
-    expect(said).toContain('its swarm is back');
+    expect(said).toContain('the swarm is recovered');
     expect(code).toBe(0);
     await c.whole(4, since);
     await sameSwarm();

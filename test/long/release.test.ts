@@ -31,7 +31,7 @@ afterAll(() => removeFolder(place));
 it('a release is installed on an arm64 server, manages a cluster there, and is uninstalled', async () => {
   const arm64 = async (...args: readonly string[]) => (await run(path('test/env/arm64'), args)).stdout;
   const script = 'sh release/install.sh && skep create one --provider simulated && skep validate clusters';
-  expect(await arm64(place, 'sh', '-c', script)).toContain('1 document in 1 file: good.');
+  expect(await arm64(place, 'sh', '-c', script)).toContain('1 cluster spec in 1 file: valid.');
   const skep = join(place, '.local/share/skep');
   await arm64('--only', place, join(skep, 'node'), join(skep, 'bin/skep.js'), 'run', '--once', '--web', 'off');
   expect(await readFile(join(place, 'status/one.json'), 'utf8')).toContain('"phase": "Ready"');

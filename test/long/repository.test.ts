@@ -20,5 +20,5 @@ it('skep can be installed from a git repository that contains no build output', 
   await run('npm', ['install', '--no-audit', '--no-fund', `git+file://${root}`], { cwd: place, env });
   const skep = (...args: string[]) => run(join(place, 'node_modules/.bin/skep'), args, { cwd: place });
   await skep('create', 'one', '--provider', 'simulated');
-  expect((await skep('validate', 'clusters')).stdout).toContain('1 document in 1 file: good.');
+  expect((await skep('validate', 'clusters')).stdout).toContain('1 cluster spec in 1 file: valid.');
 });

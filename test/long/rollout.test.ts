@@ -109,7 +109,7 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     // It ends at once however often it is started.
     await declare(wish(1, 2, { image: SERVICE_IMAGE }));
     const held = await c.until('held', (f) => f.status.holds.some((h) => /CanaryFailed|StartupFailed/.test(h.reason)));
-    expect(held.status.because).toMatch(/CanaryFailed|StartupFailed|never answered|is stopped/);
+    expect(held.status.because).toMatch(/CanaryFailed|StartupFailed|never responded|is stopped/);
     expect((await c.members()).filter((m) => m.availability === 'active').map((m) => m.hostname)).toEqual(before);
     await declare(wish(1, 3));
     const anew = (f: { status: { nodes: readonly { name: string; state: string }[] } }): number =>

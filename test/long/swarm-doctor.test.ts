@@ -46,11 +46,11 @@ it('the doctor finds a closed port between servers that are not in a swarm yet, 
   const closed = await examine(...NAMES);
   expect(closed).toEqual({
     code: 1,
-    said: expect.stringMatching(/TCP 7946 of charlie gives alpha and bravo no\s+answer/),
+    said: expect.stringMatching(/no response on TCP 7946 of charlie when probed from\s+alpha\s+and\s+bravo/),
   });
   const others = ['alpha', 'bravo'].map(hosts.addressOf);
   await obey(closed.said, ON_SERVER.openPort(7946, 'tcp', others), on('charlie'));
-  expect(await examine(...NAMES)).toEqual({ code: 0, said: expect.stringContaining('answer the others') });
+  expect(await examine(...NAMES)).toEqual({ code: 0, said: expect.stringContaining('are open between all servers') });
 }, 600_000);
 
 describe('the doctor in a swarm', () => {
@@ -81,7 +81,7 @@ describe('the doctor in a swarm', () => {
 
     await inTable(`bridge fdb del ${mac} dev vxlan0 dst ${via}`);
     const way = await examine();
-    expect([way.code, way.said]).toEqual([1, expect.stringContaining('alpha has lost the way to api on bravo')]);
+    expect([way.code, way.said]).toEqual([1, expect.stringContaining('alpha is missing the VXLAN forwarding (FDB) or neighbor entry for api on bravo')]);
     await obey(way.said, ON_SERVER.restoreWay(table, address, via), on('alpha'));
 
     await inTable(`ip neigh del ${address} dev vxlan0`);

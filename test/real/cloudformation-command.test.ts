@@ -71,7 +71,7 @@ describe('skep cloudformation', () => {
 
     const next = up();
     expect(await next.ended, next.log()).toBe(0);
-    const [, manager = ''] = /The swarm answers: docker exec (\S+) docker node ls/.exec(next.log()) ?? [];
+    const [, manager = ''] = /The swarm is up: docker exec (\S+) docker node ls/.exec(next.log()) ?? [];
     const type = await openTerminal(place, engine.dockerHost);
     expect(await obey(next.log(), ON_CONTROLLER_HOST.listNodesOf(manager), type)).toMatch(/Ready.*Ready/s);
 

@@ -61,7 +61,7 @@ beforeAll(async () => {
     '--yes-i-know',
     'prod',
   );
-  expect([adopted.code, adopted.said]).toEqual([0, expect.stringContaining('prod is adopted')]);
+  expect([adopted.code, adopted.said]).toEqual([0, expect.stringContaining('Adopted prod')]);
   controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
   await place.untilPhase('prod', 'Ready', LIMIT_MS);
 });
@@ -95,7 +95,7 @@ it('a swarm recovers without permanently lost servers, and returning servers do 
     return said.includes('skep recover prod --lost bravo,charlie');
   });
   const { code, said } = await skep('recover', 'prod', '--lost', 'bravo,charlie', '--yes-i-know', 'prod');
-  expect([code, said]).toEqual([0, expect.stringContaining('its swarm is back')]);
+  expect([code, said]).toEqual([0, expect.stringContaining('the swarm is recovered')]);
   expect([await swarmOf('alpha'), await managers()]).toEqual([swarm, ['alpha']]);
 
   // Together they are a majority of the managers that they know.
@@ -103,7 +103,7 @@ it('a swarm recovers without permanently lost servers, and returning servers do 
   await place.untilPhase('prod', 'Ready', 240_000);
   expect([...(await managers())].sort()).toEqual(NAMES);
   await untilAllAreBack();
-  expect(controller?.log()).toContain('it was given up as lost, and came back with the swarm as it knew it');
+  expect(controller?.log()).toContain('it was declared lost, and returned with outdated swarm state');
 });
 
 it('a backup is restored to the server that it was taken from', async () => {
@@ -112,7 +112,7 @@ it('a backup is restored to the server that it was taken from', async () => {
   await place.until('prod', 'held', ({ status }) => status.phase === 'Held', LIMIT_MS);
   const from = ['--from', join(dir, 'prod.skepbackup'), '--key-file', join(dir, 'key')];
   const { code, said } = await skep('recover', 'prod', ...from, '--yes-i-know', 'prod');
-  expect([code, said]).toEqual([0, expect.stringContaining('its swarm is back')]);
+  expect([code, said]).toEqual([0, expect.stringContaining('the swarm is recovered')]);
   await place.untilPhase('prod', 'Ready', 240_000);
   await untilAllAreBack();
 });

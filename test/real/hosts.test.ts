@@ -101,7 +101,7 @@ describe("an existing swarm on the user's servers", () => {
     const one = startController(place, engine.dockerHost, { SKEP_RESYNC: '1s' });
     const told = await place.until('prod', 'refused', ({ status }) => status.because.includes('could not'), 30_000);
     advice = told.status.because;
-    expect(advice).toContain('is in a swarm that skep does not keep, so skep leaves it alone: skep adopt');
+    expect(advice).toContain('is in a swarm that skep does not manage. To adopt it, run: skep adopt');
     await one.stop();
     await place.uncommit('prod.yaml');
     expect({ hosts: await everything(), services: await services() }).toEqual(before);
@@ -113,7 +113,7 @@ describe("an existing swarm on the user's servers", () => {
     const { code, text } = await obey(advice, SKEP.adopt(manager, 'prod', { config: hosts.sshConfig }), (line) =>
       skep(...line.split(' ').slice(1), '--stacks', '--yes-i-know', 'prod'),
     );
-    expect([code, text]).toEqual([0, expect.stringContaining('prod is adopted')]);
+    expect([code, text]).toEqual([0, expect.stringContaining('Adopted prod')]);
     expect(await readFile(join(place.specs, 'stacks/api/compose.yaml'), 'utf8')).toContain('replicas: 3');
     expect({ hosts: withoutOurs(await everything()), services: await services() }).toEqual(before);
     expect(await labels('echo')).toMatchObject({ 'skep.pool': expect.any(String), tier: 'web', disk: 'ssd' });
@@ -213,7 +213,7 @@ describe("an existing swarm on the user's servers", () => {
     const refusal = await adopt({});
     expect(refusal).toEqual([1, expect.stringContaining('SKEP_OWNER=')]);
     const [, known = ''] = /SKEP_OWNER=(\w+)/.exec(String(refusal[1])) ?? [];
-    expect(await adopt({ SKEP_OWNER: known })).toEqual([0, expect.stringContaining('prod is adopted')]);
+    expect(await adopt({ SKEP_OWNER: known })).toEqual([0, expect.stringContaining('Adopted prod')]);
 
     const stranger = start();
     const words = 'skep run --owner ';
@@ -225,7 +225,7 @@ describe("an existing swarm on the user's servers", () => {
     const next = await obey(told.status.because, SKEP.runAs(owner), async (line) => start(...line.split(' ').slice(2)));
     await moved.untilPhase('prod', 'Ready');
     const isHeld = ({ status }: Awaited<ReturnType<Place['until']>>) =>
-      status.holds.some(({ why }) => why.includes('another skep keeps it: process'));
+      status.holds.some(({ why }) => why.includes('another skep controller manages it: process'));
     await place.until('prod', 'held by the one before', isHeld, 30_000);
     // Neither outbids the other.
     await new Promise((go) => setTimeout(go, 6_000));
@@ -247,7 +247,7 @@ describe("an existing swarm on the user's servers", () => {
     await place.commit('prod.yaml', (await document()).replace('tier: front', 'tier: web'));
     await eventually('the labels are as they were', 30_000, async () => (await labels('delta'))?.tier === 'web');
     const { code, text } = await skep('release', 'prod', '--yes-i-know', 'prod');
-    expect([code, text]).toEqual([0, expect.stringContaining('prod is yours again')]);
+    expect([code, text]).toEqual([0, expect.stringContaining('Released prod')]);
     expect({ hosts: await everything(), services: await services() }).toEqual(before);
     expect(await labels('echo')).toEqual({ tier: 'web', disk: 'ssd' });
     expect(await hosts.docker('alpha', 'config', 'ls', '-q')).toBe('');
@@ -259,13 +259,13 @@ describe("an existing swarm on the user's servers", () => {
     const examine = () => skep('doctor', `root@${hosts.addressOf('alpha')}`, '-F', hosts.sshConfig);
     await drop('-I');
     const { code, text } = await examine();
-    const lost = 'packets between echo and the other servers get lost: UDP 4789 is closed';
+    const lost = 'overlay network packets between echo and the other servers are dropped: UDP 4789 is blocked';
     expect([code, text]).toEqual([1, expect.stringContaining(lost)]);
     const others = /-s (\S+) -p udp/.exec(text)?.[1]?.split(',') ?? [];
     expect([...others].sort()).toEqual(NAMES.slice(0, -1).map(hosts.addressOf));
     await obey(text, ON_SERVER.openPort(4789, 'udp', others), (line) => hosts.on('echo', 'sh', '-c', line));
     const after = await examine();
-    expect([after.code, after.text]).toEqual([0, expect.stringContaining('packets pass on 10 ways between servers')]);
+    expect([after.code, after.text]).toEqual([0, expect.stringContaining('connectivity verified on 10 paths between servers')]);
     await drop('-D');
   });
 });

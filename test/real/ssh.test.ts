@@ -83,7 +83,7 @@ it('a port is forwarded through the server, with all data in both directions', a
   stream.end(Buffer.alloc(3_000_000));
   expect((await buffer(stream)).length).toBe(3_000_000);
   const closed = await tunnels.connectTo(way, { address: '127.0.0.78', port: 1 }, signal);
-  await expect(buffer(closed)).rejects.toThrow('nothing answers at 127.0.0.78:1, or');
+  await expect(buffer(closed)).rejects.toThrow('nothing responds at 127.0.0.78:1, or');
 });
 
 describe('a bastion', () => {
@@ -127,7 +127,7 @@ describe('a bastion', () => {
     const options = { ...good.client(), jump: ['127.0.0.86', '127.0.0.85', '127.0.0.84'] };
     expect(await askAll(options)).toEqual(hosts);
     const [why = ''] = await askAll({ ...options, jump: '127.0.0.85' });
-    expect(why).toMatch(/no way through the bastion 127.0.0.85: root@127.0.0.85: Permission denied/);
+    expect(why).toMatch(/cannot connect through the bastion 127.0.0.85: root@127.0.0.85: Permission denied/);
     const closed = await aHost({ address: '127.0.0.87', others, sshd: ['AllowTcpForwarding no'] });
     expect(await askAll({ ...options, jump: ['127.0.0.87', '127.0.0.84'] })).toEqual(hosts);
     expect(logins(closed.log())).toBeGreaterThan(0);

@@ -126,6 +126,6 @@ describe('drift of a service on a real engine', () => {
     await shell([`docker service rollback --detach ${name}`]);
     await eventually('the image is restored', 60_000, isRestored);
     await untilStack('Healthy', since);
-    expect(c.controller.log()).toContain(`changed by hand: ${name} (${rows[0]?.reported})`);
+    expect(c.controller.log()).toContain(`changed manually: ${name} (${rows[0]?.reported})`);
   });
 });

@@ -100,7 +100,7 @@ describe('a stack', () => {
     });
     await c.commit(wish([shop]));
     const { because, running } = await until('Healthy', (stack) => stack.running !== 1);
-    expect({ because, running }).toEqual({ because: '3 of 3 tasks run', running: 3 });
+    expect({ because, running }).toEqual({ because: '3 of 3 tasks running', running: 3 });
     // Docker counts the task of before until it has stopped.
     await eventually('two tasks', 20_000, async () => (await services()).join() === 'shop_api 1/1,shop_web 2/2');
   });
@@ -268,7 +268,7 @@ describe('a stack', () => {
     await deployed({ services: { web: how([]) } });
     await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']) } });
     const { because } = await until('RolledBack');
-    expect(because).toMatch(/^shop_web was rolled back: .*"\/nothing".*; a new commit or skep retry st tries again$/);
+    expect(because).toMatch(/^shop_web was rolled back: .*"\/nothing".*; a new commit or skep retry st retries the deployment$/);
     await eventually('the event', 10_000, async () => c.controller.log().includes('rolled back an update of shop_web'));
     const state = await inspect('shop_web', '{{.UpdateStatus.StartedAt}}');
     await new Promise((resolve) => setTimeout(resolve, 3_000));
@@ -288,7 +288,7 @@ describe('a stack', () => {
     await write('stacks/shop/compose.yaml', { services: { migrate: shell } });
     await until('Healthy', ({ declared }) => declared === 0);
     await write('stacks/shop/compose.yaml', { services: { migrate: shell, web: service(web) } });
-    await until('Deploying', ({ because }) => because.includes('Docker does not start them again'));
+    await until('Deploying', ({ because }) => because.includes('Docker does not restart them'));
     for (const node of await c.nodes()) await c.engine.docker('exec', node, 'mkdir', '-p', folder);
     expect(await startSkep(c.place, ['retry', 'st'], { DOCKER_HOST: c.engine.dockerHost }).ended).toBe(0);
     await until('Healthy', ({ running }) => running === 1);
@@ -326,7 +326,7 @@ describe('a stack', () => {
       await until('Healthy');
       await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']), api: how() } });
       expect((await until('Failed')).because).toMatch(
-        /^the update of shop_web stopped: .*the other service has the new/,
+        /^the update of shop_web stopped: .*the other service runs the new/,
       );
       await deployed({ services: { web: how(), api: how() } });
     });

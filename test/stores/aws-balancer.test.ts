@@ -98,7 +98,7 @@ describe('the load balancer of a cluster on AWS', () => {
     await aws.cloudformation.send(new DeleteStackCommand({ StackName: `skep-${cluster}-Balancer` }));
     expect(await targetsOf('managers')).toHaveLength(3);
     const { shared } = await see(subject, ref);
-    expect(shared.differences).toEqual([expect.stringContaining('attached to a balancer that is gone')]);
+    expect(shared.differences).toEqual([expect.stringContaining('attached to a deleted load balancer')]);
     // Also where no balancer is declared any more.
     await settle(subject, refOf(cluster, { web: null }));
     expect(await targetsOf('managers')).toEqual(theirs);

@@ -109,7 +109,7 @@ describe('the SSH connection to a cluster on AWS', () => {
     must(await provider.reach(cluster, OTHER as MachineId, null, signal)).destroy();
     expect(await provider.reach(cluster, 'i-0000000000000000c' as MachineId, null, signal)).toMatchObject({
       ok: false,
-      problem: { kind: 'unreachable', detail: 'the swarm last reported no such node' },
+      problem: { kind: 'unreachable', detail: 'the node was not in the last observed swarm state' },
     });
   });
 
@@ -127,7 +127,7 @@ describe('the SSH connection to a cluster on AWS', () => {
 
   it('reports why each manager is unreachable', async () => {
     await keep({ identityFile: server.key, proxyCommand: proxied('127.0.0.78') }, [manager(LEADER, ADDRESS, true)]);
-    await expect(ask()).rejects.toThrow('no manager can be reached');
+    await expect(ask()).rejects.toThrow('no manager is reachable');
     const answer = await provider.dial(cluster, signal);
     expect(answer).toMatchObject({ ok: false, problem: { kind: 'unreachable' } });
     expect(JSON.stringify(answer)).toContain(LEADER);

@@ -114,7 +114,7 @@ describe('a cluster on AWS', () => {
     const subject = providerOn(aws);
     const preview = async (at: ReturnType<typeof refOf>) => subject.infrastructure.preview?.(at, signal);
     const open = refOf(cluster, { aws: { network: { allow: [{ port: 443, from: ['0.0.0.0/0'] }] } } });
-    expect(await preview(open)).toEqual({ ok: true, value: [`skep-${cluster}-Base: would be made`] });
+    expect(await preview(open)).toEqual({ ok: true, value: [`skep-${cluster}-Base: would be created`] });
     await settle(subject, refOf(cluster));
     expect(await preview(refOf(cluster))).toEqual({ ok: true, value: [] });
     const before = (await see(subject, open)).shared.differences;

@@ -145,7 +145,7 @@ describe('a cluster with a custom template', () => {
     expect(shared.held).toMatchObject([
       {
         what: `change the stack skep-${cluster}-Base`,
-        why: expect.stringContaining('what machines are made from, NodeLaunch (AWS::EC2::LaunchTemplate)'),
+        why: expect.stringContaining('the launch settings in NodeLaunch (AWS::EC2::LaunchTemplate)'),
         differences: shared.differences,
       },
     ]);
@@ -211,11 +211,11 @@ describe('a cluster with a custom template', () => {
     const ensure = () => subject.infrastructure.ensure(at, { forwardTo: [] }, signal);
     expect(await ensure()).toMatchObject({
       ok: false,
-      problem: { kind: 'refused', detail: 'the bucket ours is not there' },
+      problem: { kind: 'refused', detail: 'the bucket ours does not exist' },
     });
     expect([await stack(), (await see(subject, at)).shared.stuck?.why]).toEqual([
       undefined,
-      `skep-${cluster}-Base: the bucket ours is not there`,
+      `skep-${cluster}-Base: the bucket ours does not exist`,
     ]);
     await s3.send(new CreateBucketCommand({ Bucket: 'ours' }));
     expect((await settle(subject, at)).machines).toHaveLength(5);
@@ -236,7 +236,7 @@ describe('a cluster with a custom template', () => {
 
   it('reports errors in its template, and creates nothing', async () => {
     for (const [file, why] of [
-      ['None.tmpl', 'None.tmpl: there is no such file in '],
+      ['None.tmpl', 'None.tmpl: the file does not exist in '],
       ['../Docker.tmpl', 'it is outside of '],
     ] as const) {
       const { shared } = await see(subject, ref({ file }));
@@ -256,7 +256,7 @@ describe('a cluster with a custom template', () => {
     cluster = `o${++count}` as ClusterName;
     await settle(providerOn(aws), refOf(cluster));
     expect((await see(subject, ref())).strangers).toEqual([
-      { what: `stack skep-${cluster}-Base`, why: "it is made from skep's own template" },
+      { what: `stack skep-${cluster}-Base`, why: "it was created from skep's built-in template" },
     ]);
     expect(await subject.infrastructure.ensure(ref(), { forwardTo: [] }, signal)).toMatchObject({ ok: false });
   });

@@ -110,7 +110,7 @@ describe('a boot failure', () => {
   it('is displayed as its step and its last output', () => {
     const failure = { machine: 'i-0abc' as MachineId, step: 'agent', lines: ['one', 'two ', ' '] };
     expect(describeBootFailure(failure)).toBe('its boot failed at "agent": two');
-    expect(describeBootFailure({ ...failure, lines: [] })).toBe('its boot failed at "agent": it said nothing');
+    expect(describeBootFailure({ ...failure, lines: [] })).toBe('its boot failed at "agent": no output');
   });
 });
 

@@ -233,7 +233,7 @@ describe('a stack', () => {
     const failed = (await settled()) as Stack;
     expect([failed.status, actionForStatus(failed.status, true)]).toEqual(['CREATE_FAILED', 'person']);
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
-      /^it is CREATE_FAILED: Signal \(/,
+      /^the stack is CREATE_FAILED: Signal \(/,
     );
     await obey(stackRemediation(failed.status, name), AWS_CLI.deleteStack(name), type);
     expect(await settled()).toBeNull();
@@ -246,7 +246,7 @@ describe('a stack', () => {
     const failed = (await settled()) as Stack;
     expect([failed.status, actionForStatus(failed.status, true)]).toEqual(['UPDATE_FAILED', 'person']);
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
-      /^it is UPDATE_FAILED: Signal \(/,
+      /^the stack is UPDATE_FAILED: Signal \(/,
     );
     await obey(stackRemediation(failed.status, name), AWS_CLI.rollBackStack(name), type);
     const back = (await settled()) as Stack;
@@ -282,7 +282,7 @@ describe('a stack', () => {
     const failed = (await settled()) as Stack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['UPDATE_ROLLBACK_FAILED', 'person']);
     const failure = await blockingFailure(client, failed, signal);
-    expect(describeFailed(failed, failure)).toMatch(/^it is UPDATE_ROLLBACK_FAILED: Table \(/);
+    expect(describeFailed(failed, failure)).toMatch(/^the stack is UPDATE_ROLLBACK_FAILED: Table \(/);
     const release = stackRemediation(failed.status, name, failure?.resource);
     await obey(release, AWS_CLI.continueRollback(name, 'Table'), type);
     const back = { status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters };
@@ -367,7 +367,7 @@ describe('a change that would replace a resource', () => {
     const held = await heldFor(renamed());
     expect(held).toMatchObject({
       what: `change the stack ${name}`,
-      why: 'it would replace Queue (AWS::SQS::Queue), by its QueueName: this loses the messages in it',
+      why: 'it would replace Queue (AWS::SQS::Queue), due to a change in QueueName: this loses the messages in it',
     });
     expect(await changeSets()).toHaveLength(1);
     expect([await heldFor(desired(1)), await stackNow()]).toEqual([null, made]);

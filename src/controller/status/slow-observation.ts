@@ -10,5 +10,5 @@ export function statusWhileObserving(before: StatusFile, since: number): StatusF
   const { status } = before;
   const said = status.conditions.find(({ type }) => type === 'Ready')?.message ?? status.phase;
   const because = `${said}; the observation that started at ${formatUtcTime(since)} has not finished yet.`;
-  return { ...before, status: { ...status, because, nextLookAt: isoTime(since) } };
+  return { ...before, status: { ...status, because, summary: because, nextLookAt: isoTime(since) } };
 }
