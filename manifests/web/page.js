@@ -56,7 +56,7 @@ function tell() {
   const time = new Date(answeredAt).toLocaleTimeString();
   document.body.classList.toggle('old', isOld);
   freshness.textContent = isOld ? '' : `as of ${time}, live`;
-  const text = isOld ? `No answer since ${time}. This is how it was then; the page goes on by itself.` : '';
+  const text = isOld ? `No response since ${time}. Showing the last known state; the page reconnects automatically.` : '';
   if (old.textContent !== text) old.textContent = text;
 }
 

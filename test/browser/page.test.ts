@@ -147,9 +147,9 @@ it('the page is marked stale while the server is unreachable, and recovers autom
   await page.getByText('Everything is as declared').waitFor();
   const { port } = new URL(url);
   await skep.stop();
-  await page.getByText('No answer since').waitFor();
+  await page.getByText('No response since').waitFor();
   await start(port);
-  await page.getByText('No answer since').waitFor({ state: 'hidden' });
+  await page.getByText('No response since').waitFor({ state: 'hidden' });
 });
 
 it('behind a proxy that rewrites Host, a shared link asks for the token, redirects, and has a working button', async () => {

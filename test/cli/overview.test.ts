@@ -166,7 +166,7 @@ describe('skep help', () => {
         replaced list or remove data left behind by restores and moves
         recover  recover a swarm that lost manager quorum
 
-      For pipelines, programs and rare cases:
+      For pipelines, scripts and advanced use:
         validate schema simulate wait ls create trust update abort rollout rebalance
         connect move cloudformation provider agent
 

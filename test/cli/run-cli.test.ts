@@ -193,7 +193,7 @@ describe('skep status', () => {
     const bench = await createBench();
     await putStatus(bench.dir, aStatus());
     expect(await bench.run('status', 'dmeo')).toBe(2);
-    expect(bench.stderr.text()).toBe(`no status of dmeo in ${bench.dir}/status (found: demo)\n`);
+    expect(bench.stderr.text()).toBe(`no status for dmeo in ${bench.dir}/status (found: demo)\n`);
   });
 
   it('uses no color without a terminal', async () => {

@@ -142,7 +142,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       await change({ ...other, VPCZoneIdentifier: subnets.split(',')[0] });
       const { shared } = await see(subject, ref());
       expect([shared.state, shared.stuck, shared.differences.length]).toEqual(['partial', undefined, 4]);
-      expect(shared.differences).toContain(`${AutoScalingGroupName}: MaxSize is 1, its stack says 2000`);
+      expect(shared.differences).toContain(`${AutoScalingGroupName}: MaxSize is 1, but its stack specifies 2000`);
       await settle(subject, ref());
       const { VPCZoneIdentifier = '', ...after } = (await group('web')) ?? {};
       expect(after).toMatchObject({ MaxSize: 2000, HealthCheckType: 'EC2', NewInstancesProtectedFromScaleIn: true });
@@ -164,7 +164,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       await launch('1');
       const { shared } = await see(subject, ref({ type: 't3.large' }));
       expect(shared.stuck).toEqual({
-        why: `${AutoScalingGroupName}: its group makes machines that are not as declared`,
+        why: `${AutoScalingGroupName}: its Auto Scaling group launches machines that differ from the spec`,
         release: expect.stringContaining(`LaunchTemplateName=${AutoScalingGroupName},Version=2`),
       });
       expect(shared.growable).toEqual(['managers']);

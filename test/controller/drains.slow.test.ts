@@ -141,7 +141,7 @@ describe('a service that a drain would stop permanently', () => {
     await keeper.keep();
     expect([running(await keeper.world(), 'web'), held(keeper)]).toMatchObject([
       5,
-      [{ what: /^let .* take tasks again$/, why: /paused update/, release: /service rollback web/ }].map(matching),
+      [{ what: /^let .* accept tasks again$/, why: /paused update/, release: /service rollback web/ }].map(matching),
     ]);
     await update({});
     await keeper.keep();
@@ -158,7 +158,7 @@ describe('a service that a drain would stop permanently', () => {
     await keeper.keep();
     expect(running(await keeper.world(), 'db')).toBe(6);
     expect(held(keeper)).toMatchObject(
-      [{ why: /restart attempts are used up/, release: /service update --force db/ }].map(matching),
+      [{ why: /restart attempts are exhausted/, release: /service update --force db/ }].map(matching),
     );
   });
 });

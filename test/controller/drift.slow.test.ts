@@ -83,8 +83,8 @@ describe('a running cluster', () => {
       expect(await fight(60_000, 500)).toBeLessThanOrEqual(7); // after 0, 1, 3, 7, 15, 31 s
       expect(await fight(600_000, 5_000)).toBeLessThanOrEqual(5);
       expect(told('SKP209').length).toBeGreaterThan(0);
-      expect(keeper.status().status.because).toMatch(/it came back \d+ times/);
-      expect(drift()[0]?.answer).toMatch(/put right again at \d{4}-/);
+      expect(keeper.status().status.because).toMatch(/it has recurred \d+ times/);
+      expect(drift()[0]?.answer).toMatch(/corrected again at \d{4}-/);
       await keeper.keep(400_000);
       expect((await member()).labels.tier).toBe('web');
       // Long quiet, and the next hand is an accident again.
@@ -186,13 +186,13 @@ describe('a running cluster', () => {
       expect(status.drift).toMatchObject([
         {
           what: `node ${worker}`,
-          difference: `availability is ${availability}, set by hand`,
+          difference: `availability was manually set to ${availability}`,
           answer: expect.stringContaining(worker),
         },
       ]);
       expect(status.nodes.filter(({ aside }) => aside).map(({ name }) => name)).toEqual([worker]);
       expect(status.phase).toBe('Ready');
-      expect(status.because).toContain(`availability is ${availability}, set by hand`);
+      expect(status.because).toContain(`availability was manually set to ${availability}`);
       expect(status.pools.find((p) => p.name === 'web')).toMatchObject({ declared: 2, ready: 1 });
       const since = status.drift[0]?.since;
       await keeper.clock.step(60_000);

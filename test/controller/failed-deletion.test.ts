@@ -29,7 +29,7 @@ it('a failed deletion reports its root cause, retries with backoff, and complete
   expect(tried()).toBe(before + 1);
   const { status } = keeper.status();
   expect(status).toMatchObject({ phase: 'Deleting', holds: [{ reason: 'StackNeedsHuman', ...stuck }] });
-  expect(status.because).toContain(`${stuck.why}; what ends it: ${stuck.release}`);
+  expect(status.because).toContain(`${stuck.why}; to resolve: ${stuck.release}`);
   expect(status.conditions.some(({ type }) => type === 'Stalled')).toBe(false);
 
   isBlocked = false;

@@ -31,7 +31,7 @@ describe('the healing circuit breaker', () => {
     await keeper.acts.freeze(keeper.cluster, second);
     await keepFor(keeper, 8 * MINUTE);
     expect(holdsOf(keeper)).toEqual(['Braked', 'Braked']);
-    expect(keeper.status().status.because).toContain('2 of 5 nodes of web look bad');
+    expect(keeper.status().status.because).toContain('2 of 5 nodes of web are unhealthy');
     expect(await namesOf(keeper, 'web')).toEqual(names);
     await keeper.acts.thaw(keeper.cluster, first);
     const eased = keeper.clock.now();
@@ -58,7 +58,7 @@ describe('the healing circuit breaker', () => {
     expect(zone).toHaveLength(2);
     for (const name of zone) await keeper.acts.freeze(keeper.cluster, name);
     await keepFor(keeper, 8 * MINUTE);
-    expect(keeper.status().status.because).toContain('all 2 nodes of zone b look bad');
+    expect(keeper.status().status.because).toContain('all 2 nodes of zone b are unhealthy');
     expect(removals(keeper)).toEqual([]);
   });
 

@@ -133,7 +133,7 @@ describe('raft membership', () => {
     await keeper.acts.makeGhost(keeper.cluster, await follower(keeper));
     await keeper.pass();
     expect(keeper.status().status.holds).toMatchObject([
-      { reason: 'MembershipUnsettled', release: expect.stringMatching(/^the leader takes them out by itself/) },
+      { reason: 'MembershipUnsettled', release: expect.stringMatching(/^the leader removes them out by itself/) },
     ]);
     expect(stepsOf(keeper).slice(done).join()).not.toMatch(/promote|demote/);
     await keepFor(keeper, MINUTE);

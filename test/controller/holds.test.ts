@@ -63,8 +63,8 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'DeletionHeld',
     'the missing spec is suspicious',
-    /put the document back/,
-    { declared: absent({ suspicion: { why: 'the specs directory is gone', cure: 'put the document back' } }) },
+    /restore the cluster spec/,
+    { declared: absent({ suspicion: { why: 'the specs directory is missing', cure: 'restore the cluster spec' } }) },
   ],
   [
     'DeletionHeld',
@@ -156,7 +156,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'IdentityConflict',
     'a different swarm responds',
-    /another responds again; or, since nothing runs in .*swarm leave/,
+    /another responds again; or, because nothing runs in .*swarm leave/,
     { observed: withRecord({ swarmId: 'another' as never }) },
   ],
   [

@@ -23,7 +23,7 @@ describe('an unreachable host', () => {
   it('is left alone while the swarm reports it as ready', () => {
     const { steps, holds, says } = toldOf({ spec: WITH_SPARE, hosts: { w1: silent }, bad: ['w1'] });
     expect([steps, holds]).toEqual([[], []]);
-    expect(says).toContain('waits: the engine of w1 does not answer (Connection timed out)');
+    expect(says).toContain('waits: the engine of w1 is unreachable (Connection timed out)');
   });
 
   it('is replaced by a spare once the swarm has reported it as down for long enough', () => {
@@ -67,7 +67,7 @@ describe('an unreachable host', () => {
     expect([steps, holds]).toEqual([
       [],
       [
-        `the swarm reports the node as down and the engine of ${name} does not answer (Connection timed out), and no standby host is available for ${pool} -> ${name} responds again: start it on site or at its provider; or add an entry with pool: ${pool} to spec.hosts.machines`,
+        `the swarm reports the node as down and the engine of ${name} is unreachable (Connection timed out), and no standby host is available for ${pool} -> ${name} responds again: start it on site or at its provider; or add an entry with pool: ${pool} to spec.hosts.machines`,
       ],
     ]);
   });
@@ -90,7 +90,7 @@ it('an unreachable host is never put into service, and the next one is used inst
   const story = { hosts: { w1: silent }, members: { w1: null } };
   expect(toldOf({ spec: WITH_SPARE, ...story }).steps).toEqual(['take s1 into web']);
   const { steps, holds } = toldOf({ spec: ALONE, ...story });
-  expect([steps, holds]).toEqual([[], [expect.stringContaining('w1: it does not answer (Connection timed out)')]]);
+  expect([steps, holds]).toEqual([[], [expect.stringContaining('w1: it is unreachable (Connection timed out)')]]);
 });
 
 it.each([
@@ -159,7 +159,7 @@ describe('a host that returns after its node was removed from the swarm', () => 
   it('stays excluded if it was removed as unhealthy, and the status shows how to reuse it', () => {
     const bench = { w1: { engine: IN_NONE, benchedAt: 1 } };
     expect(toldOf({ spec: ALONE, hosts: bench, members: { w1: null } }).holds).toEqual([
-      '2 declared, 1 there; w1: previously taken out of service as unhealthy -> skep retry demo makes the host eligible again; or add an entry with pool: web to spec.hosts.machines',
+      '2 declared, 1 present; w1: previously taken out of service as unhealthy -> skep retry demo makes the host eligible again; or add an entry with pool: web to spec.hosts.machines',
     ]);
     const spare = { s1: { engine: IN_NONE, benchedAt: 1 } };
     const { says, notices } = toldOf({ spec: WITH_SPARE, hosts: spare });
@@ -215,7 +215,7 @@ describe('a host owned by someone else', () => {
     ],
   ])('%s: is left alone, the status gives the reason, and a spare is used instead', (_, host, why) => {
     const { steps, holds } = toldOf({ spec: ALONE, hosts: { w1: host }, members: { w1: null } });
-    expect([steps, holds]).toEqual([[], [expect.stringContaining(`2 declared, 1 there; w1: ${why}`)]]);
+    expect([steps, holds]).toEqual([[], [expect.stringContaining(`2 declared, 1 present; w1: ${why}`)]]);
     expect(toldOf({ spec: WITH_SPARE, hosts: { w1: host }, members: { w1: null } }).steps).toEqual([
       'take s1 into web',
     ]);
@@ -243,7 +243,7 @@ it('when two entries point to one host, the second host is not changed based on 
   const { steps, holds, says } = toldOf({ spec: WITH_SPARE, hosts, bad: ['w2'] });
   expect([steps, holds]).toEqual([[], []]);
   expect(says).toContain(
-    "w2 does not answer (its entry in spec.hosts.machines points to w1, which has its own entry: correct this entry's ssh field)",
+    "w2 is unreachable (its entry in spec.hosts.machines points to w1, which has its own entry: correct this entry's ssh field)",
   );
 });
 

@@ -59,7 +59,7 @@ describe('a simulated cluster', () => {
       const accepted = keeper.events.filter(({ code }) => code === 'SKP205').map(({ data }) => data?.what);
       expect(accepted).toEqual(['generation 1', 'generation 2: workers.web.count: 1 → 2'].slice(0, i + 1));
     }
-    expect(said.filter((why) => why !== 'something was learnt')).toEqual([
+    expect(said.filter((why) => why !== 'observed state changed')).toEqual([
       'the cluster spec was accepted',
       'the cluster spec was accepted',
     ]);

@@ -127,7 +127,7 @@ it('a dead manager with unknown disk contents leaves raft and is replaced, but i
   await keepFor(keeper, 15 * MINUTE);
   expect((await raft()).map(({ manager }) => manager?.reachability)).toEqual(['reachable', 'reachable', 'reachable']);
   expect((await keeper.world()).machines.map(({ id }) => id)).toContain(dead);
-  expect(whys(keeper)).toEqual(['LocalDataHeld: its engine does not answer, so skep does not know what data is on it']);
+  expect(whys(keeper)).toEqual(['LocalDataHeld: its engine is unreachable, so skep cannot tell what data is on it']);
   await keeper.acts.thaw(keeper.cluster, dead);
   await keeper.keep();
   expect((await keeper.world()).machines).toHaveLength(3);
@@ -213,7 +213,7 @@ describe('a manually removed machine whose disk remains', () => {
     expect(notices).toEqual([
       {
         kind: 'LeftDisk',
-        what: `${id} was removed by hand, and its disk is kept: it has data that no other node has: container mydb`,
+        what: `${id} was removed manually, and its disk is retained: it has data that no other node has: container mydb`,
         cure: 'copy what you need from it, then docker volume rm v1',
       },
     ]);

@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { emitReconcileEvents } from '../../src/controller/reconcile-events.ts';
-import type { Plan } from '../../src/model/plan.ts';
 import type { StackState } from '../../src/model/stack.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { collectEvents } from './loop/support/collect-events.ts';
 
-const NO_PLAN = { holds: [], batch: [] } as unknown as Plan;
 const withStack = (state: StackState['state']) =>
   aStatus('demo', {
     stacks: [
@@ -31,7 +29,7 @@ describe('reconciliation events', () => {
     ['Degraded', 'Healthy', []],
   ] as const)('report the outcome of a deployment: %s, then %s', (before, after, told) => {
     const sink = collectEvents();
-    emitReconcileEvents(sink, withStack(before), withStack(after), { plan: NO_PLAN, results: [] });
+    emitReconcileEvents(sink, withStack(before), withStack(after), { results: [] });
     expect(sink.events.filter(({ code }) => code === 'SKP211').map(({ data }) => data?.what)).toEqual(told);
   });
 });

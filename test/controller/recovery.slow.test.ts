@@ -96,7 +96,7 @@ describe('a swarm that lost two of three managers', () => {
     expect(
       stepsOf(keeper)
         .slice(done)
-        .filter((s) => s !== 'write the record'),
+        .filter((s) => s !== 'update the cluster record'),
     ).toEqual([]);
     await keeper.acts.removeMachine(keeper.cluster, managers[1] as MachineId);
     await keeper.keep(10 * MINUTE);
@@ -282,7 +282,7 @@ describe('a manager whose state is being backed up', () => {
     await keepFor(keeper, 5 * MINUTE);
     const stopped = (await keeper.world()).machines.filter((m) => m.state === 'stopped').map((m) => m.id);
     expect(stopped).toEqual([machine]);
-    expect(keeper.status().status.because).toContain(`${machine} is read until`);
+    expect(keeper.status().status.because).toContain(`${machine} is being backed up until`);
     keeper.intents.push({ ...intent, id: 'b2', at: keeper.clock.now(), until: keeper.clock.now() });
     await keeper.keep(10 * MINUTE);
     await expectWhole(keeper, 3, 1);

@@ -50,7 +50,7 @@ describe('a checkout of an older commit', () => {
     await loop.controller.end();
     const next = loop.start('two');
     expect(await loop.after(LONG, 'a', 'b')).toEqual(loop.before);
-    const older = `the checkout is at commit ${loop.first.slice(0, 10)}, which is older than ${loop.second.slice(0, 10)}, accepted before`;
+    const older = `the checkout is at commit ${loop.first.slice(0, 10)}, which is older than the accepted commit ${loop.second.slice(0, 10)}`;
     expect(await loop.holds('a')).toEqual([`SourceBehind: ${older}`]);
     expect(await loop.holds('b')).toEqual([`DeletionHeld: ${older}`]);
     loop.git('checkout', '-q', 'main');
@@ -167,7 +167,7 @@ describe('a spec removed in Git', () => {
     git('rm', '-q', 'clusters/a.yaml');
     git('commit', '-q', '-m', 'none');
     await loop.clock.step(LONG);
-    expect(await loop.holds('a')).toEqual(['DeletionHeld: the specs directory itself is gone']);
+    expect(await loop.holds('a')).toEqual(['DeletionHeld: the specs directory itself is missing']);
     await loop.confirm('a');
     expect(await loop.after(MINUTE, 'a')).toEqual([[]]);
     await controller.end();

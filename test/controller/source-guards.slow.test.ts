@@ -39,7 +39,7 @@ describe('clusters are left unchanged', () => {
     await loop.controller.end();
     const next = loop.start('two');
     expect(await loop.after(LONG, 'a')).toEqual([before]);
-    expect(await loop.holds('a')).toEqual(['DeletionHeld: the specs directory itself is gone']);
+    expect(await loop.holds('a')).toEqual(['DeletionHeld: the specs directory itself is missing']);
     await rename(`${loop.specs}.away`, loop.specs);
     await loop.untilReady('a');
     expect(loop.standing('a')).toEqual(before);
@@ -54,7 +54,7 @@ describe('clusters are left unchanged', () => {
     await mkdir(loop.specs);
     const next = loop.start('two', { isDirectoryNew: true });
     expect(await loop.after(LONG, 'a')).toEqual([before]);
-    expect(await loop.holds('a')).toEqual([expect.stringContaining('is not the directory that the document was in')]);
+    expect(await loop.holds('a')).toEqual([expect.stringContaining('is not the directory that contained the spec')]);
     await next.end();
     // The next process finds it there.
     const third = loop.start('three');
@@ -93,7 +93,7 @@ describe('clusters are left unchanged', () => {
     const before = loop.standing('a');
     await loop.write('a.yaml', 'renamed');
     expect(await loop.after(LONG, 'a')).toEqual([before]);
-    expect(await loop.holds('a')).toEqual([expect.stringMatching(/^DeletionHeld: a document named renamed appeared/)]);
+    expect(await loop.holds('a')).toEqual([expect.stringMatching(/^DeletionHeld: a spec named renamed appeared/)]);
     await loop.controller.end();
   });
 
@@ -259,7 +259,7 @@ describe('a deletion proceeds', () => {
     await loop.clock.step(15_000);
     const status = await loop.statusOf('a');
     expect(status).toMatchObject({ phase: 'Deleting', holds: [] });
-    expect(status?.because).toMatch(/^this cluster will be deleted at [-\d]+ [:\d]+ UTC unless its file comes back;/);
+    expect(status?.because).toMatch(/^this cluster will be deleted at [-\d]+ [:\d]+ UTC unless its spec file is restored;/);
     expect(loop.sink.events.map(({ data }) => data?.what)).toContainEqual(expect.stringMatching(/will be deleted at/));
     await loop.write('a.yaml', 'a');
     await loop.untilReady('a');

@@ -102,7 +102,7 @@ describe('the status during a reconciliation', () => {
     const { passing } = await readAfter(keeper, 60_000, upgrading);
     await passing;
     const failed = keeper.status().status.because;
-    expect(failed).toMatch(/^could not bring w1 up to date: /);
+    expect(failed).toMatch(/^could not upgrade w1 in place: /);
     const again = await readAfter(keeper, 30_000, upgrading);
     expect(again.because).toBe(failed);
     await keeper.clock.step(60_000);
@@ -122,7 +122,7 @@ describe('the status during a reconciliation', () => {
     }));
     const since = formatUtcTime(keeper.clock.now());
     const { because, passing } = await readAfter(keeper, 15_000);
-    expect(because).toBe(`everything is as declared; the observation that started at ${since} has no answer yet.`);
+    expect(because).toBe(`everything is as declared; the observation that started at ${since} has not finished yet.`);
     await keeper.clock.step(60_000);
     await passing;
     expect(keeper.status().status.because).toBe('everything is as declared.');
@@ -229,7 +229,7 @@ describe('the status after a failed observation', () => {
     blind(keeper, 'infrastructure', SILENCE);
     expect(await keeper.pass()).toMatchObject({ failed: true, nextMs: null });
     const { because, nextLookAt } = keeper.status().status;
-    expect(because).toContain(`looks again at ${formatUtcTime(fromIsoTime(nextLookAt ?? ''))}.`);
+    expect(because).toContain(`next check at ${formatUtcTime(fromIsoTime(nextLookAt ?? ''))}.`);
     expect(fromIsoTime(nextLookAt ?? '') - keeper.clock.now()).toBe(keeper.ports.retryMs);
   });
 });
@@ -240,7 +240,7 @@ it('the status reports manual changes on an otherwise converged cluster, with a 
   await keeper.acts.drainByHand(keeper.cluster, worker);
   await keeper.pass();
   const { because, drift } = keeper.status().status;
-  expect(because).toContain(`node ${worker} has drifted: availability is drain, set by hand`);
+  expect(because).toContain(`node ${worker} has drifted: availability was manually set to drain`);
   expect(drift[0]?.answer).toContain(`skep docker ${keeper.cluster} -- node update --availability active ${worker}`);
 });
 
@@ -253,7 +253,7 @@ it('the status stays the same across observations while a machine boots', async 
     said.push(keeper.status().status.because);
     await keeper.clock.step(nextMs ?? 1_000);
   }
-  expect(said.at(-1)).toMatch(/ boots.*; looks again in a moment\.$/);
+  expect(said.at(-1)).toMatch(/ boots.*; next check in a moment\.$/);
 });
 
 describe('metadata.generation', () => {

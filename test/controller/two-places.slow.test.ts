@@ -22,7 +22,7 @@ async function aSecondPlace() {
   });
 }
 
-const held = (where: string) => [`NewerWriter: another skep keeps it: ${where}`];
+const held = (where: string) => [`NewerWriter: another skep controller manages it: ${where}`];
 
 describe('with two controllers of one owner and separate leases', () => {
   it('the one that started last manages the cluster, and the other names it', async () => {

@@ -100,15 +100,15 @@ describe('a stack with a Lambda-backed custom resource', () => {
         LogicalResourceId === 'Zones' && reason ? [reason] : [],
       );
       expect(reasons).toEqual([
-        expect.stringMatching(/^it was never made, and its deletion failed too: Finder ended with 1/),
-        expect.stringMatching(/^Finder ended with 1 and gave no answer, .*: KeyError: 'size' \(its log: /),
+        expect.stringMatching(/^it was never created, and its deletion also failed: Finder ended with 1/),
+        expect.stringMatching(/^Finder ended with 1 and sent no response, .*: KeyError: 'size' \(its log: /),
       ]);
     },
   );
 
   it('is rejected before anything is created if its function cannot run locally', async () => {
     await expect(create('java', template('', '1', { Runtime: 'java21' }))).rejects.toThrow(
-      'Zones: its function Finder is for java21, and only Python and Node run here. Custom::Zones is made by a program',
+      'Zones: its function Finder uses java21, but only Python and Node.js are supported locally. Custom::Zones requires a custom resource provider program',
     );
     const Code = { S3Bucket: 'a', S3Key: 'b' };
     await expect(create('zip', template('', '1', { Code }))).rejects.toThrow(
@@ -188,12 +188,12 @@ describe('a custom resource function', () => {
     [
       'does not respond',
       'def handler(*_): print("done")',
-      'ended and gave no answer, for which AWS would wait an hour: done',
+      'ended and sent no response, for which AWS would wait an hour: done',
     ],
     [
       'sends an incomplete response',
       HALF_AN_ANSWER,
-      'gave an answer without the right RequestId, LogicalResourceId, PhysicalRes',
+      'sent a response with an invalid RequestId, LogicalResourceId, PhysicalRes',
     ],
     [
       'fails',

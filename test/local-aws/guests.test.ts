@@ -51,8 +51,8 @@ it('processes on an instance cannot read host files as templates, including nest
       .sort();
   await expect.poll(answers).toHaveLength(2);
   expect(answers()).toEqual([
-    expect.stringContaining(`0 400 There is no template at ${TemplateURL}`),
-    expect.stringContaining('1 400 Nested: there is no file mine.yaml beside the template'),
+    expect.stringContaining(`0 400 No template was found at ${TemplateURL}`),
+    expect.stringContaining('1 400 Nested: there is no file mine.yaml was not found next to the template'),
   ]);
   // Programs of this machine can.
   const answered = await fetch(region.url, { method: 'POST', headers, body: summary });

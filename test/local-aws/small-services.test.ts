@@ -62,7 +62,7 @@ describe('a region', () => {
       expect(await summary(`${url}/${path}`)).toMatchObject({ Description: 'from a bucket' });
     // Programs beside a file may run, so an object is none.
     for (const none of [`file:///templates/${path}`, 'https://s3.amazonaws.com/templates/50%.yaml'])
-      await expect(summary(none)).rejects.toThrow(`There is no template at ${none}`);
+      await expect(summary(none)).rejects.toThrow(`No template was found at ${none}`);
     await s3.send(new DeleteObjectCommand(at));
     await expect(s3.send(new GetObjectCommand(at))).rejects.toMatchObject({ name: 'NoSuchKey' });
     await expect(summary(`https://s3.amazonaws.com/templates/${path}`)).rejects.toThrow('There is no template');
@@ -116,7 +116,7 @@ describe('a region', () => {
     await expect(create({ TemplateURL })).rejects.toThrow(`there is no AZInfo in ${directory}`);
     const program = '#!/bin/sh\nsed \'s/.*"Region":"\\([^"]*\\)".*/{"Data": {"First": "\\1a"}}/\'\n';
     writeFileSync(join(directory, 'AZInfo'), program, { mode: 0o755 });
-    await expect(create({ TemplateBody })).rejects.toThrow('give the template as a file');
+    await expect(create({ TemplateBody })).rejects.toThrow('pass the template as a file');
     await create({ TemplateURL });
     await expect.poll(status).toBe('CREATE_COMPLETE');
     const tables = new DynamoDBClient(by('ann'));

@@ -210,7 +210,7 @@ describe('stacks', () => {
     await reach('CREATE_COMPLETE');
     await expect(create(SWARM)).rejects.toMatchObject({ name: 'AlreadyExistsException' });
     expect((await events())[0]?.ResourceStatusReason).toBe(
-      'User Initiated. These have a name and do nothing here: AWS::IAM::Role',
+      'User Initiated. These resource types are only stubs here: AWS::IAM::Role',
     );
   });
 
@@ -294,7 +294,7 @@ describe('stacks', () => {
     endless = ['Manager'];
     await create(SWARM, { TimeoutInMinutes: 1 });
     await reach('ROLLBACK_COMPLETE');
-    expect((await look())?.StackStatusReason).toBe('it was not made within 1 min');
+    expect((await look())?.StackStatusReason).toBe('it was not created within 1 min');
   });
 
   it('allow one update at a time, which can be canceled', async () => {
@@ -541,16 +541,16 @@ describe('stacks', () => {
     it('require a template with a location', async () => {
       // The other one says where it is.
       await expect(create(FILES['root.yaml'] ?? '')).rejects.toThrow(
-        'Nodes: there is no file nodes.yaml beside the template\nSuch files are found when the template comes as TemplateURL',
+        'Nodes: there is no file nodes.yaml was not found next to the template\nSuch files are found only if the template is passed as TemplateURL',
       );
       const elsewhere = 'Properties: {TemplateURL: "file:///elsewhere/net.yaml"}';
       await expect(create(`Resources: {Net: {Type: AWS::CloudFormation::Stack, ${elsewhere}}}`)).rejects.toThrow(
-        'Net: there is no file net.yaml beside the template',
+        'Net: there is no file net.yaml was not found next to the template',
       );
       const missing = client.send(new CreateStackCommand({ ...shop, TemplateURL: 'file:///templates/missing.yaml' }));
-      await expect(missing).rejects.toThrow('There is no template at file:///templates/missing.yaml');
+      await expect(missing).rejects.toThrow('No template was found at file:///templates/missing.yaml');
       const relative = client.send(new CreateStackCommand({ ...shop, TemplateURL: 'root.yaml' }));
-      await expect(relative).rejects.toThrow('There is no template at root.yaml');
+      await expect(relative).rejects.toThrow('No template was found at root.yaml');
     });
   });
 });

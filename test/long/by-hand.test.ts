@@ -30,7 +30,7 @@ describe('after manual changes to a swarm', () => {
   afterAll(() => c?.down());
 
   it('a one-shot command also probes nodes that just started', async () => {
-    expect(await paste('skep plan')).toContain('No changes: all is as declared.');
+    expect(await paste('skep plan')).toContain('No changes: everything is as declared.');
   });
 
   it('a drained worker is reported within seconds, with a remediation that runs as printed', async () => {

@@ -70,7 +70,7 @@ describe('the doctor in a swarm', () => {
   }, 600_000);
 
   it('finds missing FDB and neighbor entries, and restores both without a restart', async () => {
-    expect(await examine()).toEqual({ code: 0, said: expect.stringContaining('1 service found by name') });
+    expect(await examine()).toEqual({ code: 0, said: expect.stringContaining('1 service resolved by DNS') });
     const table = await tableOn('alpha');
     const inTable = (line: string) => on('alpha')(`nsenter --net=/var/run/docker/netns/${table} ${line}`);
     const via = hosts.addressOf('bravo');

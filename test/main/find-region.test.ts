@@ -42,7 +42,7 @@ describe('the local AWS region of a directory', () => {
 
   it('is not opened while Docker is unreachable, because operations in progress would fail', async () => {
     const { directory, open } = await createPlace();
-    await expect(open(0, join(directory, 'none.sock'))).rejects.toThrow('Docker does not answer here');
+    await expect(open(0, join(directory, 'none.sock'))).rejects.toThrow('Docker is unreachable');
     expect((await open()).isHere).toBe(true);
   });
 

@@ -44,7 +44,7 @@ function whose(
   return ownershipOf({ host, swarm: OURS, members, claim: null, owner: 'me', cluster: 'demo' as ClusterName, ...more });
 }
 
-const UNSURE = 'skep cannot determine which swarm the server is in while no manager answers';
+const UNSURE = 'skep cannot determine which swarm the server is in while no manager is reachable';
 
 describe('host ownership', () => {
   it('is ours if the recorded swarm lists the host', () => expect(whose({ engine: inSwarm('id-w1') })).toBe('ours'));

@@ -47,9 +47,9 @@ describe('a record', () => {
   });
 
   it.each([
-    ['invalid JSON', '{', 'it is no record of skep'],
-    ['something else', { hello: 1 }, 'it is no record of skep'],
-    ['empty', null, 'it is no record of skep'],
+    ['invalid JSON', '{', 'it is not a skep cluster record'],
+    ['something else', { hello: 1 }, 'it is not a skep cluster record'],
+    ['empty', null, 'it is not a skep cluster record'],
     [
       'in another format',
       { ...aRecord(), format: 2, writer: '0.9' },

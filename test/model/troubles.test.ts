@@ -47,7 +47,7 @@ describe('troublesOf', () => {
       since: '2026-01-01T00:00:00Z',
     }));
     expect(troublesOf(aStatus('demo', { phase: 'Held', holds: [hold('Braked')], stacks }).status)).toEqual([
-      { reason: 'Braked', because: 'held: it, because so; what ends it: that' },
+      { reason: 'Braked', because: 'held: it, because so; to resolve: that' },
       { reason: 'StacksNotReady', because: 'stack web: docker refused it' },
     ]);
     expect(troubles({ stacks: stacks.slice(0, 1) })).toEqual([]);

@@ -50,7 +50,7 @@ const FINE: Row = {
 };
 const held = (because: string) => ({ troubles: [{ reason: 'QuorumLost', because }] });
 const degraded = (because: string) => ({ troubles: [{ reason: 'Degraded', because }] });
-const HELD = held('held: every change; what ends it: skep recover shop');
+const HELD = held('held: every change; to resolve: skep recover shop');
 const DEGRADED = degraded('waits: shop-web-x1y2 joins');
 
 let server: Server;
@@ -175,11 +175,11 @@ describe('notifications', () => {
       why: 'its deletionPolicy is Confirm',
       since: '',
     };
-    const { status } = aStatus('shop', { phase: 'Held', holds: [{ ...hold, release: 'put the document back' }] });
+    const { status } = aStatus('shop', { phase: 'Held', holds: [{ ...hold, release: 'restore the cluster spec' }] });
     fleet.rows = [{ ...FINE, phase: 'Held', troubles: [...troublesOf(status)] }];
     expect(await fleet.lead(10 * MINUTE)).toEqual(['shop waits for confirmation']);
     expect(String(got.at(-1)?.body.text).split('\n')[1]).toBe(
-      'shop: its spec was removed, and skep retains the cluster until an operator decides, because its deletionPolicy is Confirm. What you can do: put the document back',
+      'shop: its spec was removed, and skep retains the cluster until an operator decides, because its deletionPolicy is Confirm. What you can do: restore the cluster spec',
     );
   });
 
@@ -251,7 +251,7 @@ describe('notifications', () => {
 
 describe('a pending deletion', () => {
   const why =
-    'this cluster will be deleted at 10:00 unless its file comes back; to keep it without one: skep pause shop';
+    'this cluster will be deleted at 10:00 unless its spec file is restored; to keep it without one: skep pause shop';
   const COMING: Row = {
     ...{ ...FINE, phase: 'Deleting', because: why, deletesAt: '2026-12-21T10:00:00Z' },
     troubles: [{ reason: 'DocumentMissing', because: why }],
@@ -489,7 +489,7 @@ describe('a webhook', () => {
       timestamp: new Date(Number(second?.headers['webhook-timestamp']) * 1000).toISOString(),
       data: {
         title: 'shop is unhealthy',
-        lines: ['shop: QuorumLost. held: every change; what ends it: skep recover shop'],
+        lines: ['shop: QuorumLost. held: every change; to resolve: skep recover shop'],
         clusters: [{ name: 'shop', simulated: false, ...HELD }],
         began: ['shop'],
         ended: [],

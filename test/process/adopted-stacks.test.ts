@@ -337,7 +337,7 @@ spec:
       0o600,
     ]);
     expect(read('stacks/.gitignore')).toBe('secrets.env\n');
-    expect(read('stacks/alone/compose.yaml')).toContain('To let skep keep it, remove the service');
+    expect(read('stacks/alone/compose.yaml')).toContain('To have skep manage it, remove the service');
     expect(await bench.run('validate', 'clusters')).toBe(0);
     expect(await bench.run(...ADOPT)).toBe(0);
     expect(bench.stdout.text()).toContain('Nothing runs in demo that is missing from its spec.');

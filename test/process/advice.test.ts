@@ -160,7 +160,7 @@ it('a moved directory resumes with its owner, and only one of two controllers ma
   await other.until('shop', 'told how', isTold);
   await unknown.end();
   controller = await elsewhere.keep(SKEP.runAs(owner));
-  const isHeld = (file: StatusFile) => file.status.because.includes('another skep keeps it: process');
+  const isHeld = (file: StatusFile) => file.status.because.includes('another skep controller manages it: process');
   await moved.until('shop', 'held, since another one keeps it', isHeld);
   await first.end();
   await rm(join(moved.status, 'shop.json'));

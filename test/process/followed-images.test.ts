@@ -78,7 +78,7 @@ describe('images in a private registry', () => {
 
     registry.setPassword('renewed');
     await changed();
-    const why = `skep cannot follow its images: ${registry.address} refuses the login: log in where skep runs (docker login)`;
+    const why = `skep cannot follow its images: ${registry.address} rejected the credentials: run docker login on the controller host`;
     expect(await follow()).toEqual({ digests: { [image]: second }, notices: [why] });
 
     registry.logIn('renewed');
@@ -159,7 +159,7 @@ describe('a TLS registry', () => {
     const port = await withTls((_, response) =>
       response.writeHead(401, { 'www-authenticate': `Bearer realm="${realm}",service="r"` }).end(),
     );
-    expect(await ask(port, true)).toMatchObject({ ok: false, why: expect.stringContaining('refuses the login') });
+    expect(await ask(port, true)).toMatchObject({ ok: false, why: expect.stringContaining('rejected the credentials') });
     expect(asked).toEqual([]);
   });
 });

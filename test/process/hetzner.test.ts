@@ -30,10 +30,10 @@ async function skep(args: readonly string[], env: object = {}): Promise<string> 
 
 it('skep doctor checks the token, zones, sizes and network, and reports the price', async () => {
   const told = await skep(['doctor', `${place.specs}/prod.yaml`]);
-  expect(told).toContain('hetzner: 0 machines of this skep');
+  expect(told).toContain('hetzner: 0 machines owned by this controller');
   expect(told).toContain('machines communicate over a private network');
   expect(told).toContain('price: 38.67 to 85.08 EUR a month');
-  expect(await skep(['doctor', `${place.specs}/prod.yaml`], { HCLOUD_TOKEN: 'wrong' })).toContain('has no access');
+  expect(await skep(['doctor', `${place.specs}/prod.yaml`], { HCLOUD_TOKEN: 'wrong' })).toContain('was denied access');
 });
 
 it('skep plan reports the cost of the cluster', async () => {

@@ -31,7 +31,7 @@ describe('skep provider test', () => {
   it('passes the hetzner plugin, and leaves no resources behind', async () => {
     const bench = await aBench('yes');
     const code = await bench.run(...HETZNER);
-    expect(bench.stdout.text()).toContain('The program does what skep needs.');
+    expect(bench.stdout.text()).toContain('The plugin passed all checks.');
     expect(bench.stdout.text()).not.toMatch(/[✗!]/);
     expect(bench.stdout.text()).not.toContain(TOKEN);
     expect([code, left()]).toEqual([0, []]);

@@ -88,7 +88,7 @@ const REFUSED = `services:
     deploy:
       placement:
         constraints:
-          - node role == worker # node role is no name of a property
+          - node role == worker # node role is not a property
   memory:
     image: web
     deploy:

@@ -31,7 +31,7 @@ it.each([[['run']], [['run', '--demo']]])(
     await rm(place.specs, { recursive: true });
     const second = start();
     const { status } = await place.untilPhase('a', 'Held');
-    expect(status.holds).toMatchObject([{ reason: 'DeletionHeld', why: 'the specs directory itself is gone' }]);
+    expect(status.holds).toMatchObject([{ reason: 'DeletionHeld', why: 'the specs directory itself is missing' }]);
     expect(status.nodes).toHaveLength(4);
     expect(existsSync(place.specs)).toBe(false);
     expect(await second.stop()).toBe(0);
@@ -61,7 +61,7 @@ it('a controller that created its specs directory because it knew of no clusters
   expect(status.holds).toMatchObject([
     {
       reason: 'DeletionHeld',
-      why: 'the specs directory is empty, and is not the directory that the document was in',
+      why: 'the specs directory is empty, and is not the directory that contained the spec',
     },
   ]);
   expect(status.nodes).toHaveLength(4);

@@ -23,7 +23,7 @@ function ask(path: string, request: object) {
 
 it('the docker plugin reports a missing docker command', () => {
   expect(ask(aFolder(), { do: 'list' })).toEqual({
-    error: { kind: 'refused', message: expect.stringContaining('docker cannot be run here') },
+    error: { kind: 'refused', message: expect.stringContaining('cannot run docker') },
   });
 });
 

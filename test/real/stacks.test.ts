@@ -240,16 +240,16 @@ describe('a stack', () => {
       await write('stacks/shop/key.txt', 'one');
       const { notices } = await deployed(file(1, false));
       expect(notices).toEqual([
-        'a swarm ignores these options: privileged of web',
-        'web publishes port 8081 on all addresses of the nodes, and not only on 127.0.0.1: a swarm cannot do that',
-        'no registry told the digest of the image of shop_web: nodes may run different versions',
+        'Swarm ignores these options: privileged of web',
+        'web publishes port 8081 on all addresses of the nodes, not only on 127.0.0.1: Swarm cannot bind a port to one address',
+        'no registry returned a digest for the image of shop_web: nodes may run different versions',
       ]);
       expect(JSON.parse(await inspect('shop_web', '{{json .Spec.TaskTemplate.ContainerSpec}}'))).toMatchObject({
         Env: ['HOME', 'PATH='],
         Ulimits: [{ Name: 'core' }],
       });
       await write('stacks/shop/key.txt', 'two');
-      await until('Failed', ({ because }) => because.includes('secret shop_key_v1 has another content'));
+      await until('Failed', ({ because }) => because.includes('secret shop_key_v1 changed'));
       await write('stacks/shop/key.txt', 'one');
       await until('Healthy');
       await write('stacks/shop/compose.yaml', file(1, true));

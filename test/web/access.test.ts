@@ -87,7 +87,7 @@ describe('a link with a token', () => {
     const bench = await createWebBench();
     const answer = await bench.ask('/?token=nonsense');
     expect(answer.status).toBe(401);
-    expect(await answer.text()).toContain('not known here');
+    expect(await answer.text()).toContain('not valid');
   });
 });
 
@@ -118,7 +118,7 @@ describe('the token form', () => {
     const bench = await createWebBench();
     const cookie = `skep-7537=${TOKENS.ada}`;
     const page = await bench.text('/token', { ...STRANGER, headers: { cookie } });
-    expect(page).toContain('You are <b>ada</b>, and you may look and act here.');
+    expect(page).toContain('You are <b>ada</b>, with read-write here.');
     expect(page).toContain('Log out');
     expect(await bench.text('/token')).not.toContain('Log out');
     const out = await bench.ask('/token', { ...STRANGER, headers: { cookie }, form: {} });
@@ -128,7 +128,7 @@ describe('the token form', () => {
   it('is linked from every page', async () => {
     const bench = await createWebBench();
     await bench.show(aStatus());
-    expect(await bench.text('/')).toContain('href="token?next=">Enter a token to act');
+    expect(await bench.text('/')).toContain('href="token?next=">Enter a token to make changes');
     for (const as of ['ada', 'eye'] as const)
       expect(await bench.text('/clusters/demo', { as })).toContain('href="token?next=clusters%2Fdemo">Your token');
   });

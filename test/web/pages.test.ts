@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { NO_LEADER } from '../../src/model/problem.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { NOW } from '../cli/support/cli-context.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
@@ -10,7 +9,7 @@ const HELD = {
   reason: 'DeletionHeld',
   what: 'delete shop',
   why: 'no operator confirmed',
-  release: 'put the document back; or delete the cluster: skep confirm shop',
+  release: 'restore the cluster spec; or delete the cluster: skep confirm shop',
   ask: 'confirm',
   since,
 } as const;
@@ -76,7 +75,7 @@ describe('the fleet page', () => {
     expect(await bench.text('/')).toContain('api runs 2 of 3 tasks. Nothing');
     // Two servers are silent, and the third one says that nobody leads.
     const silent = { holds: [{ ...HELD, reason: 'SwarmUnreachable' as const }], managers: null };
-    await bench.show(aStatus('shop', { phase: 'Held', ...silent, lastProblem: `${NO_LEADER}: said m1` }));
+    await bench.show(aStatus('shop', { phase: 'Held', ...silent, lastProblem: 'said m1', lastFailure: { problem: 'no-leader' } }));
     expect(await bench.text('/')).toContain('Nothing can be changed until enough managers are back.');
     await bench.show(aStatus('shop', { phase: 'Held', ...silent, lastProblem: 'm1 does not answer' }));
     expect(await bench.text('/')).not.toContain('Nothing can be changed');
@@ -213,7 +212,7 @@ describe('the fleet page', () => {
     const bench = await createWebBench();
     const pools = [{ name: 'web', role: 'worker', declared: 11, machines: 11, ready: 11, outdated: 4 } as const];
     await bench.show(aStatus('shop', { phase: 'Updating', because: 'the swarm forgets w7', pools }));
-    const [shown, details] = (await bench.text('/clusters/shop')).split('At the moment');
+    const [shown, details] = (await bench.text('/clusters/shop')).split('In progress');
     expect(shown).toContain('7 of 11');
     expect(shown).not.toContain('forgets w7');
     expect(details).toContain('forgets w7');
@@ -344,7 +343,7 @@ describe('an action in the web UI', () => {
 
   it('warns when it takes over a cluster from another controller', async () => {
     const bench = await createWebBench();
-    const taken = { reason: 'NewerWriter', what: 'every change', why: 'another skep keeps it', ask: 'resume' } as const;
+    const taken = { reason: 'NewerWriter', what: 'every change', why: 'another skep controller manages it', ask: 'resume' } as const;
     await bench.show(aStatus('shop', { phase: 'Held', holds: [{ ...taken, release: 'skep resume shop', since }] }));
     const page = await bench.text('/clusters/shop/do/resume', AS_ADA);
     expect(page).toContain('This controller manages shop from now on');

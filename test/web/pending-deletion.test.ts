@@ -7,7 +7,7 @@ import { createWebBench } from './support/web-bench.ts';
 
 const AS_ADA = { as: 'ada' } as const;
 const since = new Date(NOW).toISOString();
-const WHY = 'this cluster will be deleted at 10:00 unless its file comes back; to keep it without one: skep pause shop';
+const WHY = 'this cluster will be deleted at 10:00 unless its spec file is restored; to keep it without one: skep pause shop';
 const coming = (): StatusFile =>
   aStatus('shop', {
     ...{ phase: 'Deleting', specHash: null, because: `${WHY}; not Ready since 09:59`, deletesAt: since },
@@ -73,7 +73,7 @@ describe('a cluster that is about to be deleted', () => {
       '<a class="button rare" href="clusters/shop/do/resume"',
     );
     const page = await bench.text('/clusters/shop/do/resume', AS_ADA);
-    expect(page).toContain('This begins the deletion of shop');
+    expect(page).toContain('This starts the deletion of shop');
     expect(page).toContain('<button type="submit" class="final">');
     await bench.show(paused('ada'));
     expect(await bench.text('/clusters/shop/do/resume', AS_ADA)).not.toContain('deletion');

@@ -9,7 +9,7 @@ const commandsIn = (text: string): readonly string[] =>
   ].map(([, code = '']) => code.replaceAll(/<[^>]+>/g, '').replaceAll('&amp;', '&'));
 
 it.each([
-  ['put the document back; or delete the cluster: skep confirm shop', ['skep confirm shop']],
+  ['restore the cluster spec; or delete the cluster: skep confirm shop', ['skep confirm shop']],
   ['skep confirm shop --change a1, or take the change back', ['skep confirm shop --change a1']],
   ['if they are off for good: skep recover shop --lost m1,m2', ['skep recover shop --lost m1,m2']],
   [
@@ -22,7 +22,7 @@ it.each([
   ['skep retry shop takes it again', ['skep retry shop']],
   ['skep rollout shop --now goes on', ['skep rollout shop --now']],
   [
-    'skep recover shop --from BACKUP --key-file FILE, or without a backup: skep recover shop --start-over begins anew',
+    'skep recover shop --from BACKUP --key-file FILE, or without a backup: skep recover shop --start-over creates anew',
     ['skep recover shop --from BACKUP --key-file FILE', 'skep recover shop --start-over'],
   ],
   ['without a backup: skep recover shop --start-over (and 1 more)', ['skep recover shop --start-over']],
@@ -31,6 +31,6 @@ it.each([
     'update the checkout: git pull, or git checkout 0a1b2c3d4e; or go back: git reset --soft 0a1b2c3d4e && git commit -m back',
     ['git pull', 'git checkout 0a1b2c3d4e', 'git reset --soft 0a1b2c3d4e && git commit -m back'],
   ],
-  ['run the newer skep', []],
+  ['run the newer version of skep', []],
   ['skep plans anew, and docker: no such image', []],
 ])('%s', (text, commands) => expect(commandsIn(text)).toEqual(commands));

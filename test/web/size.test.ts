@@ -14,7 +14,7 @@ const ROWS = Array.from({ length: 1_000 }, (_, i): IndexFile['clusters'][number]
   declared: 10,
   ready: 10,
   outdated: 7,
-  because: `waits: customer-${i}-web-k5ta boots; not Ready since 2026-11-21 14:02:11 UTC; looks again in a moment.`,
+  because: `waits: customer-${i}-web-k5ta boots; not Ready since 2026-11-21 14:02:11 UTC; next check in a moment.`,
 }));
 
 describe('the web UI with a thousand progressing clusters', () => {

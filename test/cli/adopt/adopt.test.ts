@@ -161,7 +161,7 @@ describe('skep adopt', () => {
     expect(await bench.run('plan')).toBe(0);
     const plan = bench.stdout.text().slice(text.length).replace(/\s+/g, ' ');
     expect(plan).toContain('this swarm is already running. m1: to keep that swarm as it is, run skep adopt ops@m1');
-    expect(plan).toContain('No changes: all is as declared.');
+    expect(plan).toContain('No changes: everything is as declared.');
     expect([plan.includes('0 → 3'), changes]).toEqual([false, []]);
   });
 
@@ -186,7 +186,7 @@ describe('skep adopt', () => {
     // 1.5 ms more than a duration can say.
     const { bench, changes } = await aSwarmOfPeople({}, { dispatcherHeartbeatMs: 5_001.5 });
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('set the options of the swarm: dispatcherHeartbeat is');
+    expect(bench.stderr.text()).toContain('update the swarm: dispatcherHeartbeat is');
     expect(changes).toEqual([]);
   });
 });
@@ -225,7 +225,7 @@ describe('skep release', () => {
     silent.push('w2');
     expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect(bench.stdout.text()).toContain(
-      'w2 did not respond and may still have empty volumes of skep. To remove them, run there',
+      'w2 did not respond and may still have empty volumes that skep created. To remove them, run there',
     );
   });
 

@@ -25,10 +25,10 @@ describe('skep cloudformation up', () => {
     const bench = await createRegionBench({ 'my_swarm.yaml': TEMPLATE });
     expect(await bench.run('cloudformation', 'up', 'my_swarm.yaml')).toBe(0);
     expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
-      "TIME my-swarm  CREATE_IN_PROGRESS  User Initiated. These have a name and do nothing here: AWS::SNS::Topic
+      "TIME my-swarm  CREATE_IN_PROGRESS  User Initiated. These resource types are only stubs here: AWS::SNS::Topic
       TIME Topic, Manager  CREATE_COMPLETE
       TIME my-swarm  CREATE_COMPLETE
-      The swarm answers: docker exec i-1 docker node ls
+      The swarm is up: docker exec i-1 docker node ls
       "
     `);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
@@ -45,7 +45,7 @@ describe('skep cloudformation up', () => {
     expect(await bench.run('cfn', 'up', 'shop.yaml', '-o', 'json')).toBe(0);
     expect(plain(bench.stderr.text().slice(before))).toMatchInlineSnapshot(`
       "shop is up to date.
-      The swarm answers: docker exec i-1 docker node ls
+      The swarm is up: docker exec i-1 docker node ls
       "
     `);
     expect(JSON.parse(bench.stdout.text().slice(bench.stdout.text().indexOf('{')))).toMatchInlineSnapshot(`
@@ -66,7 +66,7 @@ describe('skep cloudformation up', () => {
     const bench = await createRegionBench({ 'shop.yaml': wrong });
     expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(2);
     expect(bench.stderr.text()).toMatchInlineSnapshot(`
-      "shop.yaml:6:66: Manager: there is no parameter or resource Imag, or its condition is not met
+      "shop.yaml:6:66: Manager: there is no parameter or resource Imag is not defined, or its condition is false
       shop.yaml:7:17: AWS::RDS::DBInstance is not supported here (Topic)
       "
     `);
@@ -113,7 +113,7 @@ describe('skep cloudformation up', () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=broken')).toBe(1);
     expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
-      "TIME shop  CREATE_IN_PROGRESS  User Initiated. These have a name and do nothing here: AWS::SNS::Topic
+      "TIME shop  CREATE_IN_PROGRESS  User Initiated. These resource types are only stubs here: AWS::SNS::Topic
       TIME Topic  CREATE_COMPLETE
       TIME Manager  CREATE_FAILED  it did not boot
       TIME shop  ROLLBACK_IN_PROGRESS  Manager: it did not boot
@@ -140,7 +140,7 @@ describe('skep cloudformation up', () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=broken', '--keep-on-failure')).toBe(1);
     expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
-      "TIME shop  CREATE_IN_PROGRESS  User Initiated. These have a name and do nothing here: AWS::SNS::Topic
+      "TIME shop  CREATE_IN_PROGRESS  User Initiated. These resource types are only stubs here: AWS::SNS::Topic
       TIME Topic  CREATE_COMPLETE
       TIME Manager  CREATE_FAILED  it did not boot
       TIME shop  CREATE_FAILED  Manager: it did not boot
@@ -193,7 +193,7 @@ describe('skep cloudformation up', () => {
     await writeFile(said, 'manager');
     await bench.clock.step(5_000);
     expect(await run).toBe(0);
-    expect(bench.stderr.text()).toMatch(/The swarm answers: docker exec i-\w+ docker node ls/);
+    expect(bench.stderr.text()).toMatch(/The swarm is up: docker exec i-\w+ docker node ls/);
   });
 
   it('suggests what to check when there is no progress for a long time', async () => {
@@ -258,7 +258,7 @@ describe('a stack', () => {
       "NAME  STATUS
       shop  CREATE_COMPLETE
       TIME shop  REVIEW_IN_PROGRESS  User Initiated
-      TIME shop  CREATE_IN_PROGRESS  User Initiated. These have a name and do nothing here: AWS::SNS::Topic
+      TIME shop  CREATE_IN_PROGRESS  User Initiated. These resource types are only stubs here: AWS::SNS::Topic
       TIME Manager  CREATE_IN_PROGRESS
       TIME Topic  CREATE_IN_PROGRESS
       TIME Topic  CREATE_COMPLETE
@@ -309,7 +309,7 @@ it('a retained resource survives the deletion of its stack, and skep reports its
   await bench.run('cfn', 'up', 'shop.yaml');
   expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
   expect(plain(bench.stderr.text())).toContain('TIME Manager  DELETE_SKIPPED  i-1 stays\n');
-  expect(plain(bench.stderr.text())).toContain('These resources were retained and are still there: Manager (i-1)\n');
+  expect(plain(bench.stderr.text())).toContain('These resources were retained: Manager (i-1)\n');
 });
 
 it('a resource that cannot be deleted can be abandoned with the command that skep prints', async () => {

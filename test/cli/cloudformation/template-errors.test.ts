@@ -16,12 +16,12 @@ Outputs:
 
 it.each([
   ['parameter Size needs a value', '2:3: '],
-  ['condition Big: there is no parameter or resource Sice, or its condition is not met', '4:22: '],
+  ['condition Big: there is no parameter or resource Sice is not defined, or its condition is false', '4:22: '],
   ['Resources.Manager: Unrecognized key: "Propertys"', '9:5: '],
   ['Resources.Manager.Type: takes a text', '8:5: '],
   ['output Address: Manager has no attribute Adress (allowed: PrivateIp)', '11:28: '],
   ['AWS::EC2::VPC is not supported here (Vpc)', '6:15: '],
-  ['these need each other: Vpc → Manager → Vpc', '6:3: '],
+  ['circular dependency: Vpc → Manager → Vpc', '6:3: '],
   ['not YAML: a mistake at line 3, column 7', '3:7: '],
   ['Export shared cannot be updated as it is in use by user', ''],
 ])('%s', (complaint, place) => {

@@ -24,7 +24,7 @@ describe('skep doctor', () => {
     const exam = anExam();
     const bench = await createBench({ hostExam: async () => exam });
     expect(await bench.run('doctor')).toBe(0);
-    expect(bench.stdout.text()).toContain('✓ node: a node runs (docker:28-dind, already here)\n');
+    expect(bench.stdout.text()).toContain('✓ node: a test node started (docker:28-dind, already here)\n');
     expect(exam.tried).toEqual(['docker:28-dind']);
     expect(exam.closed).toBe(true);
   });
@@ -120,7 +120,7 @@ describe('skep doctor with several servers', () => {
     const asked: unknown[] = [];
     const lookAtServers = async (...all: readonly unknown[]) => {
       asked.push(all[0]);
-      return [{ ssh: 'b', trouble: 'there is no Docker', engine: null }];
+      return [{ ssh: 'b', trouble: 'there is not installed', engine: null }];
     };
     const bench = await createBench({
       provider: async () => ({ lookAtServers, close: async () => {} }) as unknown as Provider,
@@ -128,7 +128,7 @@ describe('skep doctor with several servers', () => {
     expect(await bench.run('doctor', 'root@a', 'b', 'b')).toBe(1);
     expect(asked).toEqual([['root@a', 'b']]);
     expect(bench.stdout.text()).toMatch(
-      /^✗ host: b: there is no Docker\n {4}→ fix access until this command succeeds: ssh b docker version/,
+      /^✗ host: b: there is not installed\n {4}→ fix access until this command succeeds: ssh b docker version/,
     );
   });
 
@@ -214,6 +214,6 @@ describe('skep doctor with a swarm', () => {
   it('lists what it looked for when the argument matches nothing', async () => {
     const bench = await createBench();
     expect(await bench.run('doctor', 'nothing.yaml')).toBe(2);
-    expect(bench.stderr.text()).toContain('nothing.yaml: there is no such file or directory');
+    expect(bench.stderr.text()).toContain('nothing.yaml: no such file or directory');
   });
 });

@@ -220,7 +220,7 @@ describe('skep rm', () => {
     await putStatus(bench.dir, aStatus('shop'));
     expect(await bench.run('rm', 'shop')).toBe(0);
     expect(bench.stdout.text()).toContain(
-      'shop: its deletionPolicy is Retain, so it goes on running, but skep no longer manages it',
+      'shop: its deletionPolicy is Retain, so it keeps running, but skep no longer manages it',
     );
   });
 

@@ -43,7 +43,7 @@ const going: ClusterStatus['conditions'][number] = {
   type: 'Ready',
   status: 'False',
   reason: 'DocumentMissing',
-  message: 'this cluster will be deleted at 10:03:20 UTC unless its file comes back',
+  message: 'this cluster will be deleted at 10:03:20 UTC unless its spec file is restored',
   lastTransitionTime: '2026-11-21T10:03:00.000Z',
 };
 const held: ClusterStatus['holds'][number] = {
@@ -51,7 +51,7 @@ const held: ClusterStatus['holds'][number] = {
   what: 'delete demo',
   why: 'a.yaml is there and has no document',
   since: '2026-11-21T10:03:00.000Z',
-  release: 'put the document back; or delete the cluster: skep confirm demo',
+  release: 'restore the cluster spec; or delete the cluster: skep confirm demo',
 };
 
 /** Without what the seed and the hash decide. */
@@ -85,19 +85,19 @@ describe('skep plan', () => {
            there)
            → takes about 2s
         4. starts the swarm on demo-managers-xxxx  (no machine has swarm state yet)
-        5. makes demo-managers-xxxx active, with its labels  (the node joined and has
+        5. makes demo-managers-xxxx to Active, with its labels  (the node joined and has
            no labels yet)
-        6. joins demo-web-xxxx to the swarm as a worker  (its engine answers and is in
+        6. joins demo-web-xxxx to the swarm as a worker  (its engine is up and not in
            no swarm)
-           joins demo-web-xxxx to the swarm as a worker  (its engine answers and is in
+           joins demo-web-xxxx to the swarm as a worker  (its engine is up and not in
            no swarm)
-        7. makes demo-web-xxxx active, with its labels  (the node joined and has no
+        7. makes demo-web-xxxx to Active, with its labels  (the node joined and has no
            labels yet)
-           makes demo-web-xxxx active, with its labels  (the node joined and has no
+           makes demo-web-xxxx to Active, with its labels  (the node joined and has no
            labels yet)
         about 4s in total, estimated from defaults: no earlier steps are known
 
-        digest xxxxxxxxxxxx, seen DAY TIME
+        digest xxxxxxxxxxxx, observed DAY TIME
 
       Plan: 3 to create, 0 to change, 0 to remove.
       "
@@ -147,7 +147,7 @@ describe('skep plan', () => {
     expect(plans[0]?.holds[0]?.why).toContain('a.yaml:1, b.yaml:1');
     expect(bench.stderr.text()).toContain('b.yaml:1:1: demo is also declared at a.yaml:1, so neither spec is applied');
     await bench.run('plan');
-    expect(bench.stdout.text()).toContain('Plan: nothing until the holds are released.');
+    expect(bench.stdout.text()).toContain('Plan: nothing until the holds are cleared.');
     // Asked for alone it is no less in conflict; a file from elsewhere is the next version of one of them.
     expect(await bench.run('plan', 'clusters/a.yaml')).toBe(2);
     await put(bench.dir, 'next.yaml', DEMO);
@@ -230,7 +230,7 @@ describe('skep plan', () => {
       '! stack bare its env file is not available here, so this plan',
     );
     expect(bench.stdout.text()).toContain('+ service shop_web');
-    expect(bench.stdout.text()).toContain('! stack shop: a swarm ignores these options: privileged of web');
+    expect(bench.stdout.text()).toContain('! stack shop: Swarm ignores these options: privileged of web');
   });
 
   it('refuses a directory with an unreadable status, whose cluster would otherwise be planned as new', async () => {
@@ -273,13 +273,13 @@ describe('skep plan', () => {
     [
       'when the controller will delete the cluster, before anything else',
       { phase: 'Deleting', conditions: [going] },
-      /spec removed\n {2}! this cluster will be deleted at 10:03:20 UTC unless its file comes back\n/,
+      /spec removed\n {2}! this cluster will be deleted at 10:03:20 UTC unless its spec file is restored\n/,
       '1 to remove',
     ],
     [
       'that its deletion is held',
       { phase: 'Held', holds: [held] },
-      /why: a\.yaml is there and has no document\n {6}release: put the document back; or delete the cluster: skep confirm demo\n {6}see docs\/holds\.md#deletionheld\n/,
+      /why: a\.yaml is there and has no document\n {6}release: restore the cluster spec; or delete the cluster: skep confirm demo\n {6}see docs\/holds\.md#deletionheld\n/,
       '0 to remove',
     ],
   ])('reports for a missing spec %s', async (_, status, told, sum) => {
@@ -324,7 +324,7 @@ describe('skep plan', () => {
     const bench = await createBench({ provider: async () => showing(observed) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan')).toBe(1);
-    expect(bench.stdout.text()).toContain('✗ could not observe: the Docker engine does not answer: no such socket');
+    expect(bench.stdout.text()).toContain('✗ could not observe: the Docker engine is unreachable: no such socket');
     expect(bench.stdout.text()).toContain('Plan: unknown, because skep could not observe everything.');
     expect(bench.stderr.text()).toContain('--observed');
   });

@@ -33,7 +33,7 @@ describe('skep provider test', () => {
     expect(asked).toEqual([{ program: './mine', settings: { type: 'small' }, zone: 'a', logsIn: true }]);
     expect(bench.stdout.text()).toContain('1. it makes a machine');
     expect(bench.stdout.text()).toContain(
-      '✓ lists machines\nNothing is left of the test resources.\nThe program does what skep needs.\n',
+      '✓ lists machines\nNothing is left of the test resources.\nThe plugin passed all checks.\n',
     );
   });
 
@@ -71,7 +71,7 @@ describe('skep provider test', () => {
   });
 
   it.each([
-    ['type: {', 'small.yaml:1:8: not YAML: '],
+    ['type: {', 'small.yaml:1:8: invalid YAML: '],
     ['type: small\ndisk: {gb: 3}\n', 'small.yaml:2:7: disk: expected strings, numbers'],
     ['- small\n', 'small.yaml:1:1: the settings: expected strings'],
   ])('exits 2 with the error location when the settings are %j', async (settings, message) => {
@@ -86,6 +86,6 @@ describe('skep provider test', () => {
     expect(await bench.run(...TEST)).toBe(2);
     expect(bench.stderr.text()).toContain('./mine: there is no such plugin');
     expect(await bench.run('provider', 'test', 'docker', '--settings', 'none')).toBe(2);
-    expect(bench.stderr.text()).toContain('none: there is no such file');
+    expect(bench.stderr.text()).toContain('none: no such file');
   });
 });

@@ -27,7 +27,7 @@ describe('skep reboot', () => {
   it('lists the servers that need a reboot, workers first, and asks for confirmation', async () => {
     const { run, stdout, intents, clock } = await aPlace();
     expect(await run('reboot', 'prod')).toBe(0);
-    expect(stdout.text()).toContain('1. drain w1, restart it, and make it active again\n  2. drain m1,');
+    expect(stdout.text()).toContain('1. drain w1, reboot it, and set it to Active again\n  2. drain m1,');
     expect(await intents()).toMatchObject([
       { kind: 'reboot', machines: ['w1', 'm1'], until: clock.now() + 24 * 3_600_000 },
     ]);

@@ -39,7 +39,7 @@ describe('skep recover', () => {
     const { swarmId } = await recordOf(place.keeper);
     await lose(place, 2);
     expect(await place.run('recover', 'demo')).toBe(0);
-    expect(said(place)).toContain('its swarm is back');
+    expect(said(place)).toContain('the swarm is recovered');
     await place.keeper.keep(600_000);
     await expectWhole(place.keeper, 3, 1);
     expect((await recordOf(place.keeper)).swarmId).toBe(swarmId);
@@ -53,7 +53,7 @@ describe('skep recover', () => {
     await place.keeper.acts.removeMachine(place.keeper.cluster, second as MachineId);
     await keepFor(place.keeper, 60_000);
     expect(await place.run('recover', 'demo')).toBe(1);
-    expect(said(place)).toContain(`${first} runs and its engine does not answer`);
+    expect(said(place)).toContain(`${first} is running, but its engine is unreachable`);
     expect(await place.intents()).toEqual([]);
     expect(await namesOf(place.keeper, 'managers')).toContain(first);
   });
@@ -106,7 +106,7 @@ describe('skep recover', () => {
       const place = await locked();
       await forget(place);
       expect(await place.run('recover', 'demo')).toBe(1);
-      expect(said(place)).toContain('Give the unlock key');
+      expect(said(place)).toContain('Provide the unlock key');
     });
 
     it('re-enables autolock when only the key file indicates that it was enabled', async () => {
@@ -118,8 +118,8 @@ describe('skep recover', () => {
     });
 
     it.each([
-      [1, [], 'Give the unlock key'],
-      [1, ['--unlock-key-file', 'wrong'], 'the unlock key does not fit'],
+      [1, [], 'Provide the unlock key'],
+      [1, ['--unlock-key-file', 'wrong'], 'the unlock key is incorrect'],
       [2, ['--unlock-key-file', 'none'], 'contains no unlock key'],
       [2, ['--unlock-key-file', 'right', '--start-over'], 'does not take an unlock key'],
     ] as const)('exits with %i and changes nothing for %j', async (code, flags, words) => {
@@ -184,7 +184,7 @@ describe('skep recover', () => {
     expect(await place.run('recover', 'demo', '--unlock-key-file', 'right')).toBe(0);
     const unlock = `docker exec -it ${other} docker swarm unlock`;
     expect(said(place)).toContain(
-      `${other} joins the recovered swarm: within a minute it asks for its unlock key (${unlock}), and then it is a manager again`,
+      `${other} joins the recovered swarm: within a minute it asks for its unlock key (${unlock}), and then it becomes a manager again`,
     );
     await keepFor(keeper, 60_000);
     expect(keeper.status().status.holds).toMatchObject([{ reason: 'Locked', release: unlock }]);
@@ -273,7 +273,7 @@ describe('skep backup of the swarm state', () => {
     const place = await aPlace({ provider: (raw) => withDisks(raw, Buffer.from('Welcome to m1\n')) });
     await writeFile(join(place.bench.dir, 'key'), KEY);
     expect(await place.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
-    expect(place.bench.stderr.text()).toContain('There is no backup');
+    expect(place.bench.stderr.text()).toContain('Backup failed');
     await expect(readFile(join(place.bench.dir, 'b'))).rejects.toThrow('ENOENT');
     await place.keeper.keep(600_000);
     await expectWhole(place.keeper, 3, 1);
@@ -284,7 +284,7 @@ describe('skep backup of the swarm state', () => {
     await writeFile(join(place.bench.dir, 'key'), KEY);
     expect(await place.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
     expect(place.bench.stderr.text()).toMatch(
-      /There is no backup: the swarm state of \S+ did not come whole \(ssh ended\)/,
+      /Backup failed: the swarm state of \S+ was not transferred completely \(ssh ended\)/,
     );
     await expect(readFile(join(place.bench.dir, 'b'))).rejects.toThrow('ENOENT');
   });
@@ -315,6 +315,6 @@ describe('skep backup of the swarm state', () => {
     await keepFor(real.keeper, 30_000);
     expect(holdsOf(real.keeper)).toEqual([]);
     expect(await real.run('backup', 'demo', '--key-file', 'key')).toBe(1);
-    expect(real.bench.stderr.text()).toContain('skep can stop none of them');
+    expect(real.bench.stderr.text()).toContain('skep cannot stop one');
   });
 });

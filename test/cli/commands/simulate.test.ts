@@ -19,7 +19,7 @@ type Rehearsal = Parameters<CliContext['rehearse']>[0];
 const FOUND: Omit<SimulatedCluster, 'places'> = {
   name: 'edge',
   declared: 'local',
-  assumptions: ['its provider is local; here it is simulated'],
+  assumptions: ['its provider is local, which is simulated'],
   schedules: 20,
   seed: 1,
   convergedIn: 19,
@@ -44,7 +44,7 @@ const FOUND: Omit<SimulatedCluster, 'places'> = {
     ],
     happenings: [
       { at: 0, what: 'controller-1 starts' },
-      { at: 25_000, what: 'edge-managers-ab12 goes with its disk' },
+      { at: 25_000, what: 'edge-managers-ab12 is destroyed with its disk' },
       { at: 26_000, what: 'edge.yaml is changed' },
     ],
   },
@@ -77,7 +77,7 @@ describe('skep simulate', () => {
     ).toBeLessThanOrEqual(80);
     expect(stdout.text()).toMatchInlineSnapshot(`
       "edge  (simulated)  edge.yaml:1, then next.yaml:1
-        ! its provider is local; here it is simulated
+        ! its provider is local, which is simulated
 
         schedules       20, seeds 1 to 20
         converged       19 of 20; the last version was reached after 1m35s (median),
@@ -88,7 +88,7 @@ describe('skep simulate', () => {
         sample-api      never disrupted
         sample-web      ran 1 of 4 tasks at worst, degraded in 12 schedules
         holds           Braked in 2
-        invariants      none broken
+        invariants      none violated
 
         Seed 7, the schedule that took longest. Each column shows the minimum over 8s;
         - is below 0, + above 9.
@@ -98,7 +98,7 @@ describe('skep simulate', () => {
         a-pool-with-a… 0++9++++++++
                        A  *
         A      0s  controller-1 starts
-        B     25s  edge-managers-ab12 goes with its disk
+        B     25s  edge-managers-ab12 is destroyed with its disk
         C     26s  edge.yaml is changed
       "
     `);

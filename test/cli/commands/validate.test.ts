@@ -24,7 +24,7 @@ it('skep validate rejects an empty file that is named explicitly, but ignores on
   await writeFile(join(bench.dir, 'clusters/demo.yaml'), '# soon\n');
   await writeFile(join(bench.dir, 'clusters/stacks/shop/compose.yaml'), 'services: {}\n');
   for (const command of ['validate', 'plan']) expect(await bench.run(command, 'clusters/demo.yaml')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: there is no cluster spec in this file/);
+  expect(bench.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: cluster spec was not found in this file/);
   expect(await bench.run('validate', 'clusters/stacks/shop/compose.yaml')).toBe(0);
   expect(await bench.run('validate', 'clusters')).toBe(0);
 });
@@ -46,7 +46,7 @@ it('skep validate checks the template that a spec references', async () => {
   await mkdir(join(bench.dir, 'clusters'));
   await writeFile(join(bench.dir, 'clusters', 'lyon.yaml'), await example());
   expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/^clusters\/lyon\.yaml:\d+:1: Docker\.tmpl: there is no such file/);
+  expect(bench.stdout.text()).toMatch(/^clusters\/lyon\.yaml:\d+:1: Docker\.tmpl: no such file/);
 
   await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), dockerTemplate());
   expect(await bench.run('validate', 'clusters')).toBe(2);
@@ -134,7 +134,7 @@ it('skep validate accepts a stack whose env file is ignored by git', async () =>
   await writeFile(join(bench.dir, 'clusters', 'demo.yaml'), document);
   await writeFile(join(bench.dir, 'clusters', 'stacks', 'shop.yaml'), 'services: {web: {image: web}}');
   expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/its values are missing: there is no file .*secrets\.env/);
+  expect(bench.stdout.text()).toMatch(/its values are missing: file  does not exist\.*secrets\.env/);
   execFileSync('git', ['init', '--quiet', bench.dir]);
   await writeFile(join(bench.dir, 'clusters', 'stacks', '.gitignore'), 'secrets.env\n');
   expect(await bench.run('validate', 'clusters')).toBe(0);

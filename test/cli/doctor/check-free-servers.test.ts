@@ -15,7 +15,7 @@ describe('the check of servers that will form a swarm', () => {
   it("passes when they reach each other's ports, and lists what can be checked only in a swarm", () => {
     expect(said(aServer('a', 1), aServer('b', 2))).toEqual([
       'ok: Docker 28.5.2 on a and b',
-      'ok: TCP 2377 and 7946 of each server answer the others',
+      'ok: TCP 2377 and 7946 are open between all servers',
       'warning: UDP 7946 and 4789 were not checked: they respond only in a swarm → after creating the swarm, run: skep doctor root@192.0.2.1',
     ]);
   });
@@ -32,7 +32,7 @@ describe('the check of servers that will form a swarm', () => {
     const all = [aServer('a', 1, { unanswered }), aServer('b', 2, { unanswered }), aServer('c', 3)];
     expect(said(...all).filter((line) => line.startsWith('trouble'))).toEqual([
       expect.stringMatching(
-        /^trouble: no answer on TCP 7946 of c when probed from a and b → on c, as a fix until the next reboot: iptables -I INPUT -s 192.0.2.1,192.0.2.2 -p tcp --dport 7946 -j ACCEPT; then permanently open /,
+        /^trouble: no response on TCP 7946 of c when probed from a and b → on c, as a fix until the next reboot: iptables -I INPUT -s 192.0.2.1,192.0.2.2 -p tcp --dport 7946 -j ACCEPT; then permanently open /,
       ),
     ]);
   });

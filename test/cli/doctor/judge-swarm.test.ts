@@ -30,8 +30,8 @@ const withServers = (change: Partial<CheckUp['servers'][number]>, names = ['w1']
 describe('the swarm checks of skep doctor', () => {
   it('all pass on a healthy swarm', () => {
     expect(checkSwarm(well, START).map(({ level, saw }) => `${level} ${saw}`)).toEqual([
-      'ok packets pass on 10 ways between servers',
-      'ok 1 service found by name',
+      'ok connectivity verified on 10 ways between servers',
+      'ok 1 service resolved by DNS',
       'ok the quorum tolerates the loss of 1 of 3 managers, 3 are reachable',
       'ok Docker 28.5.2 on all servers',
       'ok disks, memory, clocks, certificates and updates',
@@ -42,7 +42,7 @@ describe('the swarm checks of skep doctor', () => {
     const { networks } = well;
     const unasked = networks.services.map((one) => ({ ...one, name: 'young' }));
     const seen = { ...well, networks: { ...networks, services: [...networks.services, ...unasked] } };
-    expect(checkSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service found by name');
+    expect(checkSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service resolved by DNS');
   });
 
   it('report a server that is down, and how to remove it', () => {
@@ -160,7 +160,7 @@ describe('the swarm checks of skep doctor', () => {
     };
     expect(tight(5)).toEqual([]);
     expect(tight(8)).toEqual([
-      'warning: the network shop is nearly full: 2 of 13 addresses are left (1 service, 8 tasks, 2 servers)',
+      'warning: the network shop is nearly full: 2 of 13 addresses are free (1 service, 8 tasks, 2 servers)',
     ]);
     expect(tight(10)[0]).toMatch(/^trouble: the network shop is full: 0 of 13/);
   });
@@ -212,7 +212,7 @@ describe('the swarm checks of skep doctor', () => {
     expect(all).toContainEqual(
       expect.stringContaining('not checked on m1, m2, m3 and 2 more (the ssh user is not root)'),
     );
-    expect(all.join()).not.toMatch(/packets pass|found by name/);
+    expect(all.join()).not.toMatch(/packets pass|resolved by DNS/);
   });
 
   it('do not pass a host check that did not run', () => {
@@ -222,8 +222,8 @@ describe('the swarm checks of skep doctor', () => {
       "warning not checked on w1 and w2 (the ssh user is not root): the node's certificate",
       'ok disks, memory, clocks and updates',
     ]);
-    expect(servers(withServers({ skippedChecks: skipAll(HOST_CHECKS, 'no-result', 'no answer within 30 s') }))).toEqual(
-      [expect.stringMatching(/^warning not checked on w1 \(no answer within 30 s\): disk space, memory/)],
+    expect(servers(withServers({ skippedChecks: skipAll(HOST_CHECKS, 'no-result', 'no response within 30 s') }))).toEqual(
+      [expect.stringMatching(/^warning not checked on w1 \(no response within 30 s\): disk space, memory/)],
     );
   });
 

@@ -91,13 +91,13 @@ describe('the engine check', () => {
 
   it('reports an engine as too new when it refuses every supported API version', () => {
     expect(silent('client version 1.47 is too old', true)).toMatchObject([
-      { check: 'api', level: 'trouble', cure: 'use a newer skep' },
+      { check: 'api', level: 'trouble', cure: 'upgrade skep' },
     ]);
   });
 
   it.each([
     ['1.12', '1.40', 'trouble: the engine is too old', 'use Docker 20.10 or later'],
-    ['1.48', '1.60', 'trouble: the engine is too new', 'use a newer skep'],
+    ['1.48', '1.60', 'trouble: the engine is too new', 'upgrade skep'],
     ['1.12', '1.41', 'ok: skep uses API 1.41', ''],
     ['1.44', '1.52', 'ok: skep uses API 1.47', ''],
     ['1.47', '1.60', 'ok: skep uses API 1.47', ''],
@@ -164,7 +164,7 @@ describe('the test node', () => {
   const image = aWanted().local.image;
 
   it.each([
-    ['runs', { kind: 'runs', imageOrigin: 'here', further: {} }, 'demo', 'ok: a node runs (here)'],
+    ['runs', { kind: 'runs', imageOrigin: 'here', further: {} }, 'demo', 'ok: a test node started (here)'],
     [
       'runs only with settings that differ from its spec',
       { kind: 'runs', imageOrigin: 'here', further },

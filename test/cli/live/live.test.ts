@@ -6,7 +6,7 @@ import type { Fleet } from '../../../src/report/status-files.ts';
 import { createBench, createOutput } from '../support/cli-context.ts';
 import { aController, aNode, aStatus, putController, putStatus } from '../support/status-builder.ts';
 
-const creating = (ready: number, because = 'waits for demo-web-b2b2; not ready since 14:00; looks again at 14:03.') =>
+const creating = (ready: number, because = 'waits for demo-web-b2b2; not ready since 14:00; next check at 14:03.') =>
   aStatus('demo', {
     phase: 'Creating',
     because,
@@ -25,7 +25,7 @@ describe('live output without a terminal', () => {
     expect(describeChanges(null, fleet(creating(1)), false)).toEqual([
       'demo  Creating  1 of 2 nodes ready: waits for demo-web-b2b2; not ready since 14:00',
     ]);
-    const later = creating(1, 'waits for demo-web-b2b2; not ready since 14:00; looks again at 14:09.');
+    const later = creating(1, 'waits for demo-web-b2b2; not ready since 14:00; next check at 14:09.');
     expect(describeChanges(fleet(creating(1)), fleet(later), false)).toEqual([]);
   });
 

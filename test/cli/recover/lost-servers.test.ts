@@ -66,7 +66,7 @@ it('when the survivor is lost too, recovery uses a server that was declared lost
   expect(proposeSurvivor(later, undefined, false, ['m1'])).toMatchObject({
     recovery: { how: 'survivor', survivor: 'm2', removes: ['m1'] },
     steps: expect.arrayContaining([
-      expect.stringContaining('skep starts m2, which was given up as lost'),
+      expect.stringContaining('skep starts m2, which was declared lost'),
       expect.stringContaining('m3 leaves its old swarm'),
     ]),
   });
@@ -83,7 +83,7 @@ it('a swarm whose managers were all declared lost is not reported as never havin
     ...{ ...seen.record, swarmId: null, givenUp: [swarm.id] },
     lost: ids.map((machine) => ({ machine, swarm: swarm.id })),
   };
-  const refused = ids.map((id) => ({ id, why: 'it was given up as lost (Permission denied)' }));
+  const refused = ids.map((id) => ({ id, why: 'it was declared lost (Permission denied)' }));
   const given = {
     record,
     infrastructure: { ...view, machines: [], refused },
@@ -92,7 +92,7 @@ it('a swarm whose managers were all declared lost is not reported as never havin
   const said = (at: Parameters<typeof proposeSurvivor>[0]) =>
     (proposeSurvivor(at, undefined, false) as { refusal: string }).refusal;
   expect(said(given)).toContain(
-    'skep takes the old one back when one of m1, m2, m3 answers with it. m1: it was given up',
+    'skep resumes managing the old swarm if one of m1, m2, m3 returns with it. m1: it was abandoned',
   );
   expect(said({ ...given, record: { ...seen.record, swarmId: null } })).toContain('the cluster never had a swarm');
 });
@@ -132,7 +132,7 @@ describe('an unreachable server that may not be lost', () => {
     [{ kind: 'login-refused' }, 'restore SSH access to m3'],
     [{ kind: 'host-key-changed' }, 'skep trust demo m3'],
     [{ kind: 'connection-refused' }, 'start sshd on m3'],
-    [{ kind: 'no-way', through: 'ops@b' }, 'start ops@b, or name another server'],
+    [{ kind: 'no-way', through: 'ops@b' }, 'start ops@b, or set ssh.jump to another server'],
     [{ kind: 'docker-silent' }, 'start Docker on m3'],
     [{ kind: 'ssh-not-started' }, 'fix the ssh error for m3'],
     [undefined, 'restart m3'],
@@ -164,7 +164,7 @@ describe('an unreachable server that may not be lost', () => {
     const none = { ...seen, infrastructure: { ...view, machines } };
     expect(proposeSurvivor(none, undefined, false, ['m1', 'm2', 'm3'])).toMatchObject({
       refusal: expect.stringMatching(
-        /^no manager answers: skep cannot log in to m1, m2, m3. First restore SSH access to m1, m2, m3, .* Only if/,
+        /^no manager is reachable: skep cannot log in to m1, m2, m3\. First restore SSH access to m1, m2, m3, .* Only if/,
       ),
     });
   });

@@ -5,12 +5,12 @@ import { noPaint } from '../../../src/report/paint.ts';
 import { aStatus } from '../support/status-builder.ts';
 
 const at = '2026-11-21T14:02:11.000Z';
-const message = 'its file has errors (1); what ends it: correct the file';
+const message = 'its file has errors (1); to resolve: correct the file';
 const broken = aStatus('demo', {
   phase: 'Held',
-  because: `${message}; not Ready since 2026-11-21 14:02:11 UTC; looks again when something changes.`,
+  because: `${message}; not Ready since 2026-11-21 14:02:11 UTC; next check when something changes.`,
   complaints: ['demo.yaml:7:32: expected a number'],
-  holds: [{ reason: 'SpecInvalid', what: 'apply the document', why: 'errors', release: 'correct the file', since: at }],
+  holds: [{ reason: 'SpecInvalid', what: 'apply the cluster spec', why: 'errors', release: 'correct the file', since: at }],
   conditions: [{ type: 'Stalled', status: 'True', reason: 'SpecInvalid', message, lastTransitionTime: at }],
   history: [{ at, change: 'created', durationMs: 4_000, result: 'AsDeclared' }],
 });

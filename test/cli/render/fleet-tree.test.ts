@@ -23,7 +23,7 @@ const draw = (fleet: Fleet, width: number, all = false) =>
 const troubled = () =>
   aStatus('edge', {
     phase: 'Held',
-    because: 'held: remove edge-web-a1a1, because it holds local data; released by: an edit; looks again at noon.',
+    because: 'held: remove edge-web-a1a1, because it holds local data; released by: an edit; next check at noon.',
     holds: [
       {
         reason: 'LocalDataHeld',
@@ -53,7 +53,7 @@ describe('the status tree', () => {
     const planned = (...nextBatch: { kind: string; what: string; why: string }[]) =>
       draw(fleetOf([aStatus('a', { phase: 'Updating', plan: { digest: 'd', nextBatch, road: [] } })]), 80);
     expect(planned(note, made)).toContain('make 1 machine');
-    expect(planned(note, made)).not.toContain('write the record');
+    expect(planned(note, made)).not.toContain('update the cluster record');
     expect(planned(note)).not.toContain('next');
   });
 
@@ -99,7 +99,7 @@ describe('the status tree', () => {
       │  │  └─ its engine does not answer
       │  ├─ ◐ ▰▰▱▱ 1 node joining: edge-web-c3c3
       │  └─ ✓ 2 nodes ready: edge-web-d4d4, edge-web-a1a1
-      └─ managers  1 of 1 ready, quorum 1, margin 0
+      └─ managers  1 of 1 ready, quorum 1, fault tolerance 0
          └─ ✓ 1 node ready: edge-managers-m1m1 (leads)
       ✓ demo  Ready  3 of 3 nodes ready  (simulated)"
     `);
@@ -125,7 +125,7 @@ describe('the status tree', () => {
       │  │  └─ its engine does not answer
       │  ├─ ◐ ▰▰▱▱ 1 node joining: edge-web-c3c3
       │  └─ ✓ 2 nodes ready: edge-web-d4d4, edge-web-a1a1
-      └─ managers  1 of 1 ready, quorum 1, margin 0
+      └─ managers  1 of 1 ready, quorum 1, fault tolerance 0
          └─ ✓ 1 node ready: edge-managers-m1m1 (leads)"
     `);
   });

@@ -17,13 +17,13 @@ const drain = (note: Partial<StepImpact>): ForecastStep => ({
   kind: 'set-node',
   availability: 'drain',
   labels: {},
-  why: 'web: 2 declared, 3 there',
+  why: 'web: 2 declared, 3 present',
   note: { ...NOTE, ...note },
 });
 const promote: ForecastStep = {
   ...member,
   kind: 'promote',
-  why: '3 managers declared, 3 there',
+  why: '3 managers declared, 3 present',
   note: { ...NOTE, takesMs: 1_000 },
 };
 const ESTIMATE: ForecastEstimate = { totalMs: 161_400, withoutToleranceMs: 0, basis: 'seen' };
@@ -58,7 +58,7 @@ it('a plan without steps does not report that everything is as declared during a
     ...plan,
     forecast: { ...plan.forecast, meanwhile: ['node demo-web-x1y2: availability is drain by hand'] },
   };
-  expect(text(plan)).toContain('No changes: all is as declared.');
+  expect(text(plan)).toContain('No changes: everything is as declared.');
   expect(text(drained).join('\n')).not.toMatch(/as declared\.|As declared/);
   expect(text(drained)).toContain('  ! node demo-web-x1y2: availability is drain by hand');
   expect(planMarkdown([drained])).toContain('* `node demo-web-x1y2: availability is drain by hand`');
@@ -69,11 +69,11 @@ describe('the impact of a step', () => {
     const forecast = [[drain({ waitMs: 30_000, takesMs: 12_300, blinks: ['shop'] })], [promote], [drain({})]];
     expect(text(planned(forecast)).slice(2, -5)).toEqual([
       '  Forecast, 3 batches:',
-      '  1. drains demo-web-x1y2  (web: 2 declared, 3 there)',
+      '  1. drains demo-web-x1y2  (web: 2 declared, 3 present)',
       '     → after 30s, takes about 12s, shop blinks',
-      '  2. promotes demo-web-x1y2  (3 managers declared, 3 there)',
+      '  2. promotes demo-web-x1y2  (3 managers declared, 3 present)',
       '     → manager fault tolerance 1 afterwards',
-      '  3. drains demo-web-x1y2  (web: 2 declared, 3 there)',
+      '  3. drains demo-web-x1y2  (web: 2 declared, 3 present)',
     ]);
   });
 
@@ -99,13 +99,13 @@ describe('the impact of a step', () => {
   it('is summarized by skep explain from the status file', () => {
     const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: '1 managers declared, 1 there' };
     const estimate = { ...ESTIMATE, withoutToleranceMs: 2_000, isCut: false };
-    const note = { kind: 'write-record', what: 'write the record', why: OBSERVATION_ONLY_REASON };
+    const note = { kind: 'write-record', what: 'update the cluster record', why: OBSERVATION_ONLY_REASON };
     const forecast = [note, step, note, step];
     const file = aStatus('demo', { plan: { digest: 'd', nextBatch: [note, step], road: forecast, estimate } });
     const lines = explainText(file, { now: 0, alive: true }, 80, noPaint);
     expect(lines).toContain('  * about 2m41s in total, estimated from earlier steps in this cluster');
     expect(lines).toContain('  * then 1 more (skep plan shows all)');
-    expect(lines.join()).not.toContain('write the record');
+    expect(lines.join()).not.toContain('update the cluster record');
     expect(lines).toContain('  * 2s of that without fault tolerance: if a manager fails then, quorum is lost');
   });
 
@@ -119,7 +119,7 @@ describe('the impact of a step', () => {
   it.each([
     [30, 20, '### skep plan', '`web-29`', '<details>'],
     [60, 80, 'the steps are omitted', '`web-59`', 'Forecast: 80 batches'],
-    [500, 1, 'each cluster has one line', '* `web-499`', ': 0 to create, 1 to change'],
+    [500, 1, 'each cluster is shown as one line', '* `web-499`', ': 0 to create, 1 to change'],
     [2_000, 1, 'only cluster names are listed', '`web-0`, `web-1`', '`web-1999`'],
   ])('fits in a pull request comment: %s clusters with %s batches, %s', (clusters, batches, ...said) => {
     const forecast = Array.from({ length: batches }, (_, i) => [drain({ blinks: [`service-${i}`] })]);

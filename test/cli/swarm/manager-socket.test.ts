@@ -86,7 +86,7 @@ describe('the proxy socket for a cluster', () => {
     );
     const answer = await ask(socket.path, 'GET /_ping HTTP/1.1\r\n\r\n');
     expect(answer).toMatch(/^HTTP\/1\.1 503 /);
-    expect(answer).toContain('{"message":"skep: no manager can be reached: demo does not answer: all down"}');
+    expect(answer).toContain('{"message":"skep: no manager is reachable: demo is unreachable: all down"}');
     await socket.close();
   });
 });
@@ -143,7 +143,7 @@ describe('skep docker', () => {
     await putStatus(bench.dir, aStatus('sim', { provider: 'simulated', simulated: true }));
     expect(await bench.run('docker', 'sim', '--', 'ps')).toBe(1);
     expect(await bench.run('docker', 'nobody', '--', 'ps')).toBe(2);
-    expect(bench.stderr.text()).toContain('sim is simulated: there is no engine to connect to.');
+    expect(bench.stderr.text()).toContain('sim is simulated: engine to connect to does not exist.');
   });
 
   it('reports a missing docker client', async () => {
@@ -182,7 +182,7 @@ describe('skep connect', () => {
     await isOpen(bench);
     await putStatus(bench.dir, aStatus('demo', { phase: 'Deleted' }));
     expect(await running).toBe(0);
-    expect(bench.stderr.text()).toContain('demo was deleted.');
+    expect(bench.stderr.text()).toContain('demo was deleted or released.');
     expect(await readdir(bench.dir)).not.toContain('skep-demo');
   });
 

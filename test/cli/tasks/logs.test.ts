@@ -71,7 +71,7 @@ describe('skep logs', () => {
     await bench.clientRuns('exit 0');
     expect(await bench.run('logs', 'demo', 'shop_web')).toBe(1);
     expect(await bench.calls()).toBe('logs shop_web.1.a\n');
-    expect(bench.stderr.text()).toContain('The logs of shop_web may be incomplete: w2 does not answer');
+    expect(bench.stderr.text()).toContain('The logs of shop_web may be incomplete: w2 is unreachable');
     expect(await bench.run('logs', 'demo', 'shop_web.1')).toBe(0);
   });
 

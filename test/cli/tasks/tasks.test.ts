@@ -60,7 +60,7 @@ describe('skep exec', () => {
     const said = bench.stderr.text();
     expect(said).toContain('did you mean shop_web?');
     expect(said).toContain('demo has no node w9: w1, w2');
-    expect(said).toContain('1 node could not be queried.\nw2 does not answer: Connection refused');
+    expect(said).toContain('1 node could not be queried.\nw2 is unreachable: Connection refused');
   });
 
   it('reports that no task runs only if every node responded', async () => {

@@ -126,7 +126,7 @@ describe('a missing spec counts as a removal only if it was deliberate', () => {
   const shared = { 'a.yaml': ['a', 'b'] };
 
   it.each<[string, RegExp, Files, Files | 'vanished', More?, (readonly Accepted[])?]>([
-    ['the directory is gone', /^the specs directory itself is gone/, single, 'vanished'],
+    ['the directory is gone', /^the specs directory itself is missing/, single, 'vanished'],
     [
       'read access to its file is denied',
       /^a\.yaml: cannot be read \(EACCES\)/,
@@ -202,7 +202,7 @@ describe('a missing spec counts as a removal only if it was deliberate', () => {
         'a.yaml': `${specText('b')}---\n${specText('a').replace('skep/v1alpha1', 'v1').replace('ClusterSpec', 'Cluster')}`,
       },
     ],
-    ['it was renamed', /^a document named c appeared at a\.yaml/, BOTH, { ...OTHER, 'a.yaml': ['c'] }],
+    ['it was renamed', /^a spec named c appeared at a\.yaml/, BOTH, { ...OTHER, 'a.yaml': ['c'] }],
     ['it may be in an invalid file', /may be in c\.yaml/, BOTH, { ...OTHER, 'c.yaml': BROKEN }],
     [
       'it may be in the last file of its subdirectory, which is invalid',
@@ -284,7 +284,7 @@ describe('a missing spec counts as a removal only if it was deliberate', () => {
 
 describe('a renamed spec', () => {
   const views = [listing(0, { 'a.yaml': ['a'] }), listing(1, { 'a.yaml': ['c'] }), listing(40, { 'a.yaml': ['c'] })];
-  const suspicion = { why: 'a document named c appeared at a.yaml: a cluster cannot be renamed' };
+  const suspicion = { why: 'a spec named c appeared at a.yaml: a cluster cannot be renamed' };
 
   it('is detected by the next leader too, and after the new name was accepted', async () => {
     expect(await saidAfter(views, [record('a'), record('c', 'a.yaml')])).toMatchObject({ settled: true, suspicion });

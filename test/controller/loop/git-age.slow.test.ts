@@ -95,7 +95,7 @@ describe('the ancestry of a commit', () => {
     expect(await gitAncestry(gitDir, commits[0], commits[2])).toEqual({
       kind: 'unknown',
       isWhole: false,
-      because: 'there is no git program',
+      because: 'git is not installed',
     });
     await put(join(bin, 'git'), '#!/bin/sh\nkill -9 $$\n');
     await chmod(join(bin, 'git'), 0o755);
@@ -110,7 +110,7 @@ describe('the ancestry of a commit', () => {
     onlyIn(bin);
     expect(await gitAncestry(gitDir, commits[0], commits[2])).toMatchObject({
       kind: 'silent',
-      because: 'git did not answer within 2 s',
+      because: 'git timed out after 2 s',
     });
   });
 });

@@ -58,7 +58,7 @@ describe('the guard against a lagging checkout', () => {
 
 describe('a Git history that lacks a spec', () => {
   const [BESIDE, UNKNOWN] = [{ kind: 'beside' }, { kind: 'unknown', because: 'both are not there' }] as const;
-  const astray = /which does not descend from bbbbbbbbbb, where the document was last$/;
+  const astray = /which does not descend from bbbbbbbbbb, the last commit with the spec$/;
   it.each<[string, readonly Ancestry[], string | null, RegExp | null]>([
     ['shows a removal if it descends from the commit that had the spec', [{ kind: 'newer' }], NEW, null],
     ['shows no removal if it is older', [{ kind: 'older' }], NEW, /which is older than/],
@@ -81,7 +81,7 @@ describe('a Git history that lacks a spec', () => {
 
   it('is compared with the accepted commit first, because a checkout that catches up passes commits without the spec', async () => {
     const guard = guardWith({ kind: 'older' }, { kind: 'newer' });
-    expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toMatch(/which is older than bbbbbbbbbb, accepted before$/);
+    expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toMatch(/which is older than the accepted commit bbbbbbbbbb$/);
   });
 
   it('is compared with the last commit that had the spec, once the history was rewritten', async () => {

@@ -249,7 +249,7 @@ describe('runLeader', () => {
     const me = candidate(clock, createMemoryLease(), { highestTerm: async () => highest });
     await clock.step(1_000);
     highest = 7;
-    me.leadership()?.stepDown('a record carries term 7');
+    me.leadership()?.stepDown('a cluster record has term 7');
     expect(me.mayBegin()).toBe(false);
     await clock.step(3_000);
     expect(me.terms.map(({ term }) => term)).toEqual([1, 8]);

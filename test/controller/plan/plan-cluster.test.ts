@@ -84,7 +84,7 @@ describe('a cluster with a record', () => {
     [
       'grows while its deletion is pending',
       () => planned(more, absent({ settled: false })),
-      ['grow-pool', '', /^its file is missing/],
+      ['grow-pool', '', /^its spec file is missing/],
     ],
     [
       'retains the deletion confirmation while it waits',
@@ -125,7 +125,7 @@ describe('a cluster with a record', () => {
     expect(heldIn(policy('Retain'), absent())).toMatchObject({ release: 'skep resume demo' });
     expect(heldIn(policy('Delete'), absent())).toMatchObject({
       why: expect.stringMatching(/the cluster spec is missing, so skep deletes the cluster 30s after the pause ends/),
-      release: 'put the document back, then skep resume demo',
+      release: 'restore the cluster spec, then skep resume demo',
       beginsDeletion: true,
     });
     expect(heldIn(policy('Confirm'), absent())).toMatchObject({

@@ -26,7 +26,7 @@ describe('the progress report', () => {
   const gone = (over: Partial<Member> = {}) =>
     aMember('x', { hostname: 'demo-web-gone', labels: ADMITTED('web'), ...over });
   const left = (state: string) => [
-    `demo-web-gone is removed from the node list: its machine is gone, but the swarm still reports it as ${state} (1000)`,
+    `demo-web-gone is removed from the node list: its machine no longer exists, but the swarm still reports it as ${state} (1000)`,
   ];
   const CANDIDATE = { ...JOINING, role: 'worker', manager: null } as const;
 
@@ -35,12 +35,12 @@ describe('the progress report', () => {
     [
       'a failed observation',
       () => waits(withMachine(base, W1, { state: 'unknown', engine: null })),
-      [`${W1} could not be looked at (1000)`],
+      [`${W1} could not be observed (1000)`],
     ],
     [
       'an unreachable engine',
       () => waits(withMachine(base, W1, { engine: null })),
-      [`the engine of ${W1} does not answer (1000)`],
+      [`the engine of ${W1} is unreachable (1000)`],
     ],
     [
       'a paused machine, with the command that resumes it',
@@ -50,7 +50,7 @@ describe('the progress report', () => {
     [
       'only the state of the machine, regardless of what the swarm reports',
       () => waits(withMachine(withMember(base, W1, { state: 'unknown' }), W1, { engine: null })),
-      [`the engine of ${W1} does not answer (1000)`],
+      [`the engine of ${W1} is unreachable (1000)`],
     ],
     [
       'only that a machine is booting, regardless of what the swarm reports',
@@ -74,9 +74,9 @@ describe('the progress report', () => {
       [`the swarm has no heartbeat from ${W1} yet (500)`],
     ],
     ['nothing for a down member', () => waits(withMember(base, M2, { state: 'down', manager: null })), []],
-    ['a promotion', () => waits(withMember(base, M2, { manager: null })), [`${M2} becomes a reachable manager (1000)`]],
+    ['a promotion', () => waits(withMember(base, M2, { manager: null })), [`${M2} is becoming a reachable manager (1000)`]],
     ['a demotion', () => waits(withMember(base, M2, { role: 'worker' })), [`${M2} is being demoted (1000)`]],
-    ['a node that awaits promotion', () => waits(withMember(base, M2, CANDIDATE)), [`${M2} is to be promoted (1000)`]],
+    ['a node that awaits promotion', () => waits(withMember(base, M2, CANDIDATE)), [`${M2} is awaiting promotion (1000)`]],
     ['nothing for the first manager, which has no labels yet', () => waits(withMember(base, M1, JOINING)), []],
     ['nothing for a worker that joined', () => waits(withMember(base, W1, JOINING)), []],
     ['a member whose machine is gone', () => waits(withMore(base, gone({ state: 'down' }))), left('down')],

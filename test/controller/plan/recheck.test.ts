@@ -27,7 +27,7 @@ it.each([
   const rollout = { startedAt: START, state: 'moving', since: START, weak: [] } as const;
   const moving = { ...at, machines: outdated, record: { ...at.record, rollout } };
   const { waits } = planCluster(at.declared, seen(moving, { now: START + lastedMs }), FACTS);
-  expect(waits.find((w) => w.what.includes('becomes a reachable manager'))?.recheckMs).toBe(recheckMs);
+  expect(waits.find((w) => w.what.includes('is becoming a reachable manager'))?.recheckMs).toBe(recheckMs);
 });
 
 it.each([

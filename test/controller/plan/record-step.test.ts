@@ -38,7 +38,7 @@ function written({ record: over, spec = SPEC, source, look, learnt, machines = s
   const changed = [...keys].filter((key) => JSON.stringify(next[key]) !== JSON.stringify(record[key]));
   return { why: recordWriteReason(record, next), ...Object.fromEntries(changed.map((key) => [key, next[key]])) };
 }
-const LEARNT = { why: 'something was learnt', revision: 2 };
+const LEARNT = { why: 'observed state changed', revision: 2 };
 
 describe('the record', () => {
   it('is not written for a commit that leaves the spec unchanged, unless the spec moved', () => {

@@ -61,7 +61,7 @@ describe('an existing secret', () => {
   it('is reported when its content or template driver would have to change', () => {
     expect(judged({ labels: labels('1') }, { Labels: labels('1') })).toBeNull();
     expect(judged({ labels: labels('1') }, {})).toBeNull();
-    expect(judged({ labels: labels('2') }, { Labels: labels('1') })).toContain('secret key has another content');
+    expect(judged({ labels: labels('2') }, { Labels: labels('1') })).toContain('secret key changed');
     expect(judged({ template_driver: 'golang' }, {})).toContain('secret key has a different template_driver');
     expect(judged({ template_driver: 'golang' }, { Templating: { Name: 'golang' } })).toBeNull();
   });

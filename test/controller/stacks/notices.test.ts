@@ -9,7 +9,7 @@ const file = {
 };
 
 it('options that Swarm ignores are reported with their services', () => {
-  expect(ignoredOptionWarnings(file)).toEqual(['a swarm ignores these options: privileged of web; restart of db, web']);
+  expect(ignoredOptionWarnings(file)).toEqual(['Swarm ignores these options: privileged of web; restart of db, web']);
   expect(ignoredOptionWarnings({ services: { web: { image: 'web', init: true } } })).toEqual([]);
 });
 
@@ -30,7 +30,7 @@ it('all output of a successful docker command is preserved', () => {
     'a warning of the engine',
   ];
   expect(dockerWarningsIn(stderr.join('\n'), file)).toEqual([
-    'web publishes port 5432 on all addresses of the nodes, and not only on 127.0.0.1: a swarm cannot do that',
+    'web publishes port 5432 on all addresses of the nodes, not only on 127.0.0.1: Swarm cannot bind a port to one address',
     'Ignoring unsupported options: restart, news',
     'a warning of the engine',
   ]);

@@ -6,7 +6,6 @@ import type { RunProgram } from '../../../src/base/run-program.ts';
 import { createRenderer, describeStackError } from '../../../src/controller/stacks/render.ts';
 import { fileToDeploy } from '../../../src/controller/stacks/stack-file.ts';
 import type { StackDeclaration } from '../../../src/model/cluster-spec/stacks-schema.ts';
-import { MISSING_ENV_PREFIX } from '../../../src/model/stack.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 import { agreeing } from './support/agreeing.ts';
 
@@ -77,7 +76,7 @@ describe('the files of a stack', () => {
     const renderer = open();
     await rm(join(specs, 'shop.env'));
     await expect(rendered(renderer)).rejects.toThrow(
-      `${MISSING_ENV_PREFIX}there is no file ${join(specs, 'shop.env')}`,
+      `the env file ${join(specs, 'shop.env')} does not exist`,
     );
     await writeFile(join(specs, 'shop.env'), 'TAG=7');
     expect(await renderer.changed()).toEqual(['demo shop']);

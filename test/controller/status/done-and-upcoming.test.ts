@@ -13,7 +13,7 @@ const forgot = (hostname: string): Step => ({
   node: 'n1' as NodeId,
   hostname,
   force: true,
-  why: 'its machine is gone',
+  why: 'its machine no longer exists',
 });
 
 /** What a status says after these passes, each with the steps that it took. */
@@ -99,7 +99,7 @@ describe('the list of recent actions', () => {
     await keeper.acts.removeMachine(keeper.cluster, node?.name as MachineId);
     await keeper.keep();
     await keeper.pass();
-    expect(keeper.status().status).toMatchObject({ phase: 'Ready', done: [{ why: 'its machine is gone' }] });
+    expect(keeper.status().status).toMatchObject({ phase: 'Ready', done: [{ why: 'its machine no longer exists' }] });
   });
 });
 

@@ -60,7 +60,7 @@ describe('the NoHome notice', () => {
       {
         kind: 'NoHome',
         what: `these services may start on another node with an empty volume, for example after a node failure: db without db-data of ${W1}`,
-        cure: `skep docker demo -- service update --constraint-add node.hostname==${W1} db, or if its data may go skep docker demo -- service update --label-add skep.data=discard db`,
+        cure: `skep docker demo -- service update --constraint-add node.hostname==${W1} db, or if its data may be lost, skep docker demo -- service update --label-add skep.data=discard db`,
       },
     ]);
   });

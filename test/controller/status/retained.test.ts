@@ -55,13 +55,13 @@ describe('an orphaned cluster', () => {
 
   it('reports the number of machines when they are not billed', () => {
     const { message } = said(aSpec({ spec: { deletionPolicy: 'Retain' } }), machines.slice(0, 1));
-    expect(message).toMatch(/Still there: 1 machine\(s\), which/);
+    expect(message).toMatch(/Still running: 1 machine\(s\), which/);
   });
 
   it('on existing servers suggests skep release, never a deletion', () => {
     const { phase, message } = said(aHostsSpec({ more: '  deletionPolicy: Retain' }), machines.slice(0, 2));
     expect(phase).toBe('Orphaned');
-    expect(message).toMatch(/Still there: 2 server\(s\).*; to release the swarm unchanged: skep release demo$/);
+    expect(message).toMatch(/Still running: 2 server\(s\).*; to release the swarm unchanged: skep release demo$/);
     expect(message).not.toContain('Delete');
   });
 });
@@ -81,7 +81,7 @@ describe('a cluster that skep no longer manages', () => {
   const NO_PLAN = { batch: [], holds: [], waits: [], asDeclared: false, differences: [], drift: [] };
   const before = { observedGeneration: 1, provider: 'hosts' } as const;
   const marked = aRecord({ spec: aHostsSpec(), deletion: { markedAt: 1, because: 'ann said so' } });
-  const GIVEN_BACK = 'given back: the swarm keeps running, and skep no longer manages it';
+  const GIVEN_BACK = 'released: the swarm keeps running, and skep no longer manages it';
 
   it.each([
     ['was released', gone({ ...before, phase: 'Paused' }), GIVEN_BACK],
@@ -93,9 +93,9 @@ describe('a cluster that skep no longer manages', () => {
     [
       'was deleted',
       gone({ ...before, phase: 'Deleting' }),
-      /^deleted: the swarm ended with its services, secrets and configs/,
+      /^deleted: the swarm was removed with its services, secrets and configs/,
     ],
-    ['was deleted in the first reconciliation', gone(null, marked), /^deleted: the swarm ended/],
+    ['was deleted in the first reconciliation', gone(null, marked), /^deleted: the swarm was removed/],
     [
       'was created and deleted by skep',
       gone({ ...before, provider: 'local', phase: 'Deleting' }),

@@ -9,7 +9,7 @@ type Stacks = ReturnType<typeof stacksOf>;
 const SILENT: StackState = {
   name: 'shop',
   state: 'Waiting',
-  because: 'the swarm does not answer',
+  because: 'the swarm is unreachable',
   running: 0,
   declared: 0,
   hash: 'h1',
@@ -28,7 +28,7 @@ it('a stack keeps its last known state while the swarm is unreachable, unless it
   const { recheckMs: _, isUnseen: __, ...seen } = SILENT;
   const before = { ...seen, state: 'Healthy', because: '2 of 2 tasks run', running: 2, since: 'then' } as const;
   const once = told([before], SILENT);
-  expect(once).toEqual([{ ...before, because: 'the swarm does not answer; last known state: 2 of 2 tasks run' }]);
+  expect(once).toEqual([{ ...before, because: 'the swarm is unreachable; last known state: 2 of 2 tasks run' }]);
   expect(told(once, SILENT), 'it is said once').toEqual(once);
   expect(told([before], { ...SILENT, hash: 'h2' })).toMatchObject([{ state: 'Waiting', hash: 'h2' }]);
 });

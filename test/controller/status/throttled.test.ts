@@ -37,7 +37,7 @@ describe('a rate-limited observation', () => {
         [...conditions.slice(0, -1), expect.objectContaining({ type: 'Healthy', status: 'Unknown' })],
       ]);
       expect(status.because).toMatch(
-        /^everything is as declared, as last observed; waiting because skep is being rate limited; looks again at /,
+        /^everything is as declared, as last observed; waiting because skep is being rate limited; next check at /,
       );
     }
     await keeper.clock.step(1_000);

@@ -67,7 +67,7 @@ describe('the history store', () => {
     await remove(path);
     history.emit('SKP408');
     history.emit('SKP401');
-    expect(texts(path)).toEqual(['controller stopped', 'lease taken']);
+    expect(texts(path)).toEqual(['controller stopped', 'lease acquired']);
     expect(trouble.events).toEqual([]);
   });
 
@@ -78,7 +78,7 @@ describe('the history store', () => {
     await writeFile(path, 'no database at all, though long enough to be taken for one'.repeat(20));
     history.emit('SKP408');
     history.emit('SKP401');
-    expect(texts(path)).toEqual(['lease taken']);
+    expect(texts(path)).toEqual(['lease acquired']);
     expect(trouble.codes()).toEqual(['SKP414']);
     expect(await readdir(directory)).toContain('history.sqlite.damaged');
   });
@@ -91,7 +91,7 @@ describe('the history store', () => {
     expect(trouble.codes()).toEqual(['SKP413']);
     await rm(join(directory, 'file'));
     history.emit('SKP401');
-    expect(texts(path)).toEqual(['lease taken']);
+    expect(texts(path)).toEqual(['lease acquired']);
   });
 
   it('is bounded by count per cluster and by age', async () => {

@@ -34,7 +34,7 @@ Resources:
   Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16}}
   One: {Type: AWS::EC2::Instance, Properties: {UserData: ${userData}}}
   Two: {Type: AWS::EC2::LaunchTemplate, Properties: {LaunchTemplateData: {UserData: ${userData}}}}`;
-    const problem = 'UserData is no Base64: write Fn::Base64 before it';
+    const problem = 'UserData is not Base64: wrap it in Fn::Base64';
     for (const plain of ['"#!/bin/sh\\necho"', `!Sub "#!/bin/sh \${Vpc.CidrBlock} \${Vpc}"`])
       expect(judge(launch(plain)).complaints).toEqual([`One: ${problem}`, `Two: ${problem}`]);
     for (const good of ['ZWNobw==', `{"Fn::Base64": !Sub "#!/bin/sh \${Vpc}"}`, '""'])
@@ -46,15 +46,15 @@ Resources:
 
   it('is rejected for unknown properties, wrong types and missing properties, as on AWS', () => {
     expect(judge(WRONG).complaints).toEqual([
-      'parameter Size has a type that CloudFormation does not know: Strng',
+      'parameter Size has an unknown type: Strng',
       'Subnet: property VpcId is missing',
-      'Launch: there is no property LaunchTemplateData.UserDta (did you mean UserData?)',
-      'Group: property HealthCheckGracePeriod takes a whole number',
-      'Group: there is no property DesiredCapcity (did you mean DesiredCapacity?)',
-      'Group: property LaunchTemplate takes a mapping',
+      'Launch: property LaunchTemplateData.UserDta does not exist (did you mean UserData?)',
+      'Group: property HealthCheckGracePeriod must be a whole number',
+      'Group: property DesiredCapcity does not exist (did you mean DesiredCapacity?)',
+      'Group: property LaunchTemplate must be a mapping',
       'Rule: property IpProtocol is missing',
-      'Rule: one of these is needed: CidrIp, CidrIpv6, SourcePrefixListId, SourceSecurityGroupId, SourceSecurityGroupName',
-      'Outside: CidrBlock 192.168.0.0/24 is not within 10.0.0.0/16, that of Vpc',
+      'Rule: one of these is required: CidrIp, CidrIpv6, SourcePrefixListId, SourceSecurityGroupId, SourceSecurityGroupName',
+      'Outside: CidrBlock 192.168.0.0/24 is not within 10.0.0.0/16, the block of Vpc',
     ]);
     expect(judge(WRONG, false).complaints, 'a stack that runs with it can still be changed').toEqual([]);
   });
@@ -71,7 +71,7 @@ Resources:
     expect(judge(topics(501)).complaints).toEqual(['501 Resources (allowed: 500)']);
     const long = topics(500, `, Description: ${'a'.repeat(100)}`);
     expect(judge(long).remarks).toContain(
-      `On AWS this template has to lie in a bucket: it has ${long.length} bytes, and a request 51200`,
+      `On AWS this template must be uploaded to S3: it has ${long.length} bytes, and the limit for a request 51200`,
     );
   });
 
@@ -98,7 +98,7 @@ Resources:
 
   it('in a template causes a warning, because Docker assigns the addresses', () => {
     const remark =
-      'Docker chooses addresses, so nobody has these here: 10.0.0.10 (Manager). !GetAtt NAME.PrivateIp is right everywhere';
+      'Docker assigns addresses locally, so no instance has these: 10.0.0.10 (Manager). Use !GetAtt NAME.PrivateIp, which works everywhere';
     expect(told('{ImageId: ami-1, SubnetId: !Ref Subnet, PrivateIpAddress: !Ref First}')).toBe(remark);
     const first = '{DeviceIndex: 0, SubnetId: !Ref Subnet, PrivateIpAddress: 10.0.0.10}';
     expect(told(`{ImageId: ami-1, NetworkInterfaces: [${first}]}`)).toBe(remark);
@@ -121,7 +121,7 @@ Resources:
 
   it('gets a warning about swarm ports that no security group opens', () => {
     expect(told('{IpProtocol: tcp, FromPort: 22, ToPort: 22, CidrIp: 0.0.0.0/0}')).toBe(
-      'On AWS no swarm would form: no security group opens 2377/tcp, 7946/tcp, 7946/udp, 4789/udp between its machines',
+      'On AWS no swarm would form: no security group opens 2377/tcp, 7946/tcp, 7946/udp, 4789/udp between the instances',
     );
     expect(told('{IpProtocol: "-1", CidrIp: 203.0.113.7/32}')).toContain('2377/tcp');
     const most = '{IpProtocol: tcp, FromPort: 0, ToPort: 65535, CidrIp: 10.0.0.0/16}';

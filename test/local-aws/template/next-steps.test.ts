@@ -107,7 +107,7 @@ describe('a stack', () => {
     const { stack } = await run(createStack(context, design(FIRST)));
     const { stack: after } = await run(updateStack(stack, design(FIRST.replace('nodes}', 'nodes, KeySchema: [k]}'))));
     expect(after.operation.trouble).toBe(
-      'Table: one with this name is there, and goes only afterwards: give it another TableName',
+      'Table: a resource with this name exists, and is deleted only after its replacement: choose another TableName',
     );
     expect(after.resources).toEqual(stack.resources);
   });

@@ -20,7 +20,7 @@ Resources:
     const { remarks } = resolveTemplate(text, { parameters: new Map(), exports: new Map(), context, isChecked: true });
     const wrong = ['AutoScalingRollingUpdates', 'AutoScalingRollingUpdate.PausTime'];
     expect(remarks).toEqual([
-      `These policies do nothing: ${wrong.map((each) => `Group.UpdatePolicy.${each}`).join(', ')}`,
+      `These policies are ignored: ${wrong.map((each) => `Group.UpdatePolicy.${each}`).join(', ')}`,
     ]);
   });
 
@@ -83,26 +83,26 @@ Resources:
       'parameter Size needs a value',
       'condition A depends on itself',
       'AWS::RDS::DBInstance is not supported here (Db, Db2)',
-      'One: there is no parameter or resource Image, or its condition is not met',
+      'One: there is no parameter or resource Image is not defined, or its condition is false',
       'Two: One has no attribute Colour (allowed: AvailabilityZone, PrivateIp, PrivateDnsName, PublicIp, PublicDnsName, VpcId, InstanceId)',
-      'Two: there is nothing for {{resolve:ssm:/key}} in the parameter store here. Make it with aws ssm put-parameter',
-      'these need each other: One → Two → One',
+      'Two: the local parameter store has no value for {{resolve:ssm:/key}}. Create it with aws ssm put-parameter',
+      'circular dependency: One → Two → One',
     ]);
   });
 
   it.each([
     ['{', 'not JSON'],
     ['Resources: {A: {Type: T, Propertys: {}}}', 'Resources.A: Unrecognized key: "Propertys"'],
-    ['Resources: []', 'Resources: takes a mapping'],
-    ['Resources: {a-b: {Type: X}}', 'Resources.a-b: is no name: only letters and digits are allowed'],
+    ['Resources: []', 'Resources: must be a mapping'],
+    ['Resources: {a-b: {Type: X}}', 'Resources.a-b: is not a valid name: only letters and digits are allowed'],
     ['Resources: {A: {Typ: X}}', 'Resources.A'],
     ['{"Resources": {"A": {"Type": "X", "Properties": {"B": null}}}}', 'Resources.A.Properties'],
-    ['Parameters: {Env: }\nResources: {}', 'Parameters.Env: takes a mapping'],
+    ['Parameters: {Env: }\nResources: {}', 'Parameters.Env: must be a mapping'],
     [
       'Resources: {A: {Type: X, DeletionPolicy: !Ref P}}',
-      'takes a function only with Transform: AWS::LanguageExtensions',
+      'accepts a function only with Transform: AWS::LanguageExtensions',
     ],
-    ['Resources: {A: {Type: X, DeletionPolicy: Keep}}', 'takes Delete, Retain, RetainExceptOnCreate or Snapshot'],
+    ['Resources: {A: {Type: X, DeletionPolicy: Keep}}', 'must be Delete, Retain, RetainExceptOnCreate or Snapshot'],
   ])('%s: %s', (text, message) => {
     expect(complaints(text).join('\n')).toContain(message);
   });
@@ -128,7 +128,7 @@ Resources:
   A: {Type: AWS::SNS::Topic, DeletionPolicy: !If [Yes, !Ref Policy, Delete], UpdateReplacePolicy: !If [Yes, Delete, Retain]}`;
     expect(design(text).resolved?.resources[0]?.stays).toEqual({ deleted: true, replaced: false });
     expect(complaints(text, { Policy: 'Keep' })).toEqual([
-      'A: a policy is one of these: Delete, Retain, RetainExceptOnCreate, Snapshot',
+      'A: a policy must be one of: Delete, Retain, RetainExceptOnCreate, Snapshot',
     ]);
   });
 
@@ -186,7 +186,7 @@ describe('a parameter', () => {
 
   it.each([
     ['{Type: String}', undefined, 'parameter P needs a value'],
-    ['{Type: String, AllowedValues: [yes, no]}', 'true', 'parameter P is not one of its values: yes, no'],
+    ['{Type: String, AllowedValues: [yes, no]}', 'true', 'parameter P is not one of the allowed values: yes, no'],
     ['{Type: String, AllowedPattern: "[a-z]+"}', 'ab1', 'parameter P does not match [a-z]+'],
     [
       '{Type: String, AllowedPattern: "[a-z]+", ConstraintDescription: must be small}',
@@ -195,17 +195,17 @@ describe('a parameter', () => {
     ],
     ['{Type: String, MinLength: 2}', 'a', 'parameter P has fewer than 2 characters'],
     ['{Type: Number, MaxValue: 3}', '4', 'parameter P is more than 3'],
-    ['{Type: Number}', 'four', 'parameter P is no number'],
+    ['{Type: Number}', 'four', 'parameter P is not a number'],
     ['{Type: List<Number>, MinValue: 2}', '3, 1', 'parameter P is less than 2'],
     [
       '{Type: "AWS::SSM::Parameter::Value<String>", Default: /db}',
       undefined,
-      'parameter P: there is no /db in the parameter store here',
+      'parameter P: /db was not found in the parameter store here',
     ],
     [
       '{Type: "AWS::SSM::Parameter::Value<AWS::EC2::VPC::Id>"}',
       '/net/vpc',
-      'parameter P: there is no parameter of that name in the parameter store here',
+      'parameter P: parameter of that name was not found in the parameter store here',
     ],
   ])('%s with %s: %s', (parameter, value, message) => {
     expect(of(parameter, value)).toEqual([expect.stringContaining(message)]);
@@ -240,9 +240,9 @@ Resources:
     const Tags = ['eu-west-1b', 'secret', '/aws/service/debian/latest'];
     expect(resolved?.resources[1]?.properties).toEqual({ VpcId: 'vpc-1', Tags });
     expect(remarks).toEqual([
-      'These have a name and do nothing here: AWS::CDK::Metadata',
+      'These resource types are only stubs here: AWS::CDK::Metadata',
       'Rules are not checked',
-      'Parameter Name is what was given, since there is no parameter of that name in the parameter store here',
+      'Parameter Name is used literally, because there is no parameter of that name in the parameter store here',
     ]);
   });
 

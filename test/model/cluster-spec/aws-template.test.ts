@@ -108,6 +108,6 @@ describe('a spec with a custom template', () => {
     const { said } = parse('    parameters: {A: b}\n');
     expect(said).toMatch(/image is missing/);
     expect(said).toMatch(/agent is missing/);
-    expect(said).toMatch(/requires a custom template/);
+    expect(said).toMatch(/requires spec\.aws\.template/);
   });
 });

@@ -29,12 +29,12 @@ it.each([
   ['program: docker', 'program: ../docker', '9:14 spec.cloud.program: "../docker" is not allowed'],
   ['program: docker', 'program: /tmp/docker', '9:14 spec.cloud.program: "/tmp/docker" is not allowed'],
   ['program: docker', 'program: docker.sh', '9:14 spec.cloud.program: "docker.sh" is not allowed'],
-  [GOOD.slice(GOOD.indexOf('  cloud:\n')), '', 'spec.provider: is cloud, but there is no spec.cloud'],
+  [GOOD.slice(GOOD.indexOf('  cloud:\n')), '', 'spec.provider: cloud requires spec.cloud'],
   ['{web: {size', '{wbe: {size', 'spec.cloud.pools.wbe: is not a pool of this cluster (allowed: managers, web)'],
   [
     'name: web, ',
     'name: web, machine: {spot: true}, ',
-    'machine: applies only to machines on aws (allowed: spec.cloud.pools)',
+    'machine: applies only to provider aws: use spec.cloud.pools',
   ],
   ['size: 2', 'size: {a: 1}', 'spec.cloud.pools.web.size'],
 ])('%s → %s is a validation error', (from, to, told) => {
@@ -45,7 +45,7 @@ it('host maintenance requires SSH access, and reboots apply only to servers that
   const withCare = (care: string, provider = 'cloud') =>
     complaints(GOOD.replace('provider: cloud', `provider: ${provider}\n  care: ${care}`)).join('\n');
   expect(withCare('{reboot: Report, images: {above: 80%}}')).toBe('');
-  expect(withCare('{reboot: WhenNeeded}')).toContain('machines on cloud are replaced (allowed: on hosts)');
+  expect(withCare('{reboot: WhenNeeded}')).toContain('machines on cloud are replaced (providers hosts)');
   expect(withCare('{images: {above: 80%}}', 'local')).toContain(
     'spec.care.images: applies only to machines that skep reaches',
   );

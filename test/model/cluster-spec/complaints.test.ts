@@ -28,14 +28,14 @@ describe('a validation error has the position of the mistake and the allowed val
       '',
       '6:1 spec.managers is missing (allowed: the keys count, availability, zones, machine, nodeLabels)',
     ],
-    ['count: 3', 'count: 3\n    count: 5', '14:5 the key "count" is there twice (allowed: once)'],
-    ['{env: prod}', '{1: prod}', '5:12 the key 1 is no string (allowed: a string; put it in quotes)'],
+    ['count: 3', 'count: 3\n    count: 5', '14:5 the key "count" is there twice'],
+    ['{env: prod}', '{1: prod}', '5:12 the key 1 is not a string: put it in quotes)'],
     [
       '    count: 2\n',
       '    count: 2..8\n',
       '16:14 spec.workers[0].count: expected a whole number, found the string "2..8" (allowed: 0–1000; a range is written {min: 2, max: 8})',
     ],
-    ['{env: prod}', '{? [a] : prod}', '5:14 a key that is no string (allowed: a string)'],
+    ['{env: prod}', '{? [a] : prod}', '5:14 a key that is not a string)'],
     [
       '  provider: local\n',
       '  provider: local\n  stacks:\n    - {name: a, compose: [a.yaml], after: [b]}\n    - {name: b, compose: [b.yaml]}\n',
@@ -87,7 +87,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       '"28.5.2"',
       '28.5',
-      '11:21 spec.engine.version: expected a string, found the number 28.5 (allowed: such as 28.5.2; put it in quotes)',
+      '11:21 spec.engine.version: expected a string, found the number 28.5 (allowed: such as 28.5.2: put it in quotes)',
     ],
     [
       'provider: local',
@@ -196,44 +196,44 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       'drainTimeout: 5m}',
       'drainTimeout: 5m, maxSurge: 0}',
-      '22:41 spec.rollout.maxSurge: maxSurge and maxUnavailable are both 0 (allowed: one of them above 0)',
+      '22:41 spec.rollout.maxSurge: maxSurge and maxUnavailable are both 0: at least one must be greater than 0',
     ],
     [
       'drainTimeout: 5m}',
       'drainTimeout: 5m, maxSurge: 0%, maxUnavailable: 0}',
-      '22:61 spec.rollout.maxUnavailable: maxSurge and maxUnavailable are both 0 (allowed: one of them above 0)',
+      '22:61 spec.rollout.maxUnavailable: maxSurge and maxUnavailable are both 0: at least one must be greater than 0',
     ],
     [
       'drainTimeout: 30m}',
       'drainTimeout: 30m, maxSurge: 0, canary: maybe}',
-      '21:46 spec.workers[1].rollout.maxSurge: maxSurge and maxUnavailable are both 0 (allowed: one of them above 0)',
+      '21:46 spec.workers[1].rollout.maxSurge: maxSurge and maxUnavailable are both 0: at least one must be greater than 0',
       '21:57 spec.workers[1].rollout.canary: expected true or false, found the string "maybe"',
     ],
     [
       'drainTimeout: 30m}\n  rollout: {drainTimeout: 5m}',
       'maxUnavailable: 0%}\n  rollout: {maxSurge: 0, maxUnavailable: 1}',
-      '21:33 spec.workers[1].rollout.maxUnavailable: maxSurge and maxUnavailable are both 0 (allowed: one of them above 0)',
+      '21:33 spec.workers[1].rollout.maxUnavailable: maxSurge and maxUnavailable are both 0: at least one must be greater than 0',
     ],
     [
       'name: data',
       'name: web',
-      '19:13 spec.workers[1].name: "web" is there twice (allowed: once; the first is spec.workers[0].name)',
+      '19:13 spec.workers[1].name: "web" is there twice (first used at spec.workers[0].name)',
     ],
-    ['zones: [a]', 'zones: [c]', '17:15 spec.workers[0].zones[0]: "c" is not a zone in spec.local (allowed: a, b)'],
+    ['zones: [a]', 'zones: [c]', '17:15 spec.workers[0].zones[0]: "c" is not a zone in spec.local (example: a, b)'],
     [
       'zones: [a, b]',
       'zones: [a, b, a]',
-      '24:19 spec.local.zones[2]: "a" is there twice (allowed: once; the first is spec.local.zones[0])',
+      '24:19 spec.local.zones[2]: "a" is there twice (first used at spec.local.zones[0])',
     ],
     [
       '    zones: [a, b]',
       '    subnet: 10.200.7.0/24',
-      '24:13 spec.local.subnet: 10.200.7.0/24 overlaps 10.200.0.0/16 of spec.swarm.addressPools (allowed: apart)',
+      '24:13 spec.local.subnet: 10.200.7.0/24 overlaps 10.200.0.0/16 of spec.swarm.addressPools',
     ],
     [
       '[10.200.0.0/16]',
       '[10.200.0.0/16, 10.200.8.0/24]',
-      '9:35 spec.swarm.addressPools[1]: 10.200.8.0/24 overlaps 10.200.0.0/16 (allowed: apart)',
+      '9:35 spec.swarm.addressPools[1]: 10.200.8.0/24 overlaps 10.200.0.0/16',
     ],
     [
       '[10.200.0.0/16]',
@@ -243,7 +243,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       '"127.0.0.1:8080:80"',
       '"127.0.0.1:8080:80", "8080:81"',
-      '26:36 spec.local.publish[1]: host port 8080 is taken by spec.local.publish[0] (allowed: each port once)',
+      '26:36 spec.local.publish[1]: host port 8080 is already used by spec.local.publish[0]',
     ],
     [
       '    count: 3',

@@ -27,7 +27,7 @@ it('a hosts spec has one entry per server, and a pool may rely on spares', () =>
 
 it.each([
   ['ssh: w2', 'ssh: "-oProxyCommand=x"', 'spec.hosts.machines[2].ssh: "-oProxyCommand=x" is not allowed'],
-  ['name: s1', 'name: w1', '"w1" is there twice (allowed: once; the first is spec.hosts.machines[1].name)'],
+  ['name: s1', 'name: w1', '"w1" is there twice (first used at spec.hosts.machines[1].name)'],
   ['ssh: s1', 'ssh: w2', '"w2" is there twice'],
   ['ssh: w2, pool: web', 'ssh: w2, pool: wbe', '"wbe" is not a pool of this cluster (allowed: managers, web, data)'],
   [
@@ -79,6 +79,6 @@ it('a hosts spec with all defaults filled in is valid', () => {
 
 it('a missing spec.hosts block is reported', () => {
   expect(complaints(GOOD.slice(0, GOOD.indexOf('  hosts:')))).toEqual([
-    '5:13 spec.provider: is hosts, but there is no spec.hosts (allowed: with spec.hosts)',
+    '5:13 spec.provider: hosts requires spec.hosts',
   ]);
 });

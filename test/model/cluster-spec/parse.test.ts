@@ -132,7 +132,7 @@ describe('validation errors', () => {
     ['a manifest', 'apiVersion: v1\nkind: Service\nmetadata: {name: edge}\n'],
     ["a chart's values", 'replicas: 1\nimage: nginx\n'],
   ])('are a single error for %s, which is not a ClusterSpec', (_, text) => {
-    expect(complaintsOf(text)).toEqual([expect.stringMatching(/^1:1 this is no ClusterSpec/)]);
+    expect(complaintsOf(text)).toEqual([expect.stringMatching(/^1:1 this is not a ClusterSpec/)]);
   });
 
   it('are only counted beyond the first hundred', () => {

@@ -108,7 +108,7 @@ describe('detectNetworkFaults', () => {
       'm1 and w1 do not resolve api (DNS record missing), although its 2 tasks are running',
     ]);
     expect(sawIn(askedAll(FIVE, undefined, { m1: lacksName(1) }), swarm)).toEqual([
-      'm1 finds only 1 of 2 tasks of api by its name',
+      'm1 finds only 1 of 2 tasks of api in DNS',
     ]);
   });
 
@@ -130,12 +130,12 @@ describe('detectNetworkFaults', () => {
     });
     expect(detectNetworkFaults(seen, swarm)).toMatchObject([
       {
-        saw: 'm1 has lost the way to api on w2 (missing VXLAN FDB or neighbor entry)',
+        saw: 'm1 is missing the VXLAN forwarding (FDB) or neighbor entry for api on w2',
         servers: [idOf('m1')],
         service: { name: 'api' },
         entries: [{ on: idOf('m1') }],
       },
-      { saw: 'm2 sends packets for api on w1 to another server' },
+      { saw: 'm2 has a wrong VXLAN forwarding (FDB) entry for api on w1, so packets go to another server' },
     ]);
   });
 });

@@ -65,7 +65,7 @@ export function tellOfTofu(lay: (tape: string) => TofuModule): void {
     module.edit('data "docker', 'resource "docker_volume" "shared" {\n  name = "before"\n}\n\ndata "docker');
     const { id } = (await module.ask(creation('one'))) as { id: string };
     module.edit('"before"', '"after"');
-    const message = expect.stringMatching(/would replace docker_volume.shared: read the plan of "tofu apply"/);
+    const message = expect.stringMatching(/would replace docker_volume.shared: review the plan of "tofu apply"/);
     expect(await module.ask(creation('two'))).toEqual({ error: { kind: 'refused', message } });
     await module.byHand('apply', '-auto-approve');
     expect(await module.ask(creation('two'))).toEqual({ id: expect.any(String) });

@@ -101,7 +101,7 @@ describe('suspended launches', () => {
       ]);
       expect(await view(group)).toMatchObject({
         stuck: {
-          why: `${NAME}: the Launch process of its Auto Scaling group was suspended by hand`,
+          why: `${NAME}: the Launch process of its Auto Scaling group was suspended manually`,
           release: `aws autoscaling resume-processes --auto-scaling-group-name ${NAME} --scaling-processes Launch`,
         },
         growable: [],

@@ -49,7 +49,7 @@ describe('the preview of a stack update', () => {
       value: [
         'skep-one-Base: Modify Nodes (AWS::EC2::VPC)',
         'skep-one-Base: Modify Vpc (AWS::EC2::VPC)',
-        'skep-one-Base: waits for skep confirm: it would replace Vpc (AWS::EC2::VPC): this loses the machines in it',
+        'skep-one-Base: requires skep confirm, because it would replace Vpc (AWS::EC2::VPC): this loses the machines in it',
       ],
     });
     expect(kinds(sent)).toEqual(['CreateChangeSetCommand', 'DescribeChangeSetCommand', 'DeleteChangeSetCommand']);

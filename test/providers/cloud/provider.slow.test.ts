@@ -166,7 +166,7 @@ describe('a cloud machine', () => {
   it('is deleted and requested again if it was partially created', async () => {
     blame({ create: 'half' });
     must(await grow(['one1']));
-    expect((await look()).shared.differences).toContain(`${one} is half made`);
+    expect((await look()).shared.differences).toContain(`${one} is only partly created`);
     blame({});
     must(await ensure());
     expect(there()).toEqual([]);
@@ -258,7 +258,7 @@ describe('a machine that is missing from the list', () => {
     const its = aRef({ zones: [] });
     const machines = ['one1', 'two2'].map((suffix) => ({ ...requestFor(its, suffix), zone: '' }));
     must(await provider.infrastructure.resize(its, { pool: 'managers', count: 2, machines }, signal));
-    expect((await look(provider, its)).shared.differences).toContain(`${one} is made and not noted yet`);
+    expect((await look(provider, its)).shared.differences).toContain(`${one} is not in the cluster record yet`);
     must(await ensure());
     blame({ hidden: [one] });
     expect((await look(provider, its)).machines.map(({ zone }) => zone)).toEqual(['north', 'north']);
@@ -289,11 +289,11 @@ describe('the machine list', () => {
   };
 
   it.each([
-    [{ list: 'empty' }, 'the cloud lists none of its machines any more', 'skep retry prod'],
+    [{ list: 'empty' }, 'the cloud no longer lists any of its machines', 'skep retry prod'],
     [
       { account: 'theirs', list: 'empty' },
-      'the machines are in account ours, and the credentials lead to theirs',
-      'give its program credentials of account ours',
+      'the machines are in account ours, but the credentials are for theirs',
+      'give the plugin credentials for account ours',
     ],
   ])('with %j causes no machine to be removed or created', async (faults, why, release) => {
     await settled();
@@ -332,7 +332,7 @@ describe('another owner', () => {
     must(await grow(['one1'], first));
     await first.close();
     expect(await ensure()).toMatchObject({
-      problem: { detail: expect.stringContaining(`go on with ${SKEP.runAs(name)},`) },
+      problem: { detail: expect.stringContaining(`continue with ${SKEP.runAs(name)},`) },
     });
   });
 
@@ -370,7 +370,7 @@ it('a cluster of another provider has no cloud record, and no plugin is called f
 it('a machine is unmanaged if its cluster is neither declared nor recorded, and a failed list does not hide it', async () => {
   const other = named('other');
   must(await grow(['one1'], provider, other));
-  const why = expect.stringContaining('its cluster other is gone');
+  const why = expect.stringContaining('its cluster other no longer exists');
   expect((await look()).strangers).toEqual([expect.objectContaining({ why })]);
   provider.learn?.(other);
   expect((await look()).strangers).toEqual([]);
@@ -438,17 +438,17 @@ it('the doctor reports whether the plugin responds and whether an SSH key works'
     return exams?.map(({ machine, level, saw }) => `${machine} ${level}: ${saw}`);
   };
   expect(await levels()).toEqual([
-    'paper ok: account ours, 1 machine of this skep',
-    'ssh ok: new machines let 1 key in',
+    'paper ok: account ours, 1 machine owned by this controller',
+    'ssh ok: new machines authorize 1 key',
   ]);
   blame({ list: 'denied' });
   expect(await levels(aRef({ ssh: { identityFile: '/no/key' } }))).toEqual([
-    'program trouble: paper has no access: the token is wrong',
-    'ssh trouble: spec.cloud.ssh: /no/key holds no key that skep can read',
+    'program trouble: paper was denied access: the token is wrong',
+    'ssh trouble: spec.cloud.ssh: /no/key contains no key that skep can read',
   ]);
   blame({});
   expect((await levels(named('other')))?.[2]).toMatch(
-    /^paper warning: machine prod-managers-one1 .* serves nobody: its cluster prod is gone/,
+    /^paper warning: machine prod-managers-one1 .* is unused: its cluster prod no longer exists/,
   );
   provider.learn?.(ref);
   expect(await levels(named('other'))).toHaveLength(2);

@@ -36,8 +36,8 @@ describe('a plugin', () => {
   });
 
   it.each([
-    ['echo "{}"; echo it is late >&2; exit 3', 'it ended with 3: it is late'],
-    ['kill -9 $$', 'it ended with SIGKILL'],
+    ['echo "{}"; echo it is late >&2; exit 3', 'it exited with 3: it is late'],
+    ['kill -9 $$', 'it exited with SIGKILL'],
     ['', 'the response is empty'],
     ['echo "{"', 'the response is not valid JSON, and begins with: {'],
     ['echo "[]"', 'the response is not a JSON object'],
@@ -79,7 +79,7 @@ describe('a plugin', () => {
 
   it('written for Node.js is reported with its error, not with the Node.js version', async () => {
     const script = `exec "${process.execPath}" -e 'throw Object.assign(new TypeError("no zone x"), { code: 1 })'`;
-    expect(await ask(script)).toEqual(unclear('it ended with 1: TypeError: no zone x'));
+    expect(await ask(script)).toEqual(unclear('it exited with 1: TypeError: no zone x'));
   });
 
   it.each([
@@ -133,10 +133,10 @@ describe('a plugin', () => {
     const told = { kind: 'refused', message: 'no (secret) here, nor (secret)', retryAfterMs: null };
     expect(await ask(`printf %s '${JSON.stringify({ error })}'`, DELETE, env)).toEqual({ error: told });
     expect(await ask('echo "bad s3cret-value" >&2; exit 1', DELETE, env)).toEqual(
-      unclear('it ended with 1: bad (secret)'),
+      unclear('it exited with 1: bad (secret)'),
     );
     const key = '-----BEGIN EC PRIVATE KEY-----\\nMHc\\nMHd';
-    expect(await ask(`printf '%b' '${key}' >&2; exit 1`, DELETE, env)).toEqual(unclear('it ended with 1: (secret)'));
+    expect(await ask(`printf '%b' '${key}' >&2; exit 1`, DELETE, env)).toEqual(unclear('it exited with 1: (secret)'));
   });
 
   it('gets time to shut down gracefully when skep exits', async () => {

@@ -175,7 +175,7 @@ describe('machine tracking', () => {
 
   it('distrusts a list that contains none of the machines, until an operator confirms it', () => {
     const claims = [aClaim('one', { id: '1' }), aClaim('two', { id: '2' })];
-    expect(tracking({ stored: storedClaims(claims) }).doubt).toContain('none of its machines');
+    expect(tracking({ stored: storedClaims(claims) }).doubt).toContain('any of its machines');
     expect(tracking({ stored: storedClaims(claims), machines: [listed('2', 'two')] }).doubt).toBeNull();
     expect(tracking({ stored: storedClaims([aClaim('one')]) }).doubt).toBeNull(); // none was ever made
     const stored = storedClaims(claims, { emptySince: 5_000 });

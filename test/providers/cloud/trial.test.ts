@@ -80,7 +80,7 @@ function aCloud(fault: Fault, clock: Clock) {
     if (options.env.TOKEN !== TOKEN)
       return fault === 'empty list' ? { listing: { account: null, machines: [] } } : error('denied');
     if (fault === 'no answer') return { error: { kind: 'busy', message: 'nobody is at home', retryAfterMs: null } };
-    if (fault === 'fails now and then' && ++requests % 7 === 0) return error('unclear', 'it ended with 1: error 500');
+    if (fault === 'fails now and then' && ++requests % 7 === 0) return error('unclear', 'it exited with 1: error 500');
     if (request.do === 'list') {
       const database = { ...MACHINE, id: 'x', name: 'database', private: null, tags: { 'skep-owner': asker.owner } };
       const others = fault === 'one tag for all' && ids > 0 ? [database] : [];

@@ -19,7 +19,7 @@ describe('unmanagedResourcesOf', () => {
     ["a connection to the cluster's network", aContainer('guest', onNetwork)],
   ])('reports a container that has %s', (_, row) => {
     expect(strangers({ containers: [row] })).toEqual([
-      { what: `container ${row.Names[0]?.slice(1)}`, why: 'it has no label of skep' },
+      { what: `container ${row.Names[0]?.slice(1)}`, why: 'it has no skep label' },
     ]);
   });
 

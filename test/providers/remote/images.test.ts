@@ -43,7 +43,7 @@ function aServer(images: readonly Image[], containers: readonly object[] = []) {
     'GET /images/json': () => there.images,
     'GET /containers/json': () => there.containers,
     'GET /system/df': () => {
-      if (there.isSlow) throw new Error('no answer within 60 s');
+      if (there.isSlow) throw new Error('no response within 60 s');
       return { Volumes: [{ Name: 'db', UsageData: { Size: 64 * GB } }] };
     },
   };

@@ -103,7 +103,7 @@ describe('the apt check before any node is drained', () => {
   it('detects other packages that are half-installed', () => {
     const dpkg = SERVER.dpkg.replace("'-l docker-ce')", "-l) echo 'iF  mysql-server  8' ;;\n  '-l docker-ce')");
     const { out } = troubled(({ command }) => command('dpkg', dpkg));
-    expect(out).toBe('no packages are half installed there (mysql-server), and apt would fail: dpkg --configure -a');
+    expect(out).toBe('no packages are half-installed (mysql-server), so apt would fail; run on the host: dpkg --configure -a');
   });
 
   it('accepts an interrupted upgrade by skep, which the next attempt finishes', () => {
@@ -129,7 +129,7 @@ describe('the apt check before any node is drained', () => {
       host.write('run/listed', `${OLD}\n`);
       host.command('apt-get', 'echo "W: Failed to fetch http://deb.example.com  Could not resolve"');
     });
-    expect(out).toContain('it could not read all its sources: Failed to fetch http://deb.example.com');
+    expect(out).toContain('it could not be read: Failed to fetch http://deb.example.com');
   });
 });
 
@@ -196,7 +196,7 @@ it('a stopped Docker that has containers in any data directory is not started', 
   host.write('run/listed', `${NEW}\n`);
   host.write('etc/docker/daemon.json', '{"data-root": "/var/data"}');
   host.write('var/data/containers/c1/config.v2.json', '{}');
-  expect(host.run(installScript('28.5.2', true)).out).toContain('its Docker does not run, and has containers');
+  expect(host.run(installScript('28.5.2', true)).out).toContain('its Docker is stopped, but has containers');
   expect(host.calls()).not.toContain('systemctl start docker.service');
 });
 
@@ -207,7 +207,7 @@ it('a new engine that fails to start is started by the next attempt', () => {
   host.command('sleep', '');
   host.command('systemctl', SERVER.systemctl.replace('touch /run/on', '[ ! -e /run/stuck ] && touch /run/on'));
   host.write('run/stuck', '');
-  expect(host.run(installScript('28.5.2', true)).out).toContain('its engine does not start');
+  expect(host.run(installScript('28.5.2', true)).out).toContain('its engine failed to start');
   expect(host.has(INSTALL_MARKER)).toBe(true);
   rmSync(`${host.root}/run/stuck`);
   expect(host.run(installScript('28.5.2', true)).out).toBe('done');
@@ -234,7 +234,7 @@ describe("Docker's apt repository", () => {
   it('is not added twice, because two entries with different keys break apt', () => {
     const host = bare('');
     host.command('apt-cache', 'echo " 500 https://download.docker.com/linux/debian trixie/stable amd64 Packages"');
-    expect(host.run(installScript('28.5.2', true)).out).toContain('there is no Docker 28.5.2 for debian trixie');
+    expect(host.run(installScript('28.5.2', true)).out).toContain('there is not installed 28.5.2 for debian trixie');
     expect(host.has(LIST)).toBe(false);
   });
   it('is added next to a disabled entry, as Ubuntu leaves after a release upgrade', () => {
@@ -253,7 +253,7 @@ describe("Docker's apt repository", () => {
   });
   it('is removed again if apt cannot read it', () => {
     const host = bare(`[ ! -e /${LIST} ] || { echo "E: no Release file"; exit 100; }`);
-    expect(host.run(installScript('28.5.2', true)).out).toContain('it cannot read https://download.docker.com');
+    expect(host.run(installScript('28.5.2', true)).out).toContain('cannot read https://download.docker.com');
     expect(host.has(LIST)).toBe(false);
   });
 });

@@ -267,7 +267,7 @@ it('the record is listed without waiting for the unreachable hosts of another cl
   expect(await view).toMatchObject({
     records: [{ cluster: CLUSTER }],
     unreadable: [],
-    missing: 'silent: the record of silent does not answer: no answer within 3 s',
+    missing: 'silent: the record of silent is unreachable: no response within 3 s',
   });
 });
 

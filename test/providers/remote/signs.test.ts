@@ -89,7 +89,7 @@ it('a one-shot command runs no host checks', async () => {
 });
 
 it('every check is reported as skipped when the script fails, and is retried after five minutes', async () => {
-  const { look, skipped, hints } = aServer(new Error('no answer within 120 s'), 'unknown certificate not-root\t');
+  const { look, skipped, hints } = aServer(new Error('no response within 120 s'), 'unknown certificate not-root\t');
   await look();
   expect([skipped(), hints]).toEqual([expect.arrayContaining(['disk no-result', 'clock no-result']), ['prod']]);
   await look(5);

@@ -55,7 +55,7 @@ it('swarm state that an interrupted attempt set aside does not block the next at
   host.write('run/stuck', '');
   host.write('var/lib/docker/swarm/docker-state.json', '{}');
   const stop = stopScript({ ...STOP, setsAside: true });
-  expect(host.run(stop)).toMatchObject({ status: 1, err: 'its engine does not stop' });
-  expect(host.run(stop)).toMatchObject({ err: 'its engine does not stop' });
+  expect(host.run(stop)).toMatchObject({ status: 1, err: 'its engine did not stop' });
+  expect(host.run(stop)).toMatchObject({ err: 'its engine did not stop' });
   expect(host.has('var/lib/docker/swarm/docker-state.json.aside')).toBe(true);
 });

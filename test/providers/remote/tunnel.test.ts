@@ -121,8 +121,8 @@ describe('a tunnel', () => {
       { out: 'skep no 10.0.0.21 ops\n' },
       'ops has no permission to use the Docker socket on the host: sudo usermod -aG docker ops',
     ],
-    [{ out: 'skep bare 10.0.0.21 ops\n' }, 'there is no Docker'],
-    [{ out: 'skep none 10.0.0.21 ops\n' }, 'its Docker does not run: systemctl start docker on the host'],
+    [{ out: 'skep bare 10.0.0.21 ops\n' }, 'there is not installed'],
+    [{ out: 'skep none 10.0.0.21 ops\n' }, 'its Docker is not running: systemctl start docker on the host'],
     [
       { err: 'ops@w1: Permission denied (publickey).\n', code: 255 },
       'ops@w1: Permission denied (publickey). skep never enters a password, so this command must work without a prompt: ssh ops@w1',

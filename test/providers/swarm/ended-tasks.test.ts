@@ -36,7 +36,7 @@ function factsOf(service: ApiService, health: ExitHealthByTask | null) {
 
 describe('exited tasks recorded from a real engine', () => {
   const itself = 'the process exits on its own, without an error';
-  const sick = `its health check fails: ${SAID}`;
+  const sick = `its health check is failing: ${SAID}`;
   it.each([
     ['later', 'a web service whose health check failed after some time', { givenUp: 1, why: sick }],
     ['sick', 'one that was never healthy', { givenUp: 1, why: sick }],
@@ -68,7 +68,7 @@ describe('exited tasks recorded from a real engine', () => {
     const ContainerSpec = { ...Spec.TaskTemplate?.ContainerSpec, Env: ['DB=db:5432'] };
     const task = { ...endOf('sick'), Spec: { ...Spec.TaskTemplate, ContainerSpec } };
     const facts = stackFactsOf(serviceOf('sick'), [], [task], new Set(), HEALTH);
-    expect(facts?.error?.why).toBe(`its health check fails: cannot reach the database at \${DB}`);
+    expect(facts?.error?.why).toBe(`its health check is failing: cannot reach the database at \${DB}`);
   });
 
   it.each<[string, { readonly Labels?: Readonly<Record<string, string>>; readonly at?: string }, number]>([

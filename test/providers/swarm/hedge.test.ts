@@ -111,7 +111,7 @@ describe('withLimit', () => {
       inner = s;
       return never;
     });
-    const failed = expect(late).rejects.toThrow('no answer within 1 s');
+    const failed = expect(late).rejects.toThrow('no response within 1 s');
     await clock.step(1_000);
     await failed;
     expect((inner as AbortSignal | null)?.aborted).toBe(true);

@@ -24,7 +24,7 @@ describe('toProblem', () => {
   it('classifies timeouts and lost connections as unreachable', () => {
     expect(toProblem(new RequestTimeoutError(3_000), 'it')).toMatchObject({
       kind: 'unreachable',
-      detail: 'no answer within 3 s',
+      detail: 'no response within 3 s',
     });
     const refused = Object.assign(new Error('connect ENOENT /x'), { code: 'ENOENT' });
     expect(toProblem(refused, 'it').kind).toBe('unreachable');
@@ -33,7 +33,7 @@ describe('toProblem', () => {
   it("reports an engine's error response, not that the engine is unreachable", () => {
     const told = (error: Error) => describeProblem(toProblem(error, 's1'));
     expect(told(new EngineError(500, 'something else'))).toBe('s1 answers: something else');
-    expect(told(new Error('connect ECONNREFUSED'))).toBe('s1 does not answer: connect ECONNREFUSED');
+    expect(told(new Error('connect ECONNREFUSED'))).toBe('s1 is unreachable: connect ECONNREFUSED');
     const live = '--live-restore daemon configuration is incompatible with swarm mode';
     expect(told(new EngineError(500, live))).toMatch(/^live-restore is enabled on s1, .*: systemctl reload docker$/);
   });

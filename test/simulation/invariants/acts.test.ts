@@ -25,7 +25,7 @@ describe('S8: unmanaged resources are left alone', () => {
     expect(judged('S8', anEffect('set-node', stranger, drain))).toEqual(['demo: web-1, a stranger, is changed']);
     const kept = aWorld(WEB);
     memberIn(kept, 'web-1').labels['skep.hold'] = 'mine';
-    const said = ['demo: web-1 carries skep.hold and is touched'];
+    const said = ['demo: web-1 has the label skep.hold and is changed'];
     expect(judged('S8', anEffect('set-node', kept, drain))).toEqual(said);
     expect(
       judged(
@@ -40,7 +40,7 @@ describe('S8: unmanaged resources are left alone', () => {
     const world = aWorld(WEB);
     const look = aLook(world, { cluster: 'other' as never });
     expect(judged('S8', anEffect('set-node', world, drain, { look }))).toEqual([
-      'demo: it is changed by a pass over other',
+      'demo: it is changed by a reconciliation of other',
     ]);
   });
 });
@@ -67,8 +67,8 @@ describe('S9: a disallowed deletion', () => {
     ['its deletionPolicy is Retain', [...gone, deletion('Retain')]],
     ['no operator confirmed it', [...gone, deletion('Confirm')]],
     ['it is paused', [...gone, deletion('Delete', { paused: true })]],
-    ['its document was there when it was listed', [...gone, files(50_000, [CLUSTER]), deletion('Delete')]],
-    ['its document was missing for 20000 ms only', [files(0, [CLUSTER]), files(40_000, []), deletion('Delete')]],
+    ['its spec was present at the last scan', [...gone, files(50_000, [CLUSTER]), deletion('Delete')]],
+    ['its spec was missing for only 20000 ms', [files(0, [CLUSTER]), files(40_000, []), deletion('Delete')]],
     ['the directory had vanished', [files(0, [CLUSTER]), files(10_000, [], true), deletion('Delete')]],
     [
       'another was deleted within the hour',
@@ -101,7 +101,7 @@ describe('S15: a cluster whose spec was not removed is left alone', () => {
 
   it('detects a deletion while the spec is merely hidden', () => {
     const hidden = [files(0, [CLUSTER]), files(10_000, [])];
-    expect(judged('S15', ...hidden, deleted())).toEqual(['demo: it is deleted although its document was not removed']);
+    expect(judged('S15', ...hidden, deleted())).toEqual(['demo: it is deleted although its spec was not removed']);
     expect(judged('S15', ...hidden, deleted(confirm))).toEqual([]);
     expect(judged('S15', files(0, [CLUSTER]), files(10_000, [], [CLUSTER]), deleted())).toEqual([]);
   });
@@ -127,7 +127,7 @@ describe('S10: older terms', () => {
       anEffect('write-record', world, (w) => {
         if (w.record) w.record = { ...w.record, term };
       });
-    expect(judged('S10', write(4))).toEqual(['demo: term 4 writes over term 5']);
+    expect(judged('S10', write(4))).toEqual(['demo: term 4 overwrites term 5']);
     expect(judged('S10', write(6))).toEqual([]);
   });
 
@@ -163,13 +163,13 @@ describe('S12: backoff', () => {
 
   it('detects reconciliations that repeat without time passing', () => {
     const looks = (stepMs: number) => Array.from({ length: 80 }, (_, i) => aLook(aWorld(WEB), { at: i * stepMs }));
-    expect(judged('S12', ...looks(0))).toEqual(['one looks at demo again and again, and no time passes']);
+    expect(judged('S12', ...looks(0))).toEqual(['one observes demo in a loop in which no time passes']);
     expect(judged('S12', ...looks(100))).toEqual([]);
   });
 
   it('detects the same successful request repeating endlessly', () => {
     const calls = (everyMs: number) => Array.from({ length: 130 }, (_, i) => call({ at: i * everyMs }));
-    expect(judged('S12', ...calls(50))).toEqual(['one asks for swarm.promote n-1 over and over']);
+    expect(judged('S12', ...calls(50))).toEqual(['one calls swarm.promote n-1 in a loop']);
     expect(judged('S12', ...calls(250))).toEqual([]);
   });
 
@@ -182,7 +182,7 @@ describe('S12: backoff', () => {
     const text = (nextLookAt: string | null) =>
       JSON.stringify({ status: { because: 'it boots', nextLookAt, conditions: [{ type: 'Reconciling' }] } });
     const status = { kind: 'status', at: 1, by: 'one', path: '/status/demo.json' } as const;
-    expect(judged('S12', { ...status, text: text(null) })).toEqual(['/status/demo.json waits without a next time']);
+    expect(judged('S12', { ...status, text: text(null) })).toEqual(['/status/demo.json waits without a next check time']);
     expect(judged('S12', { ...status, text: text('soon') })).toEqual([]);
   });
 });
@@ -206,17 +206,17 @@ describe('L1, L2 and L3: liveness', () => {
   it('L1 detects a cluster that keeps changing, stalls without a hold, or has an uninformative hold', () => {
     const world = aWorld(WEB);
     expect(told('L1', 'Ready', [], world)).toEqual([]);
-    expect(told('L1', 'Updating', ['Reconciling'], world)).toEqual(['demo: it still moves: it boots']);
+    expect(told('L1', 'Updating', ['Reconciling'], world)).toEqual(['demo: it is still reconciling: it boots']);
     expect(told('L1', 'Pending', [], world)).toEqual(['demo: Pending without a hold: it boots']);
     const hold = { reason: 'Braked', why: 'because', release: 'they recover' };
     expect(told('L1', 'Held', [], world, [hold])).toEqual([]);
-    expect(told('L1', 'Held', [], world, [{ ...hold, reason: 'Whatever' }])).toEqual(['demo: a hold says too little']);
+    expect(told('L1', 'Held', [], world, [{ ...hold, reason: 'Whatever' }])).toEqual(['demo: a hold lacks a reason or a remediation']);
   });
 
   it('L1 detects a node retained for data that it does not have', () => {
-    const hold = { reason: 'LocalDataHeld', what: 'replace web-1', why: 'because', release: 'it answers' };
+    const hold = { reason: 'LocalDataHeld', what: 'replace web-1', machine: 'web-1', why: 'because', release: 'it answers' };
     const world = aWorld(WEB);
-    expect(told('L1', 'Held', [], world, [hold])).toEqual(['demo: web-1 is kept for data, and has none']);
+    expect(told('L1', 'Held', [], world, [hold])).toEqual(['demo: web-1 is held for local data, but has none']);
     const machine = world.machines.find(({ id }) => id === 'web-1') ?? {};
     Object.assign(machine, { state: 'stopped' });
     expect(told('L1', 'Held', [], world, [hold])).toEqual([]);
@@ -234,7 +234,7 @@ describe('L1, L2 and L3: liveness', () => {
     for (const m of copied.swarms[0]?.members ?? []) if (m.hostname === 'web-1') m.hostname = 'web-1-copy-1';
     expect(told('L2', 'Ready', [], copied).join()).not.toContain('has no machine');
     const twice = anEffect('grow-pool', aWorld(WEB), (w) => void w.machines.push(...w.machines.slice(0, 1)));
-    expect(judged('L2', twice)).toEqual(['demo: a machine is made twice']);
+    expect(judged('L2', twice)).toEqual(['demo: a machine is created twice']);
   });
 
   it('L1 detects a failed machine from an older spec that blocks a newer spec', () => {
@@ -250,7 +250,7 @@ describe('L1, L2 and L3: liveness', () => {
     }
     const hold = { reason: 'Braked', why: 'because', release: 'they recover' };
     expect(told('L1', 'Held', [], world, [hold])).toEqual([
-      'demo: web-1 is outdated and serves nothing, and only healing mentions it: it boots',
+      'demo: web-1 is outdated and unused, and only self-healing mentions it: it boots',
     ]);
     expect(told('L1', 'Held', [], world, [hold, { ...hold, reason: 'Paused' }])).toEqual([]);
     Object.assign(machine ?? {}, { hash: world.machines[2]?.hash });
@@ -260,7 +260,7 @@ describe('L1, L2 and L3: liveness', () => {
   it('L2 detects a forgotten cluster whose machines remain', () => {
     const world = aWorld(WEB);
     world.record = null;
-    expect(told('L2', 'Deleted', [], world)).toEqual(['demo has no record any more and 3 machines']);
+    expect(told('L2', 'Deleted', [], world)).toEqual(['demo has no cluster record, but still has 3 machines']);
     world.machines = [];
     expect(told('L2', 'Deleted', [], world)).toEqual([]);
   });
@@ -269,7 +269,7 @@ describe('L1, L2 and L3: liveness', () => {
     const changed = expand(aSpec({ name: CLUSTER, managers: 1, workers: { web: 1 } }), SOURCE);
     const declared = { kind: 'document', desired: changed } as const;
     const world = aWorld(WEB);
-    expect(judged('L3', aLook(world, { declared }))).toEqual(['demo: a changed spec is not accepted at the next pass']);
+    expect(judged('L3', aLook(world, { declared }))).toEqual(['demo: a changed spec is not accepted by the next reconciliation']);
     const accept = {
       kind: 'write-record',
       next: { ...(world.record as never as object), specHash: changed.specHash } as never,
@@ -279,7 +279,7 @@ describe('L1, L2 and L3: liveness', () => {
     const remove = { kind: 'remove-machine', machine: 'web-1' as never, why: '' } as const;
     expect(judged('L3', aLook(world, { declared, plan: { ...PLAN, batch: [accept] } }))).toEqual([]);
     expect(judged('L3', aLook(world, { declared, plan: { ...PLAN, batch: [accept, remove] } }))).toEqual([
-      'demo: remove-machine goes on by the old spec while a new one is there',
+      'demo: remove-machine continues with the old spec although a new one exists',
     ]);
   });
 });

@@ -56,7 +56,7 @@ describe('S25: rebooting a server', () => {
 
   it('is allowed while it is drained', () => {
     expect(judge('S25', 'restart-machine', hosts(3, drained), restart)).toEqual([]);
-    expect(judge('S25', 'restart-machine', hosts(3), restart)).toEqual(['demo: web-1 restarts and is not drained']);
+    expect(judge('S25', 'restart-machine', hosts(3), restart)).toEqual(['demo: web-1 reboots without being drained']);
   });
   it('is a violation while another server is rebooting', () => {
     const before = hosts(3, (world) => {
@@ -64,7 +64,7 @@ describe('S25: rebooting a server', () => {
       const host = { claim: null, restart: { at: 1, is: 'asked' } } as const;
       Object.assign(machineIn(world, 'web-2'), { state: 'stopped', host });
     });
-    const why = 'demo: web-1 restarts while web-2 is away for its restart';
+    const why = 'demo: web-1 reboots while web-2 is down for its reboot';
     expect(judge('S25', 'restart-machine', before, restart)).toEqual([why]);
   });
 });
@@ -81,7 +81,7 @@ describe('S19: hosts and swarms that were not handed to skep', () => {
     [
       'is in another swarm',
       (w) => void Object.assign(machineIn(w, 'web-1').membership ?? {}, { swarm: 'x' }),
-      'nobody gave its swarm to skep',
+      'its swarm was not adopted',
     ],
     [
       'is claimed',
@@ -93,10 +93,10 @@ describe('S19: hosts and swarms that were not handed to skep', () => {
       (w) => void Object.assign(machineIn(w, 'web-1'), { things: [{ kind: 'container', name: 'db', at: 1 }] }),
       'containers run there',
     ],
-    ['is in no spec', (w) => void Object.assign(w, { places: [] }), 'no document names it'],
+    ['is in no spec', (w) => void Object.assign(w, { places: [] }), 'no cluster spec lists it'],
   ])('forbids adding a host that %s', (_, more, why) => {
     const before = hosts(1, (world) => {
-      if (why !== 'nobody gave its swarm to skep') withoutSwarm(world);
+      if (why !== 'its swarm was not adopted') withoutSwarm(world);
       more(world);
     });
     expect(judge('S19', 'grow-pool', before, take)).toEqual([`demo: web-1 is changed, and ${why}`]);
@@ -110,7 +110,7 @@ describe('S19: hosts and swarms that were not handed to skep', () => {
     expect(judge('S19', 'write-record', before, write(swarmIn(before).id))).toEqual([]);
     const drain = (world: World) => void Object.assign(memberIn(world, 'web-1'), { availability: 'drain' });
     expect(judge('S19', 'set-node', before, drain)).toEqual([
-      'demo: swarm swarm1 is changed, and nobody gave it to skep',
+      'demo: swarm swarm1 is changed although it was not adopted',
     ]);
   });
 });

@@ -169,14 +169,14 @@ describe('S2: concurrent changes and leftover raft peers', () => {
     const world = aWorld({ managers: 3 }, { managers: 5 });
     memberIn(world, 'managers-5').role = 'worker';
     expect(judged('S2', anEffect('demote', world, setRole('managers-4', 'worker')))).toEqual([
-      'demo: a change is begun while managers-5 is in flight',
+      'demo: a change is started while managers-5 is in flight',
     ]);
   });
 
   it('detects a manager terminated before it has left raft', () => {
     const remove = (w: World) => removeMachine(w, 'managers-3');
     expect(judged('S2', anEffect('remove-machine', aWorld({ managers: 3 }), remove))).toEqual([
-      'demo: managers-3 is terminated and still in raft',
+      'demo: managers-3 is terminated while still a Raft member',
     ]);
     const demoted = aWorld({ managers: 3 });
     swarmIn(demoted).peers.pop();

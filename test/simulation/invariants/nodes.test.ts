@@ -151,7 +151,7 @@ describe('S5 and S7: disruption budgets and the circuit breaker', () => {
     expect(judged('S7', anEffect('remove-machine', world, removeWeb))).toEqual([]);
     lose(world, 'web-2');
     expect(judged('S7', anEffect('remove-machine', world, removeWeb))).toEqual([
-      'demo: web-1 is taken away under the brake',
+      'demo: web-1 is removed while the circuit breaker is open',
     ]);
   });
 
@@ -210,7 +210,7 @@ describe('S6: failed, partial or earlier observations', () => {
     const look = aLook(aWorld(WEB), { plan: { ...PLAN, batch: [step] } });
     const blind = { ...look, observed: { ...look.observed, infrastructure: failed } };
     expect(INVARIANTS.S6(aTrace([blind])).map(({ why }) => why)).toEqual([
-      'demo: remove-machine on a look that failed',
+      'demo: remove-machine after a failed observation',
     ]);
     expect(INVARIANTS.S6(aTrace([look]))).toEqual([]);
   });
@@ -225,7 +225,7 @@ describe('S6: stale observations, and failures treated as results', () => {
     const saw = structuredClone(world);
     memberIn(world, 'web-1').version += 1;
     expect(judged('S6', anEffect('set-node', world, pause, { saw }))).toEqual([
-      'demo: web-1 is changed by a look that is out of date',
+      'demo: web-1 is changed based on a look that is out of date',
     ]);
     memberIn(saw, 'web-1').version += 1;
     memberIn(saw, 'web-2').version += 1;
@@ -334,7 +334,7 @@ it('S27 detects a new stack version that removes the constraint pinning a servic
     const deploy = (after: World) => void Object.assign(swarmIn(after).services[0] ?? {}, { version: 2, ...now });
     return judged('S27', anEffect('deploy', world, deploy));
   };
-  expect(judgedFor({ constraints: [] })).toEqual(['demo: shop is no longer kept on web-1']);
+  expect(judgedFor({ constraints: [] })).toEqual(['demo: shop is no longer pinned to web-1']);
   expect(judgedFor({})).toEqual([]);
   expect(judgedFor({ constraints: [], labels: {} }), 'its files want no home any more').toEqual([]);
 });

@@ -18,14 +18,14 @@ describe('S22: abandoning a running swarm', () => {
   it('is detected in the record, and on force-new-cluster', () => {
     const { id } = swarmIn(aWorld(WEB));
     expect(judged('S22', anEffect('write-record', aWorld(WEB), giveUp))).toEqual([
-      `demo: swarm ${id} is given up, and it has a leader`,
+      `demo: swarm ${id} is abandoned although it has a leader`,
     ]);
     expect(
       judged(
         'S22',
         anEffect('force-new-cluster', aWorld(WEB), () => {}),
       ),
-    ).toEqual([`demo: swarm ${id} is begun anew, and it had a leader`]);
+    ).toEqual([`demo: swarm ${id} is recreated although it had a leader`]);
   });
 
   it('counts a duplicated request only once', () => {
@@ -58,7 +58,7 @@ describe('S22: abandoning a running swarm', () => {
       if (world.record) world.record = { ...world.record, swarmId };
     };
     const back = anEffect('write-record', away, takeBack, { at: given.at + 1 });
-    const unasked = { kind: 'act', at: 0, what: 'skep recover demo: start-over' } as const;
+    const unasked = { kind: 'act', at: 0, action: 'recover', what: 'skep recover demo: start-over' } as const;
     expect(judged('S22', unasked, given, back)).toEqual([]);
     expect(judged('S22', unasked, given)).toHaveLength(1);
     // skep has advised it then.
@@ -93,7 +93,7 @@ describe('S9: the end of a pause', () => {
     ['the expiry of the pause', { kind: 'pause', at: START, until: START + 50_000 }],
   ])('%s must be followed by a full grace period before a deletion', (_, intent) =>
     expect(deletionAfter(intent)).toEqual([
-      'demo: deletion marked although its pause ended 10000 ms before, and nobody said that this deletes it',
+      'demo: deletion marked although its pause ended 10000 ms earlier, without a warning that this deletes it',
     ]),
   );
 
@@ -117,8 +117,8 @@ describe('S9: a stale web form', () => {
     judged('S9', { kind: 'old-form', at: 1, cluster: CLUSTER, named, means });
 
   it('deletes nothing that it did not list', () => {
-    expect(taken('skep heals nodes.', 'This begins the deletion of demo.')).toEqual([
-      'demo: an old form is accepted that named “skep heals nodes.”, and it means “This begins the deletion of demo.”',
+    expect(taken('skep heals nodes.', 'This starts the deletion of demo.')).toEqual([
+      'demo: an old form is accepted that named “skep heals nodes.”, and it means “This starts the deletion of demo.”',
     ]);
     expect(taken('skep heals nodes.', 'skep heals nodes.')).toEqual([]);
   });
@@ -133,7 +133,7 @@ describe('L5: advice that is rejected', () => {
 
   it('is a violation after three rejections with no alternative', () =>
     expect(judged('L5', typed('no'), typed('no'), typed('no'), typed('no'))).toEqual([
-      'skep adopt is advised and refused, and nothing else is offered: no',
+      'skep adopt is advised and then refuses it, without an alternative: no',
     ]));
   it('is allowed if the status may be stale', () => {
     const soon = (): FollowedAdvice => typed('no', false, 5_000);

@@ -10,7 +10,7 @@ import { aLook, anEffect, aTrace, aWorld, memberIn, runTask, swarmIn } from '../
 
 const WEB = { managers: 1, workers: { web: 2 } } as const;
 const NODE = 'n-web-1' as NodeId;
-const ENDED = 'demo: a drain was taken back, and that ended a task of shop';
+const ENDED = 'demo: a drain stopped a task of shop';
 
 describe('S17: tasks stopped by a drain', () => {
   const drain = (world: World) =>
@@ -45,7 +45,7 @@ describe('S17: tasks stopped by a drain', () => {
     ['it was not replaced', {}],
     ['its replacement never started', { next: { state: 'starting', broken: true }, service: { broken: true } }],
   ])('detects a permanently stopped task: %s', (_, one) => {
-    expect(judged(one)).toEqual(['demo: a drain ended a task of shop for good']);
+    expect(judged(one)).toEqual(['demo: a drain permanently stopped a task of shop']);
   });
 
   it.each<[string, Case]>([

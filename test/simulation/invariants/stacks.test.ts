@@ -87,8 +87,8 @@ describe('S23: deploying an older stack version over a newer one', () => {
 });
 
 describe('L4: eventually a stack', () => {
-  const end = (world: World, state: string, because = '1 of 1 tasks run') => {
-    const stacks = [{ name: 'shop', state, because }];
+  const end = (world: World, state: string, because = '1 of 1 tasks running', waitsFor?: string) => {
+    const stacks = [{ name: 'shop', state, because, waitsFor }];
     const file = { status: { phase: 'Ready', stacks } } as unknown as StatusFile;
     const statuses: End['statuses'] = new Map([[CLUSTER as ClusterName, file]]);
     const last: End = { at: 9_000, declared: new Map(), statuses, worlds: [world] };
@@ -98,7 +98,7 @@ describe('L4: eventually a stack', () => {
   it('matches its files, or reports why not', () => {
     expect(end(stackWorld(), 'Healthy')).toEqual([]);
     expect(end(stackWorld({ labels: {} }), 'RolledBack', 'shop_web was rolled back')).toEqual([]);
-    expect(end(stackWorld(), 'Waiting', 'it is deployed when proxy is healthy')).toEqual([]);
+    expect(end(stackWorld(), 'Waiting', 'waiting for proxy to be healthy', 'Stacks')).toEqual([]);
   });
 
   it('stops changing, and is not reported healthy on a different version', () => {

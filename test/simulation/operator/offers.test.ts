@@ -4,7 +4,7 @@ import { effectsOf, firstButton, formOf } from '../search/operator/page.ts';
 
 describe('the simulated operator runs', () => {
   it.each([
-    ['put the document back, then skep resume shop', 'skep resume shop', null],
+    ['restore the cluster spec, then skep resume shop', 'skep resume shop', null],
     ['run skep adopt ops@m1, or docker swarm leave on m1', 'skep adopt ops@m1', null],
     ['if no swarm needs it, run docker swarm leave --force on m1.', 'docker swarm leave --force', 'm1'],
   ])('the first command: %s', (text, command, on) => expect(offeredIn(text)).toEqual({ command, on }));
@@ -17,7 +17,7 @@ describe('the simulated operator runs', () => {
     ).toBeNull());
 
   it('the option that a rejection names, if it names no command', () => {
-    const refusal = 'no manager answers: --from FILE restores a backup, and --start-over begins a new swarm';
+    const refusal = 'no manager is reachable: --from FILE restores a backup, and --start-over creates a new swarm';
     const next = withOption('skep recover shop --lost m1', refusal);
     expect(next?.command).toBe('skep recover shop --start-over');
     expect(withOption(next?.command ?? '', refusal)).toBeNull();

@@ -38,7 +38,7 @@ describe('a rehearsal', () => {
     ]);
     expect(other.steps.median).toBeGreaterThan(same.steps.median + 3 * 4);
     expect(other.declared).toBe('local');
-    expect(other.assumptions).toContain('its provider is local; here it is simulated');
+    expect(other.assumptions).toContain('its provider is local, which is simulated');
   });
 
   it('replaces only the pool whose AWS machine settings changed', async () => {
@@ -60,7 +60,7 @@ describe('a rehearsal', () => {
     const found = await run([edge({ maintenance }), edge({ maintenance, engine: { config: { debug: true } } })]);
     expect(found.convergedIn).toBeGreaterThan(0);
     expect(found.holds.map(({ reason }) => reason)).not.toContain('OutsideWindow');
-    expect(found.assumptions.join()).toContain('maintenance windows are left out');
+    expect(found.assumptions.join()).toContain('maintenance windows are ignored');
   });
 
   it('deploys the stacks in the spec, and then runs no other services', async () => {
@@ -70,7 +70,7 @@ describe('a rehearsal', () => {
     const found = await run([edge({ stacks })], 1);
     expect(found.services.map(({ name, wanted }) => [name, wanted])).toEqual([['shop_web', 3]]);
     expect(found).toMatchObject({ broken: [], convergedIn: 1 });
-    expect(found.assumptions).toEqual(['the images, networks and data of its stacks are always there']);
+    expect(found.assumptions).toEqual(['the images, networks and data of its stacks are assumed to be available']);
   });
 
   it('counts brief service outages, and draws the timeline of a schedule', async () => {

@@ -9,18 +9,18 @@ import { type Met, PAIRS, shortfalls } from './coverage.ts';
  */
 const WAITING_GUARDS: Readonly<Record<string, RegExp>> = {
   'one membership change at a time':
-    /leaves raft|becomes a reachable manager|is being demoted|another change of the managers/,
+    /is leaving the Raft cluster|is becoming a reachable manager|is being demoted|another change of the managers/,
   'too few managers are reachable': /too few managers are reachable/,
-  'a joining machine is not judged yet': /is still joining|could not be looked at/,
-  'an engine that is silent is no reason': /does not answer$/,
+  'a joining machine is not judged yet': /is still joining|could not be observed/,
+  'an engine that is silent is no reason': /the engine of \S+ is unreachable$/,
   'unhealthyAfter is not over': /replaced unless it recovers/,
   'startupTimeout is not over': /replaced unless it joins/,
   'started too often': /started \d+ times/,
   'managers are started first': /is started after the managers/,
   'a drain is not over': / drains: /,
-  'a member is not down yet': /does not call .* down yet|is not down yet/,
-  'the swarm does not know all its members': /does not know all its members/,
-  'the grace time of a deletion must end': /will be deleted at|its file is missing/,
+  'a member is not down yet': /does not report .* as down yet|is not down yet/,
+  'the swarm does not know all its members': /does not list all its nodes/,
+  'the grace time of a deletion must end': /will be deleted at|its spec file is missing/,
 };
 
 /** What many schedules met, as plain numbers that can be added up and sent between processes. */

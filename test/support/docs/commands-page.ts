@@ -28,7 +28,7 @@ export function commandsReference(): string {
   const named = Object.values(GROUPS).flatMap((group) => Object.keys(group));
   const rest = program.commands.map((command) => command.name()).filter((name) => !named.includes(name));
   const groups = [...Object.entries(GROUPS).map(([heading, group]) => [heading, Object.keys(group)] as const)];
-  const sections = [...groups, ['For pipelines, programs and rare cases', rest] as const].flatMap(
+  const sections = [...groups, ['For pipelines, scripts and advanced use', rest] as const].flatMap(
     ([heading, names]) => [
       `## ${heading}`,
       ...program.commands

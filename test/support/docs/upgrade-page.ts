@@ -87,7 +87,7 @@ async function upgrade() {
   };
   const trees = [
     await at('The tree while the canary comes', /boots/),
-    await at('The tree while the next manager waits for its turn', /demo-managers-\w+ is to be promoted/),
+    await at('The tree while the next manager waits for its turn', /demo-managers-\w+ is awaiting promotion/),
     await at('The tree while an old manager leaves', /demote/),
   ];
   return { planned, trees };

@@ -41,7 +41,7 @@ describe('local data that a rescheduled service would leave behind', () => {
     expect(hold({})).toEqual({
       reason: 'LocalDataHeld',
       what: 'drain a',
-      why: 'service db would start elsewhere without rows of a',
+      why: 'service db would start on another node without rows on a',
       release: `pin db to its data: ${BIND}; or let it start without its data: ${DISCARD}`,
     });
   });
@@ -49,7 +49,7 @@ describe('local data that a rescheduled service would leave behind', () => {
   it('is reported with compose file lines for a stack service, so that the fix survives the next deployment', () => {
     const deployment = { specHash: '', monitorMs: 0, startedAt: null };
     expect(hold({ service: { deployment } })?.release).toBe(
-      "in the stack's file of db: add node.hostname==a to its deploy.placement.constraints, or add skep.data: discard to its deploy.labels, and it starts without its data",
+      "in the compose file of db: add node.hostname==a to its deploy.placement.constraints, or add skep.data: discard to its deploy.labels to let it start without its data",
     );
   });
 

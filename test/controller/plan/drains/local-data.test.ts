@@ -59,7 +59,7 @@ describe('a node is retained', () => {
   });
 
   it('when its engine never responded and it may have run tasks', () => {
-    expect(hold({ things: null })?.why).toBe('its engine does not answer, so skep does not know what data is on it');
+    expect(hold({ things: null })?.why).toBe('its engine is unreachable, so skep cannot tell what data is on it');
     expect(hold({ things: null, member: null })).toBeNull();
     expect(hold({ things: null, member: { labels: {} } })).toBeNull();
   });
@@ -69,7 +69,7 @@ it('a node is retained after a recovery when the swarm does not list it and its 
   const machine = aMachine('a', { pool: 'web', things: null });
   const heldSince = (recoveredAt?: number) =>
     localDataHold({ machine, member: null }, aSwarm(), 'replace', recoveredAt);
-  expect(heldSince(machine.createdAt + 1)?.why).toContain('does not know what data is on it');
+  expect(heldSince(machine.createdAt + 1)?.why).toContain('cannot tell what data is on it');
   expect(heldSince(machine.createdAt)).toBeNull();
   expect(heldSince()).toBeNull();
 });
@@ -77,7 +77,7 @@ it('a node is retained after a recovery when the swarm does not list it and its 
 it('a node is retained when the cloud lists its machine again after skep considered it gone', () => {
   const machine = aMachine('a', { pool: 'web', things: null, isFound: true });
   const { why } = localDataHold({ machine, member: null }, aSwarm(), 'replace') ?? {};
-  expect(why).toContain('does not know what data is on it');
+  expect(why).toContain('cannot tell what data is on it');
 });
 
 describe('a node may be removed', () => {
@@ -136,7 +136,7 @@ describe('the remediation for a local data hold', () => {
     [
       'is to remove the machine manually when nothing can be labeled',
       { things: [volume('old')], member: null, intent: 'replace', pool: 'managers' },
-      'move the data, or discard it: remove its machine by hand',
+      'move the data, or discard it: remove its machine manually',
     ],
     [
       'names no pool for a manager',

@@ -118,7 +118,7 @@ describe('unplaceable', () => {
 
   it.each([
     [2, []],
-    [3, [expect.stringContaining('3 restart attempts are used up')]],
+    [3, [expect.stringContaining('3 restart attempts are exhausted')]],
   ])('counts restart attempts: %d of 3', (restarts, expected) => {
     const swarm = aSwarmOf({ restart: 'any', restartMaxAttempts: 3 }, [B]);
     expect(whyOf({ ...swarm, tasks: [aTask('web', 'a', { restarts })] })).toEqual(expected);
@@ -129,7 +129,7 @@ describe('unplaceable', () => {
     (restarts) => {
       const swarm = aSwarmOf({ restart: 'any', restartMaxAttempts: 3 }, []);
       const tasks = restarts.map((each, i) => aTask('web', 'a', { id: `t${i}`, restarts: each }));
-      expect(whyOf({ ...swarm, tasks })).toEqual([expect.stringContaining('3 restart attempts are used up')]);
+      expect(whyOf({ ...swarm, tasks })).toEqual([expect.stringContaining('3 restart attempts are exhausted')]);
     },
   );
 
@@ -137,7 +137,7 @@ describe('unplaceable', () => {
     const swarm = { ...aSwarmOf({}, [B]), tasks: [aTask('web', 'a', { spared: true })] };
     expect(unplaceable(swarm.members[0] as Member, swarm)).toMatchObject([
       {
-        why: 'its update is paused, and a task that moves would get the spec that failed',
+        why: 'its update is paused, and a rescheduled task would get the spec that failed',
         release: 'skep docker NAME -- service rollback web, or update the service to a working spec',
       },
     ]);

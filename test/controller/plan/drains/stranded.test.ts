@@ -25,7 +25,7 @@ it('a label change that leaves a running service without an eligible node is hel
   expect(labelled(['front', 'front'])).toEqual({
     held: [true, true],
     what: 'change the labels of w1, w2',
-    why: 'service api would stop: no node would meet node.labels.tier==web',
+    why: 'service api would stop: no node would satisfy node.labels.tier==web',
   });
 });
 

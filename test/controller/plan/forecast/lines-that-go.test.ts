@@ -54,7 +54,7 @@ it('a worker whose host entry was replaced is removed once the new host is avail
   expect(forecastTo(aHostsSpec({ lines: ['w1', 'w3'] }), ['w2'])).toEqual([
     ['take w3 into web'],
     ['join w3 to the swarm as a worker'],
-    ['make w3 active, with its labels'],
+    ['set w3 to Active, with its labels'],
     ['drain w2'],
     ['take w2 out of service'],
     ['remove member w2'],
@@ -91,12 +91,12 @@ it('when two hosts swap roles, a previously demoted worker rejoins before its pr
   const machines = spec.spec.hosts?.machines.map((line) => ({ ...line, pool: moved[line.name] ?? line.pool }));
   const hosts = { ...spec.spec.hosts, machines } as ClusterSpec['spec']['hosts'];
   expect(forecastTo({ ...spec, spec: { ...spec.spec, hosts } }, [], moved)).toEqual([
-    ['make m3 active, with its labels', 'drain w2'],
+    ['set m3 to Active, with its labels', 'drain w2'],
     ['take w2 out of service'],
     ['remove member w2'],
     ['take w2 into managers'],
     ['join w2 to the swarm as a worker'],
     ['promote w2'],
-    ['demote m3', 'make w2 active, with its labels'],
+    ['demote m3', 'set w2 to Active, with its labels'],
   ]);
 });

@@ -271,8 +271,8 @@ describe('a drain', () => {
     // Else each look would write the status file anew.
     expect(heldAt(now + 5_000)).toBe(heldAt(now));
     const why = (at: Situation) => planCluster(at.declared, seen(at), FACTS).batch.map((step) => step.why);
-    expect(why(withHello(one))).toEqual(['web: 0 declared, 1 there']);
-    expect(why(withHello(one, { mode: 'replicated-job' }))).toEqual(['web: 0 declared, 1 there; hello first']);
+    expect(why(withHello(one))).toEqual(['web: 0 declared, 1 present']);
+    expect(why(withHello(one, { mode: 'replicated-job' }))).toEqual(['web: 0 declared, 1 present; hello first']);
   });
 
   it('does not check for local data when the pool discards it', () => {

@@ -230,7 +230,7 @@ const HEALING: readonly Row[] = [
     guard: 'S4: a node that just stopped is not removed before the swarm reports it as down',
     at: startedThrice(withMachine(three, W1, STOPPED), W1),
     never: 'remove-machine',
-    waits: /not call .* down yet/,
+    waits: /not report .* as down yet/,
   },
   {
     guard: 'managers are started before workers',
@@ -298,7 +298,7 @@ const HEALING: readonly Row[] = [
     guard: 'S1: a responding manager is not removed from Raft for looking unhealthy',
     at: sickFor(withMember(three, M2, { state: 'down' }), M2, MINUTES_6),
     steps: ['grow-pool'],
-    waits: /out of raft/,
+    waits: /from the Raft cluster/,
   },
   {
     guard: 'an overdue machine may still join',

@@ -150,7 +150,7 @@ const SURVIVOR: readonly Row[] = [
     at: goOn(without(three, M1)),
     look: silent,
     steps: [],
-    waits: /elect a leader/,
+    waits: /are electing a leader/,
   },
   {
     guard: 'a stopped survivor is started',
@@ -273,7 +273,7 @@ const START_OVER: readonly Row[] = [
     at: overAnew(withMachine(worker, W1, { state: 'booting', engine: null })),
     look: silent,
     steps: [],
-    waits: /does not answer yet/,
+    waits: /is not reachable yet/,
   },
   {
     guard: 'the swarm is not abandoned when a manager responds',
@@ -352,7 +352,7 @@ const RESTORE: readonly Row[] = [
     at: restore(withNew(worker, STOPPED)),
     look: silent,
     steps: [],
-    waits: /waits for the backup/,
+    waits: /is waiting for the backup/,
   },
 ];
 
@@ -384,13 +384,13 @@ const BACKUP: readonly Row[] = [
     guard: 'the manager stays stopped while its state is read',
     at: copy(withMachine(withMember(three, M2, UNREACHABLE), M2, STOPPED)),
     steps: [],
-    waits: /is read until/,
+    waits: /is being backed up until/,
   },
   {
     guard: 'L3: a changed spec is accepted during the backup',
     at: withRecord(copy(withMachine(withMember(three, M2, UNREACHABLE), M2, STOPPED)), { specHash: 'of before' }),
     steps: ['write-record'],
-    waits: /is read until/,
+    waits: /is being backed up until/,
   },
   {
     guard: 'the manager does not stay stopped when another manager is lost',
@@ -417,7 +417,7 @@ const BACKUP: readonly Row[] = [
     at: copy(withMachine(one, M1, STOPPED), { machine: M1 }),
     look: silent,
     steps: [],
-    waits: /is read until/,
+    waits: /is being backed up until/,
   },
 ];
 
@@ -461,7 +461,7 @@ describe('recovery bookkeeping', () => {
     const at = goOn(withMachine(withMachine(without(five, M4), M2, STOPPED), M1, { engine: null }));
     const [hold] = planCluster(at.declared, seen(withMachine(at, 'demo-managers-0005', STOPPED), silent), FACTS).holds;
     expect(hold?.why).toContain(
-      `${M1} runs and its engine does not answer; ${M2} is stopped, and its disk holds the swarm`,
+      `${M1} is running, but its engine is unreachable; ${M2} is stopped, and its disk holds the swarm`,
     );
   });
 

@@ -226,7 +226,7 @@ const ROWS: readonly Row[] = [
       'a replacement is complete when nothing is in transition, even if a new leader does not know all members yet',
     at: withMember(withRecord(newer(rolling, M1, W1), { rollout: moving }), W2, { state: 'unknown' }),
     steps: ['write-record'],
-    waits: /does not know all its members/,
+    waits: /does not list all its nodes/,
   },
   {
     guard: 'a degradation does not end while health is unknown',
@@ -234,13 +234,13 @@ const ROWS: readonly Row[] = [
       state: 'unknown',
     }),
     steps: [],
-    waits: /does not know all its members/,
+    waits: /does not list all its nodes/,
   },
   {
     guard: 'no replacement starts while health is unknown, even after settling',
     at: withMember(withRecord(newer(rolling, M1, W1), { rollout: settled }), W2, { state: 'unknown' }),
     steps: [],
-    waits: /does not know all its members/,
+    waits: /does not list all its nodes/,
   },
   {
     guard: 'S7: outdated nodes that are down are not removed while the circuit breaker is tripped',

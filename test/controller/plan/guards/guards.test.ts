@@ -102,7 +102,7 @@ const ROWS: readonly Row[] = [
     guard: 'S4: task counts are not recorded while the swarm does not know its members',
     at: withMember(busy(leaving), M1, { state: 'unknown' }),
     never: 'set-node',
-    waits: /does not know all its members/,
+    waits: /does not list all its nodes/,
   },
   {
     guard: 'a node without tasks is still drained, and no service loses tasks',
@@ -118,7 +118,7 @@ const ROWS: readonly Row[] = [
     guard: 'S6: no node is removed whose machine could not be observed',
     at: withMachine(drained, W1, { state: 'unknown', engine: null }),
     never: 'remove-machine',
-    waits: /could not be looked at/,
+    waits: /could not be observed/,
   },
   {
     guard: 'S6: no live node is removed whose engine is unreachable',
@@ -159,13 +159,13 @@ const ROWS: readonly Row[] = [
       manager: { leader: false, reachability: 'reachable' },
     }),
     never: 'remove-machine',
-    waits: /out of raft/,
+    waits: /from the Raft cluster/,
   },
   {
     guard: 'S2: a manager that is being demoted is still in Raft',
     at: withMember(drained, W1, { ...draining('web'), manager: { leader: false, reachability: 'reachable' } }),
     never: 'remove-machine',
-    waits: /out of raft/,
+    waits: /from the Raft cluster/,
   },
   {
     guard: 'S2: a machine that left is not removed while its member is still in Raft',
@@ -313,7 +313,7 @@ const ROWS: readonly Row[] = [
     at: one,
     declared: { kind: 'absent', absence: { ...GONE.absence, settled: false } },
     never: 'set-node',
-    waits: /its file is missing/,
+    waits: /its spec file is missing/,
   },
   {
     guard: 'S1: surplus managers leave one at a time, the leader last',

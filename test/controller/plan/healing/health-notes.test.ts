@@ -182,7 +182,7 @@ describe('the symptom of a machine', () => {
     [
       'is reported when its engine never responded',
       () => symptom(withMachine(idle(base), W1, { engine: null })),
-      'its engine never answered',
+      'its engine never responded',
     ],
     ['is absent before the startup timeout', () => symptom(late(idle(base), 10 * MINUTE - 1)), null],
     ['is absent when it was restarted since', () => symptom(idle(base), W1, [note('start', W1, MINUTE)]), null],

@@ -63,7 +63,7 @@ function plan(spec: ClusterSpec, down: readonly string[], benched: readonly stri
 }
 
 const noOther = (name: string): string =>
-  `ReplacementHeld: the swarm reports the node as down and the engine of ${name} does not answer, and no standby host is available for web`;
+  `ReplacementHeld: the swarm reports the node as down and the engine of ${name} is unreachable, and no standby host is available for web`;
 
 it('a standby host replaces a lost host', () => {
   expect(plan(aHostsSpec({ spares: ['s1'], more: HEALTH }), ['w1'])).toEqual({

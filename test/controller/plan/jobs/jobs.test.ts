@@ -175,7 +175,7 @@ describe('a swarm-cronjob job', () => {
     await until('2026-12-02T01:59:59Z');
     expect(job()).toMatchObject({
       state: 'Waiting',
-      because: 'skep starts it, since no swarm-cronjob runs in this swarm',
+      because: 'skep starts it, because no swarm-cronjob runs in this swarm',
     });
     await until('2026-12-02T02:00:09Z');
     expect(starts).toEqual([]);
@@ -272,7 +272,7 @@ describe('a swarm-cronjob job', () => {
       {
         sign: '~',
         subject: 'service shop_job',
-        change: 'runs at 0 3 * * *: skep starts it, since no swarm-cronjob runs in this swarm',
+        change: 'runs at 0 3 * * *: skep starts it, because no swarm-cronjob runs in this swarm',
       },
     ]);
     expect(taken(record.value)).toEqual([]);

@@ -50,7 +50,7 @@ it('a manually paused node stays paused, and is labeled so that skep does not mi
   );
   const { batch, drift } = planCluster({ kind: 'document', desired }, adopted(seen), FACTS);
   expect(batch).toEqual([]);
-  expect(drift).toMatchObject([{ difference: 'availability is pause, set by hand' }]);
+  expect(drift).toMatchObject([{ difference: 'availability was manually set to pause' }]);
 });
 
 it('releasing a swarm removes the skep labels and preserves user labels', () => {

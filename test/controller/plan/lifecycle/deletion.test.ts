@@ -67,11 +67,11 @@ describe('a cluster whose spec was removed', () => {
   ])('%s', (_, verdict, expected) => expect(verdict()).toMatchObject(expected));
 
   it.each([
-    ['no operator confirmed', () => judged(recordOf(CONFIRM)), 'put the document back'],
+    ['no operator confirmed', () => judged(recordOf(CONFIRM)), 'restore the cluster spec'],
     [
       'too many clusters were deleted',
       () => judged(recordOf(DELETE), {}, { deletionsLastHour: 1 }),
-      'put the document back',
+      'restore the cluster spec',
     ],
     ['the removal is suspicious', () => judged(recordOf(DELETE), { suspicion: ALL_GONE }), 'bring them back'],
   ])('suggests the harmless remedy before the confirmation when it is held because %s', (_, verdict, first) => {
@@ -98,7 +98,7 @@ describe('a cluster whose spec was removed', () => {
     [
       'will be deleted',
       recordOf(DELETE),
-      /^this cluster will be deleted at 2023-11-14 22:13:50 UTC unless its file comes back; to retain it without a spec: skep pause demo$/,
+      /^this cluster will be deleted at 2023-11-14 22:13:50 UTC unless its spec file is restored; to retain it without a spec: skep pause demo$/,
       true,
     ],
     [
@@ -110,7 +110,7 @@ describe('a cluster whose spec was removed', () => {
     [
       'will be held',
       recordOf(CONFIRM),
-      /^its file is missing; from 2023-11-14 22:13:50 UTC on its deletion is held.*no operator/,
+      /^its spec file is missing; from 2023-11-14 22:13:50 UTC on its deletion is held.*no operator/,
       false,
     ],
     ['will be retained', recordOf({ deletionPolicy: 'Retain' }), /22:13:50 UTC on skep retains/, false],
@@ -192,7 +192,7 @@ describe('a deletion', () => {
 
   it('waits for an operator when it is unknown whether the machines are gone', () => {
     const { machines, shared, ...rest } = left(2, 1);
-    const stuck = { why: 'the cloud lists none of its machines any more', release: 'correct the credentials' };
+    const stuck = { why: 'the cloud no longer lists any of its machines', release: 'correct the credentials' };
     const [one, two] = machines;
     const infrastructure = {
       ...{ ...rest, shared: { ...shared, stuck } },

@@ -41,7 +41,7 @@ const badFor = (at: Situation, ...ids: readonly MachineId[]): Situation =>
 describe('a dead manager', () => {
   it('is demoted without a hold', () => {
     const plan = planned(without(three, M3));
-    expect(plan.batch).toMatchObject([{ kind: 'grow-pool' }, { kind: 'demote', why: 'its machine is gone' }]);
+    expect(plan.batch).toMatchObject([{ kind: 'grow-pool' }, { kind: 'demote', why: 'its machine no longer exists' }]);
     expect(plan.holds).toEqual([]);
   });
 
@@ -52,7 +52,7 @@ describe('a dead manager', () => {
     const plan = planned(elected);
     expect(kinds(plan)).not.toContain('demote');
     expect(plan.waits.map(({ what }) => what)).toContain(
-      `${M2} has failed but remains in Raft: the swarm does not know all its members yet`,
+      `${M2} has failed but remains in Raft: the swarm does not list all its nodes yet`,
     );
   });
 
@@ -86,7 +86,7 @@ describe('a dead manager', () => {
   it('that never joined Raft is held when an operator protects or created it, and blocks promotions', () => {
     const promoted = withMember(without(three, M3), M3, { manager: null, state: 'down' });
     const kept = withMember(promoted, M3, { labels: { ...ADMITTED('managers'), 'skep.hold': 'mine' } });
-    expect(planned(kept).holds).toMatchObject([{ reason: 'Paused', what: `take ${M3} out of raft` }]);
+    expect(planned(kept).holds).toMatchObject([{ reason: 'Paused', what: `remove ${M3} from the Raft cluster` }]);
     expect(kinds(planned(kept))).not.toContain('remove-member');
     const theirs = aMember('laptop', { role: 'manager', manager: null, state: 'down' });
     expect(planned(withMore(three, theirs)).holds).toMatchObject([

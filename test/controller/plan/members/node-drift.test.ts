@@ -66,7 +66,7 @@ describe('a node', () => {
 });
 
 describe('a manually drained node', () => {
-  const difference = 'availability is drain, set by hand';
+  const difference = 'availability was manually set to drain';
   const shown = [{ what: `node ${W1}`, difference, answer: expect.stringContaining(W1), count: 0 }];
 
   it('stays drained, and the drift is reported', () => {

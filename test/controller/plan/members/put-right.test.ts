@@ -39,7 +39,7 @@ describe('drift', () => {
   ])('that was corrected %i times, most recently %i ms ago, waits %i ms', (count, agoMs, recheckMs) => {
     const found = again(count, agoMs);
     expect(found).toMatchObject({ steps: [], corrected: [], waits: [{ recheckMs }], drift: [{ count }] });
-    expect(found.drift[0]?.answer).toMatch(`it came back ${count} times`);
+    expect(found.drift[0]?.answer).toMatch(`it has recurred ${count} times`);
   });
 
   it.each([

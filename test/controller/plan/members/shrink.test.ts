@@ -59,7 +59,7 @@ describe('a node that is due for removal', () => {
     [
       'waits while it is being promoted',
       () => leaving(withMember(base, W1, { role: 'manager' }), W1),
-      `${W1} is removed once it is out of raft`,
+      `${W1} is removed once it has left the Raft cluster`,
     ],
     [
       'is removed from the node list by force when it was promoted and went down before joining Raft',
@@ -156,12 +156,12 @@ describe('a machine that is due for removal and reports no member ID', () => {
     [
       'stays until the member with its name is down',
       () => leaving(unnamed({}), W1),
-      `a member named ${W1} is not down yet`,
+      `a swarm node named ${W1} is not down yet`,
     ],
     [
       'stays while it is unreachable and two members have its name',
       () => leaving(withMore(withMachine(base, W1, { engine: null }), aMember('twin', { hostname: W1 })), W1),
-      `the engine of ${W1} does not answer`,
+      `the engine of ${W1} is unreachable`,
     ],
     [
       'stays while a member with its name is in Raft',

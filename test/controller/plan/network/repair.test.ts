@@ -121,7 +121,7 @@ describe('a missing FDB entry', () => {
   });
 
   it('is left to an operator on a server with skep.hold', () => {
-    expect(answerTo(aShop(), way)).toBe('skep puts that right');
+    expect(answerTo(aShop(), way)).toBe('skep is repairing it');
     expect(answerTo(held, way)).toMatch(/^restart the tasks/);
   });
 });

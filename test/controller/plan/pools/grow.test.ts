@@ -40,8 +40,8 @@ describe('missing machines', () => {
     expect(grown({ machines })).toEqual([]);
     const more = grown({ machines, surge: new Map([['web', 2]]) });
     expect(more).toMatchObject([{ pool: 'web', count: 6, machines: [{}, {}] }]);
-    expect(more[0]?.why).toBe('web: 4 declared, 4 there, 2 more to replace outdated ones');
-    expect(grown({ machines: managers })[0]?.why).toBe('web: 4 declared, 0 there');
+    expect(more[0]?.why).toBe('web: 4 declared, 4 present, 2 more to replace outdated ones');
+    expect(grown({ machines: managers })[0]?.why).toBe('web: 4 declared, 0 present');
   });
 
   it('are counted together with the leaving machines of their own pool', () => {

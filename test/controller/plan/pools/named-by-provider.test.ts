@@ -46,7 +46,7 @@ describe('a cluster whose provider names the machines', () => {
       { kind: 'grow-pool', pool: 'managers', count: 3 },
       { kind: 'grow-pool', pool: 'web', count: 2 },
     ]);
-    expect(steps.map(describeStep)[1]).toBe('make 2 machines in web: new web 1, new web 2');
+    expect(steps.map(describeStep)[1]).toBe('create 2 machines in web: new web 1, new web 2');
   });
 
   it('records the founder once a manager is observed, before the swarm is initialized on it', () => {

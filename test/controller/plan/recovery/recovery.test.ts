@@ -96,20 +96,20 @@ it('a node that the recovered swarm does not list is retained while its disk con
 it('the hold explains why each old manager may return', () => {
   const at = (change: Partial<Machine>) => splitBrainRisks(nodesIn(only(withMachine(three, M1, change), M1)), []);
   expect(at({})).toEqual([]);
-  expect(at({ engine: null })).toEqual([`${M1} runs and its engine does not answer`]);
+  expect(at({ engine: null })).toEqual([`${M1} is running, but its engine is unreachable`]);
   expect(at({ engine: null, state: 'stopped' })).toEqual([`${M1} is stopped, and its disk holds the swarm state`]);
-  expect(at({ engine: null, state: 'unknown' })).toEqual([`${M1} could not be looked at`]);
+  expect(at({ engine: null, state: 'unknown' })).toEqual([`${M1} could not be observed`]);
 });
 
 describe('the survivor', () => {
   it.each<[string, Situation, string]>([
-    ['is gone', only(three, W1), `QuorumLost: ${M1} was to be the only manager, and it no longer exists`],
+    ['is gone', only(three, W1), `QuorumLost: ${M1} should have become the only manager, but it no longer exists`],
     [
       'is not a manager',
       engineOf(only(three, M1, W1), M1, { isManager: false }),
-      `QuorumLost: ${M1} was to be the only manager, and it is not a manager`,
+      `QuorumLost: ${M1} should have become the only manager, but it is not a manager`,
     ],
-    ['is unreachable', withMachine(only(three, M1, W1), M1, { engine: null }), `the engine of ${M1} does not answer`],
+    ['is unreachable', withMachine(only(three, M1, W1), M1, { engine: null }), `the engine of ${M1} is unreachable`],
   ])('is reported when it %s', (_, at, expected) => {
     expect(agreed(at, SURVIVOR)).toEqual({ batch: [], said: [expected] });
   });
@@ -137,7 +137,7 @@ describe('the machine for a backup', () => {
     expect(agreed(fresh, RESTORE).batch).toMatchObject([{ kind: 'start-machine', machine: M1 }]);
     expect(agreed(made({ engine: null }), RESTORE)).toEqual({
       batch: [],
-      said: [`the engine of ${M1} does not answer`],
+      said: [`the engine of ${M1} is unreachable`],
     });
   });
 });
@@ -158,7 +158,7 @@ describe('a new swarm', () => {
 
   it('waits for a machine that could not be observed', () => {
     const at = withMachine(only(three, W1), W1, { state: 'unknown', engine: null });
-    expect(agreed(at, START_OVER)).toEqual({ batch: [], said: [`${W1} does not answer yet`] });
+    expect(agreed(at, START_OVER)).toEqual({ batch: [], said: [`${W1} is not reachable yet`] });
   });
 });
 

@@ -63,7 +63,7 @@ describe('a manager that returns after it was declared lost', () => {
     planned({ record: { lost: LOST }, returned: [{ id: M2, as }], ...(look && { look }) });
 
   it('leaves its old swarm immediately, and blocks nothing else if it cannot leave', () => {
-    const steps = ['make w1 active, with its labels', 'take m2 out of the swarm'];
+    const steps = ['set w1 to Active, with its labels', 'remove m2 from the swarm'];
     expect(back('member').map(describeStep)).toEqual(expect.arrayContaining(steps));
     expect(back('stopped').map(describeStep)).toEqual(expect.arrayContaining(steps));
   });
@@ -85,10 +85,10 @@ describe('a manager that returns after it was declared lost', () => {
     );
     const steps = batches.flat().map(describeStep);
     expect(steps.filter((step) => step.includes('m2'))).toEqual([
-      'take m2 out of the swarm',
+      'remove m2 from the swarm',
       'join m2 to the swarm as a worker',
       'promote m2',
-      'make m2 active, with its labels',
+      'set m2 to Active, with its labels',
     ]);
   });
 });
@@ -152,10 +152,10 @@ describe('an abandoned swarm that has no successor yet', () => {
         { ...seen, infrastructure: { ok: true, value: { ...value, machines } } },
         FACTS,
       );
-      return plan.batch.map(describeStep).filter((step) => step.includes('out of the swarm'));
+      return plan.batch.map(describeStep).filter((step) => step.includes('from the swarm'));
     };
     const engine = { version: '28.5.2', swarm: 'inactive', nodeId: null, isManager: false, error: null } as const;
-    expect(late(engine)).toEqual(['take w1 out of the swarm', 'take w2 out of the swarm']);
+    expect(late(engine)).toEqual(['remove w1 from the swarm', 'remove w2 from the swarm']);
     // The new swarm may have begun there already.
     expect(late(null)).toEqual([]);
     expect(late({ ...engine, swarm: 'active', isManager: true })).toEqual([]);
@@ -183,8 +183,8 @@ describe('recovery without unreachable servers', () => {
   it.each<[UnreachableCause, RegExp, string]>([
     [{ kind: 'login-refused' }, /^skep cannot log in to m3 \(no\); the engine of m2/, 'restore SSH access to m3'],
     [{ kind: 'host-key-changed' }, /^skep refuses to log in to m3/, 'skep trust demo m3'],
-    [{ kind: 'no-way', through: 'ops@b' }, /^there is no way to m3 but through ops@b/, 'start ops@b'],
-    [{ kind: 'docker-silent' }, /^Docker does not answer on m3/, 'start Docker on m3'],
+    [{ kind: 'no-way', through: 'ops@b' }, /^m3 can be reached only through ops@b/, 'start ops@b'],
+    [{ kind: 'docker-silent' }, /^Docker does not respond on m3/, 'start Docker on m3'],
   ])('reports the SSH error first, and does not suggest a loss: %j', (silence, why, release) => {
     const seen = world({ look: silent });
     const { value } = seen.infrastructure as { readonly value: InfrastructureView };

@@ -157,7 +157,7 @@ describe('managers that cannot serve the swarm API', () => {
     [
       'they elect no leader',
       [[{}, {}, {}], START - 300_000],
-      '3 of 3 managers respond and no manager leads since 2023-11-14 22:08:20 UTC',
+      '3 of 3 managers respond and no leader since 2023-11-14 22:08:20 UTC',
       'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo --survivor demo-managers-0001',
     ],
   ])('are held with a remedy: %s', (_, given, why, release) => {
@@ -168,7 +168,7 @@ describe('managers that cannot serve the swarm API', () => {
 it('managers that can elect a leader are reported as doing so', () => {
   const { declared, ...at } = aSituation({ managers: 3 }, { managers: 3 });
   const { waits } = planCluster(declared, seen({ declared, ...at }, { swarm: NO_LEADER }), FACTS);
-  expect(waits).toMatchObject([{ what: 'the managers elect a leader' }]);
+  expect(waits).toMatchObject([{ what: 'the managers are electing a leader' }]);
 });
 
 it('managers whose containers were paused are held with a single command that resumes them', () => {
@@ -202,7 +202,7 @@ describe('a swarm that no machine reports membership in', () => {
 
   it('may exist on managers with unreachable engines, and only those are named', () => {
     expect(held(({ id }) => (id === M1 || id === M2 ? silent : {}))).toEqual([
-      expect.stringMatching(`^SwarmUnreachable: the engine of ${M1}, ${M2} does not answer`),
+      expect.stringMatching(`^SwarmUnreachable: the engine of ${M1}, ${M2} is unreachable`),
     ]);
     expect(held(({ id }) => (id === M3 ? {} : silent))[0]).toMatch(` of ${M1}, ${M2} does`);
   });

@@ -127,7 +127,7 @@ describe('servers that need a reboot', () => {
     expect(steps.flat().filter((step) => step.startsWith('restart'))).toEqual(
       ['w1', 'w2', 'm2', 'm3', 'm1'].map((name) => `restart ${name}`),
     );
-    expect(steps.slice(0, 3)).toEqual([['drain w1'], ['restart w1'], ['make w1 active, with its labels']]);
+    expect(steps.slice(0, 3)).toEqual([['drain w1'], ['restart w1'], ['set w1 to Active, with its labels']]);
   });
 
   it('reboot on request, even when not needed and outside maintenance windows', () => {
@@ -218,7 +218,7 @@ describe('a server that was changed externally while its reboot was pending', ()
 
   it('does not reboot while it is schedulable', () => {
     const { steps } = planOf({ asking: [], restarts, member: only<Member>('w1', { availability: 'active', labels }) });
-    expect(steps).toEqual(['make w1 active, with its labels']);
+    expect(steps).toEqual(['set w1 to Active, with its labels']);
   });
 
   it('does not reboot after it was reinstalled', () => {
@@ -245,7 +245,7 @@ describe('no other server reboots', () => {
   });
 
   it('while the engine of one cannot start containers', () => {
-    const restart = { at: restarts[0]?.at ?? 0, is: 'back', failed: 'its engine does not start' } as const;
+    const restart = { at: restarts[0]?.at ?? 0, is: 'back', failed: 'its engine failed to start' } as const;
     const { steps, holds } = planOf({ restarts, member: drained, machine: only<Machine>('w1', { restart }) });
     expect([steps, holds]).toMatchObject([['restart w1'], [{ reason: 'CanaryFailed', what: 'restart w1' }]]);
   });
@@ -302,7 +302,7 @@ describe('a server that would not return is skipped while the others reboot', ()
   });
 
   it('when the problem is found after the drain, and an operator can cancel the reboot', async () => {
-    const restart = { at: START - 1, is: 'asked', failed: 'apt is at work there' } as const;
+    const restart = { at: START - 1, is: 'asked', failed: 'apt is running on the host' } as const;
     const refused = {
       ...{ asking: ['w1'], restarts: [note('w1', 'restarts', START - 1)], member: drained },
       machine: only<Machine>('w1', { restart }),
@@ -316,7 +316,7 @@ describe('a server that would not return is skipped while the others reboot', ()
     );
     const [file = ''] = await readdir(join(dir, '.skep/intents'));
     const { intent } = JSON.parse(await readFile(join(dir, '.skep/intents', file), 'utf8'));
-    expect(planOf({ ...refused, intents: [intent] }).steps).toEqual(['make w1 active, with its labels']);
+    expect(planOf({ ...refused, intents: [intent] }).steps).toEqual(['set w1 to Active, with its labels']);
   });
 
   it('when it would wait for the unlock key', () => {

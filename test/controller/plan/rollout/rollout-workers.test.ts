@@ -171,7 +171,7 @@ describe('a manually drained worker', () => {
   const aside = (at: Situation) => withMember(at, W2, { availability: 'drain' });
   const held = (at: Situation, may: Partial<WorkerRolloutLimits> = {}) => turn(aside(at), may).holds;
   const four = outdatedIn(aSituation({ managers: 1, web: 4 }, declared()), W1);
-  const why = `availability of ${W2} was set to drain by hand, and no other node can be taken out of service until it is active`;
+  const why = `availability of ${W2} was manually set to drain, and no other node can be taken out of service until it is active`;
 
   it('is reported when it blocks the replacement of outdated workers and no further surge is possible', () => {
     expect(held(four, { shrink: true })).toEqual([why]);

@@ -87,9 +87,9 @@ describe('an in-place engine upgrade', () => {
     const { steps, holds } = forecastOf();
     expect(holds).toEqual([]);
     expect(steps.flat().filter((step) => step.startsWith('bring'))).toEqual(
-      ['m2', 'm3', 'm1', 'w1', 'w2'].map((name) => `bring ${name} up to date`),
+      ['m2', 'm3', 'm1', 'w1', 'w2'].map((name) => `upgrade ${name} in place`),
     );
-    expect(steps.slice(0, 3)).toEqual([['drain m2'], ['bring m2 up to date'], ['make m2 active, with its labels']]);
+    expect(steps.slice(0, 3)).toEqual([['drain m2'], ['upgrade m2 in place'], ['set m2 to Active, with its labels']]);
     expect(steps.flat().filter((step) => /demote|remove/.test(step))).toEqual([]);
   });
 
@@ -107,8 +107,8 @@ describe('an in-place engine upgrade', () => {
   it('stops no manager when another is lost during the drain', () => {
     const labels = { 'skep.pool': 'managers', 'skep.intent': 'replace:1', 'skep.since': String(START) };
     const drained = (m: Member): Partial<Member> => (m.hostname === 'm2' ? { availability: 'drain', labels } : {});
-    expect(forecastOf(without('m3', drained)).steps.flat()).not.toContain('bring m2 up to date');
-    expect(forecastOf({ member: drained }).steps.flat()).toContain('bring m2 up to date');
+    expect(forecastOf(without('m3', drained)).steps.flat()).not.toContain('upgrade m2 in place');
+    expect(forecastOf({ member: drained }).steps.flat()).toContain('upgrade m2 in place');
   });
 
   it('stops no worker while another is unavailable, even in an immediate rollout', () => {
@@ -116,7 +116,7 @@ describe('an in-place engine upgrade', () => {
     const aside = (m: Member): Partial<Member> => (m.hostname === 'w1' ? { availability: 'drain' } : {});
     const silent = (m: Machine): Partial<Machine> => (m.id === 'w1' ? { engine: null } : {});
     const hurry = { stale: ['w2'], intents: [NOW] };
-    expect(forecastOf(hurry).steps).toContainEqual(['bring w2 up to date']);
+    expect(forecastOf(hurry).steps).toContainEqual(['upgrade w2 in place']);
     expect(forecastOf({ ...hurry, member: down }).steps).toEqual([]);
     expect(forecastOf({ ...hurry, member: aside })).toMatchObject({ steps: [], holds: [{ reason: 'Paused' }] });
     const { batch, holds } = forecastOf({ ...hurry, member: down, machine: silent }).now;
@@ -137,7 +137,7 @@ describe('an in-place engine upgrade', () => {
     };
     const batch = forecastOf({ stale: ['m1'], member: isAlone }).now.batch.map(describeStep);
     expect(batch).toContain('promote m2');
-    expect(batch).not.toContain('bring m1 up to date');
+    expect(batch).not.toContain('upgrade m1 in place');
   });
 
   it('leaves a host drained when its new engine does not start, and starts no other upgrade', () => {
@@ -148,14 +148,14 @@ describe('an in-place engine upgrade', () => {
 
   it('leaves a host in service during the wait when its old engine still runs', () => {
     const { steps, holds } = forecastOf({ hindered: 'm2', member: inHand });
-    expect(steps).toEqual([['make m2 active, with its labels']]);
+    expect(steps).toEqual([['set m2 to Active, with its labels']]);
     expect(holds).toMatchObject([{ reason: 'ReplacementHeld', why: 'm2: its disk is full' }]);
   });
 
   it('holds a failed host until an attempt succeeds, including during retries', () => {
     const stale = { what: 'its engine is old', hindrance: null, failed: 'it does not start', isBegun: true } as const;
     const { batch, holds } = forecastOf({ member: inHand, machine: (m) => (m.id === 'm2' ? { stale } : {}) }).now;
-    expect(batch.map(describeStep)).toContain('bring m2 up to date');
+    expect(batch.map(describeStep)).toContain('upgrade m2 in place');
     expect(holds).toMatchObject([{ reason: 'CanaryFailed', why: 'it does not start' }]);
   });
 
@@ -165,7 +165,7 @@ describe('an in-place engine upgrade', () => {
       m.hostname === 'w1' ? { availability: 'drain', state: 'down', labels } : {};
     const machine = (m: Machine): Partial<Machine> => (m.id === 'w1' ? { engine: null } : {});
     const { batch } = forecastOf({ stale: ['w1'], bad: 'w1', member, machine }).now;
-    expect(batch.filter(({ kind }) => kind !== 'write-record').map(describeStep)).toEqual(['bring w1 up to date']);
+    expect(batch.filter(({ kind }) => kind !== 'write-record').map(describeStep)).toEqual(['upgrade w1 in place']);
   });
 
   it('retries later when a package failure stops the engine on each attempt, and the hold reports when', () => {
@@ -189,7 +189,7 @@ describe('an in-place engine upgrade', () => {
         ? { ...inHand(m), state: 'down', manager: { leader: false, reachability: 'unreachable' } }
         : {};
     const { batch } = forecastOf({ member: isOff, machine: (m) => (m.id === 'm2' ? { engine: null } : {}) }).now;
-    expect(batch.map(describeStep)).toContain('bring m2 up to date');
+    expect(batch.map(describeStep)).toContain('upgrade m2 in place');
   });
 
   it('is held for all hosts before it starts when one host has a blocker', () => {
@@ -203,12 +203,12 @@ describe('an in-place engine upgrade', () => {
     const machine = (m: Machine): Partial<Machine> => (m.id === 'm2' ? { stale } : {});
     const { steps, holds, now } = forecastOf({ machine });
     expect([steps, holds, now.waits]).toMatchObject([[], [], [{ what: 'm2 fetches packages' }]]);
-    expect(forecastOf({ machine, member: inHand }).now.batch.map(describeStep)).toContain('bring m2 up to date');
+    expect(forecastOf({ machine, member: inHand }).now.batch.map(describeStep)).toContain('upgrade m2 in place');
   });
 
   it('is not blocked by local data, which stays on the disk', () => {
     const machine = (m: Machine): Partial<Machine> => ({ things: [{ kind: 'volume', name: `data-${m.id}` }] });
-    expect(forecastOf({ stale: ['w1'], machine }).steps).toContainEqual(['bring w1 up to date']);
+    expect(forecastOf({ stale: ['w1'], machine }).steps).toContainEqual(['upgrade w1 in place']);
   });
 
   it('is held for data that a service would leave behind, until the service is pinned or discards it', () => {
@@ -221,8 +221,8 @@ describe('an in-place engine upgrade', () => {
     expect(steps).toEqual([]);
     expect(holds).toMatchObject([{ reason: 'LocalDataHeld', what: 'upgrade w1' }]);
     const bound = { constraints: ['node.hostname==w1'], labels: { 'skep.drain': 'force' } };
-    expect(forecastOf(db(bound)).steps).toContainEqual(['bring w1 up to date']);
-    expect(forecastOf(db({ labels: { 'skep.data': 'discard' } })).steps).toContainEqual(['bring w1 up to date']);
+    expect(forecastOf(db(bound)).steps).toContainEqual(['upgrade w1 in place']);
+    expect(forecastOf(db({ labels: { 'skep.data': 'discard' } })).steps).toContainEqual(['upgrade w1 in place']);
   });
 
   it('is held for a service that could run nowhere else, and reports that', () => {
@@ -239,7 +239,7 @@ describe('an in-place engine upgrade', () => {
         stale: ['m2'],
         member: ({ hostname }) => (hostname === 'm2' ? { availability: 'drain', labels: { ...begun, ...labels } } : {}),
       });
-    expect(planWith({}).steps.flat()).toContain('bring m2 up to date');
+    expect(planWith({}).steps.flat()).toContain('upgrade m2 in place');
     const kept = planWith({ 'skep.hold': 'mine' });
     expect([kept.steps.flat(), kept.holds.map(({ reason }) => reason)]).toEqual([[], ['Paused']]);
   });
@@ -249,6 +249,6 @@ describe('an in-place engine upgrade', () => {
       stale: ['w1'],
       member: (m) => (m.hostname === 'w1' ? { availability: 'drain' } : {}),
     });
-    expect(steps).toEqual([['bring w1 up to date']]);
+    expect(steps).toEqual([['upgrade w1 in place']]);
   });
 });

@@ -104,7 +104,7 @@ describe('a service that was changed by hand', () => {
     ],
   ])('gets the deployed image back after a change of the %s', (_, change, field) => {
     expect(plan({ ...change, note: VERIFIED })).toMatchObject({
-      because: `changed by hand: shop_web (${field})`,
+      because: `changed manually: shop_web (${field})`,
       steps: [{ kind: 'deploy', images: { shop_web: `shop/web:2@${OLD}` } }],
       shown: [`~ differs from its files: ${field}`],
     });
@@ -112,12 +112,12 @@ describe('a service that was changed by hand', () => {
 
   it('shows no image whose name comes from the env file', () => {
     const declared = { fields: { image: 'shop/web:$TAG' } };
-    expect(plan({ ...OTHER_IMAGE, declared, note: VERIFIED }).because).toBe('changed by hand: shop_web (image)');
+    expect(plan({ ...OTHER_IMAGE, declared, note: VERIFIED }).because).toBe('changed manually: shop_web (image)');
   });
 
   it('is only reported with drift: Report', () => {
     expect(plan({ ...OTHER_ENV, note: VERIFIED, stack: { drift: 'Report' } })).toMatchObject({
-      ...{ state: 'Drifted', steps: [], because: 'changed by hand: shop_web (environment)' },
+      ...{ state: 'Drifted', steps: [], because: 'changed manually: shop_web (environment)' },
       shown: [expect.stringMatching(/^! differs from its files: environment; not corrected because drift is Report/)],
     });
   });
@@ -132,7 +132,7 @@ describe('a service that was changed by hand', () => {
   it('loses a label that disables a declared backup', () => {
     const specs = { shop_web: { fields: FIELDS, constraints: [], labels: { 'skep.backup': 'files' } } };
     const { because } = plan({ service: { labels: { 'skep.backup': 'none' } }, look: { specs }, note: VERIFIED });
-    expect(because).toBe('changed by hand: shop_web (deploy.labels)');
+    expect(because).toBe('changed manually: shop_web (deploy.labels)');
   });
 
   it.each<[string, Case]>([

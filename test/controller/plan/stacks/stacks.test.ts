@@ -4,7 +4,7 @@ import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import { takeoverDigest } from '../../../../src/model/policy/takeover.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
-import { MISSING_ENV_PREFIX, type ObservedStack, type StackRecord } from '../../../../src/model/stack.ts';
+import { type ObservedStack, type StackRecord } from '../../../../src/model/stack.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import type { ServiceView, StackFacts, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
@@ -254,7 +254,7 @@ describe('a compose stack', () => {
       expect(first.note).toMatchObject({ ...NOTE, at: START, loginAt: START });
       const note = { ...NOTE, loginAt: START - 3_599_000 };
       expect(plan({ ...short, note })).toMatchObject({ state: 'Degraded', steps: [] });
-      expect(plan({ ...short, note }).because).toContain('log in where skep runs, then skep retry NAME');
+      expect(plan({ ...short, note }).because).toContain('run docker login on the controller host, then skep retry NAME');
       expect(kinds(plan({ ...short, note, record: { intents: [retry] } }))).toEqual(['renew-login']);
       expect(kinds(plan({ ...short, note: { ...NOTE, loginAt: START - 3_600_000 } }))).toEqual(['renew-login']);
     });
@@ -309,7 +309,7 @@ describe('a compose stack', () => {
   it('reports after a stopped update whether its tasks still run, and that a new image for a followed tag retries it', () => {
     const services = [aStackService('shop_web', { replicas: 1 }, { stopped: 'paused' })];
     const stopped = 'the update of shop_web stopped: its tasks failed';
-    const again = 'a new commit or skep retry NAME tries again';
+    const again = 'a new commit or skep retry NAME retries the deployment';
     expect(plan({ services }).because).toBe(`${stopped}; all its tasks are still running; ${again}`);
     expect(plan({ services, tasks: [], stack: { images: 'Follow' } }).because).toBe(
       `${stopped}; a new image for the tag, ${again}`,
@@ -339,7 +339,7 @@ describe('a compose stack', () => {
     it('reports no cause when none is known, because the rollback may have been requested', () => {
       const byHand = aStackService('shop_web', { labels }, { specHash: 's1', stopped: 'rolled back' });
       const { because } = plan({ services: [byHand] });
-      expect(because).toBe('shop_web was rolled back; a new commit or skep retry NAME tries again');
+      expect(because).toBe('shop_web was rolled back; a new commit or skep retry NAME retries the deployment');
       const later = plan({ services: [back], note: { ...NOTE, rolledBack: { shop_web: '' } } });
       expect(later.because, 'a reason that comes late').toContain('shop_web was rolled back: exit 1');
     });
@@ -435,11 +435,11 @@ describe('a compose stack', () => {
   });
 
   it('is held while its variables are missing, and is never deployed without them', () => {
-    const problem = `${MISSING_ENV_PREFIX}there is no file /clusters/stacks/shop/secrets.env`;
-    const held = plan({ look: { desired: { ok: false, problem } } });
+    const problem = 'the env file /clusters/stacks/shop/secrets.env does not exist';
+    const held = plan({ look: { desired: { ok: false, problem, isEnvMissing: true } } });
     expect(held).toMatchObject({ state: 'Held', steps: [] });
     expect(held.because).toBe(
-      `${problem}; the file may be ignored by git: copy it there; until then its services run unchanged`,
+      `${problem}; the file may be ignored by git: copy it to the controller host; until then its services run unchanged`,
     );
   });
 

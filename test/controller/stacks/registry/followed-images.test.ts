@@ -84,7 +84,7 @@ describe('a followed image', () => {
 
   it('is resolved immediately after a retry or a new login', async () => {
     const { tags, asked, followed, later, logIn } = bench();
-    tags['r.test/web'] = { ok: false, why: 'r.test refuses the login', waitMs: 0 };
+    tags['r.test/web'] = { ok: false, why: 'r.test rejected the credentials', waitMs: 0 };
     const follow = (retriedAt: number) => followed.follow('demo shop', ['r.test/web'], { ...context, retriedAt });
     await follow(1);
     await follow(1);

@@ -70,7 +70,7 @@ describe('a registry', () => {
   });
 
   it.each([
-    [401, {}, /refuses the login: log in where skep runs/, 0],
+    [401, {}, /rejected the credentials: run docker login on the controller host/, 0],
     [404, {}, /has no shop\/web:main/, 0],
     [429, { 'retry-after': '90' }, /is rate limiting skep/, 90_000],
     [503, { 'retry-after': '5' }, /answers 503/, 5_000],

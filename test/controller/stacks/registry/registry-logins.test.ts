@@ -67,5 +67,5 @@ it('a credential helper may return a token, have no credentials, be missing or f
   await expect(found(config, ['web'])).rejects.toThrow(
     "the Docker credentials for https://index.docker.io/v1/ are stored by docker-credential-pass, which is not in skep's PATH",
   );
-  await expect(found(config, ['web'], {}, says(1, 'locked'))).rejects.toThrow(`no login for ${HUB}: locked`);
+  await expect(found(config, ['web'], {}, says(1, 'locked'))).rejects.toThrow(`no credentials for ${HUB}: locked`);
 });

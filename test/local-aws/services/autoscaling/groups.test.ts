@@ -556,7 +556,7 @@ describe('local Auto Scaling', () => {
       await make();
       const other = put(GROUP, AutoScalingGroupName, properties, { key: 'another' });
       expect(await maker(GROUP).create(other, signal, context)).toEqual(
-        fail('there is an Auto Scaling group web already'),
+        fail('Auto Scaling group web already'),
       );
       expect([await maker(GROUP).delete(other, signal, context), (await look())?.MaxSize]).toEqual([ok({}), 4]);
     });

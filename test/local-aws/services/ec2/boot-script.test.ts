@@ -88,16 +88,16 @@ package_update: true
   });
 
   it.each([
-    ['yum update', 'what begins with neither #! nor #cloud-config'],
+    ['yum update', 'content that starts with neither #! nor #cloud-config'],
     ['#include\nhttps://example.com/a', '#include'],
     ['## template: jinja\n#!/bin/sh\necho {{ v1.region }}', '## template: jinja'],
     ['#cloud-config\ncoreos: {units: []}\nruncmd: [echo]', 'coreos'],
   ])('that has no local effect is reported without failing: %j', (text, name) => {
     expect(remarksOn({ userData: text, subnets: [] }, () => undefined)).toBe(
-      `parts of the user data do nothing here: ${name}`,
+      `parts of the user data are ignored locally: ${name}`,
     );
     expect(execFileSync('sh', ['-c', bootScript(text).script], { encoding: 'utf8' })).toContain(
-      `user data: ${name} does nothing here\n`,
+      `user data: ${name} is ignored locally\n`,
     );
   });
 });

@@ -41,7 +41,7 @@ it('the instance image is built once for any number of callers, and other images
 it('a failed image build is reported, and retried for the next instance', async () => {
   const { engine, asked } = engineWith('{"error": "no network"}\n');
   const commandOf = createImages({ engine, clock: systemClock, closed: signal, say: () => {} });
-  const command = /type: docker build --tag skep-instance:\w+ \/.*\/manifests\/instances\)$/;
+  const command = /run: docker build --tag skep-instance:\w+ \/.*\/manifests\/instances\)$/;
   await expect(commandOf(INSTANCE_IMAGE, signal)).rejects.toThrow(command);
   await expect(commandOf(INSTANCE_IMAGE, signal)).rejects.toThrow(command);
   expect(asked).toHaveLength(2);

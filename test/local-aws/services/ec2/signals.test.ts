@@ -55,11 +55,11 @@ it('too few signals cause a failure that names the log to read', async () => {
   signals.hear('i-1', to, good('i-1'));
   const waiting = { to: [to], from: () => ['i-1', 'i-2'], count: 2, limitMs: 1_000 };
   expect(await signals.wait(waiting, signal)).toEqual(
-    fail('1 of 2 signals came within 1 s, none from i-2 (log of i-2)'),
+    fail('1 of 2 signals within 1 s, none from i-2 (log of i-2)'),
   );
   signals.forget('i-1');
   expect(await signals.wait({ to: [to], count: 1, limitMs: 0 }, signal)).toEqual(
-    fail('0 of 1 signals came within 0 s'),
+    fail('0 of 1 signals within 0 s'),
   );
 });
 
@@ -90,7 +90,7 @@ it('a policy may tolerate failed or missing signals, and missing ones are awaite
   const waiting = { to: [to], from: () => ['i-1', 'i-2', 'i-3'], count: 3, limitMs: 1_000 };
   expect(await signals.wait({ ...waiting, mayFail: 2 }, signal)).toMatchObject({ ok: true, value: { failed: 2 } });
   expect(await signals.wait({ ...waiting, mayFail: 1 }, signal)).toEqual(
-    fail('2 of 3 signals came within 1 s, none from i-3 (log of i-3)'),
+    fail('2 of 3 signals within 1 s, none from i-3 (log of i-3)'),
   );
   signals.hear('i-3', to, good('i-3'));
   expect(await signals.wait({ ...waiting, mayFail: 1 }, signal)).toMatchObject({ ok: true, value: { failed: 1 } });

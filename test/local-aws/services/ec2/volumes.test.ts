@@ -61,10 +61,10 @@ describe('a volume', () => {
   });
 
   it.each([
-    [{ Device: '/dev/sda1' }, "no disk can have the name '/dev/sda1' here: take one like /dev/sdf"],
-    [{ VolumeId: 'vol-9' }, "there is no volume 'vol-9' here"],
+    [{ Device: '/dev/sda1' }, "invalid device name '/dev/sda1': use one such as /dev/sdf"],
+    [{ VolumeId: 'vol-9' }, "there is no volume 'vol-9' does not exist"],
     // Docker has one with this name, and it is somebody else's.
-    [{ VolumeId: 'postgres' }, "there is no volume 'postgres' here"],
+    [{ VolumeId: 'postgres' }, "there is no volume 'postgres' does not exist"],
     [{ InstanceId: 'i-9' }, 'i-9 no longer exists'],
   ])('is not attached for %j, and nothing is created in Docker', async (wrong, problem) => {
     const { ask, asked } = makersOver([]);
@@ -80,7 +80,7 @@ describe('a volume', () => {
 
   it("reports that a snapshot's content is missing", async () => {
     const { ask } = makersOver([]);
-    const remark = 'there are no snapshots here, so it is empty';
+    const remark = 'snapshots are not emulated, so the volume is empty';
     expect(await ask('create', 'AWS::EC2::Volume', { SnapshotId: 'snap-1' })).toEqual({ ok: true, value: { remark } });
     expect(await ask('create', 'AWS::EC2::Volume', { Size: '8' })).toEqual({ ok: true, value: {} });
   });

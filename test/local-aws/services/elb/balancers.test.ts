@@ -200,7 +200,7 @@ describe('load balancers', () => {
     expect(await makers['AWS::ElasticLoadBalancingV2::Listener']?.create(changed, signal, context)).toEqual(
       ok({
         remark:
-          'port 80 is 127.0.0.1:8080 on this machine; UDP is not carried here (port 80); redirect is not done here',
+          'port 80 is 127.0.0.1:8080 on this machine; UDP is not forwarded locally (port 80); redirect is not emulated',
       }),
     );
     const mobile = rule(
@@ -211,7 +211,7 @@ describe('load balancers', () => {
     );
     expect(await makers[mobile.type]?.create(mobile, signal, context)).toEqual(
       ok({
-        remark: 'it fits no request, since http-header is not looked at here; redirect is not done here',
+        remark: 'it matches no request, because http-header is not evaluated locally; redirect is not emulated',
       }),
     );
   });

@@ -252,7 +252,7 @@ export const isEngineOff = (machine: WorldMachine | null | undefined): boolean =
 
 type RequestedMachine = Extract<Request, { do: 'create' }>['machine'];
 const LISTS: readonly How[] = ['denied', 'silent', 'empty', 'elsewhere', 'lacks-one', 'late-list'];
-const NO_ANSWER: ProgramAnswer = { error: { kind: 'unclear', message: 'it ended with SIGKILL', retryAfterMs: null } };
+const NO_ANSWER: ProgramAnswer = { error: { kind: 'unclear', message: 'it exited with SIGKILL', retryAfterMs: null } };
 const STATES: Readonly<Record<WorldMachine['state'], ListedMachine['state']>> = {
   ...{ made: 'starting', booting: 'starting', running: 'running', stopped: 'stopped' },
 };

@@ -11,7 +11,7 @@ export const ABOUT: About = {
   },
   'a server does not come back from its restart in time': {
     least: 5,
-    isIn: (ran) => says(ran, /was restarted at .* and does not answer/),
+    isIn: (ran) => says(ran, /was rebooted at .* and is unreachable/),
   },
   'images that services left are removed': {
     least: 50,
@@ -62,7 +62,7 @@ function isLostInUpgrade(ran: Traced): boolean {
   return upgrades(ran).some((change) => {
     const id = hostOf(change)?.id;
     const next = ran.trace.entries.find(
-      (entry) => entry.at > change.at && entry.kind === 'act' && entry.what.startsWith(`${id} loses its power`),
+      (entry) => entry.at > change.at && entry.kind === 'act' && entry.what.startsWith(`${id} loses power`),
     );
     return next !== undefined && next.at - change.at < 15_000;
   });

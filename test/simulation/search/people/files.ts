@@ -33,7 +33,7 @@ export function performOnFiles(documents: SimulatedSpecs, name: string, act: Fil
       return { what: `${path} is removed`, undo: putBack, afterMs: act.undoMs };
     case 'rename':
       if (before !== null) documents.set(path, before.replace(`"name":"${name}"`, `"name":"${name}-x"`));
-      return { what: `the document in ${path} gets another name`, undo: putBack, afterMs: act.undoMs };
+      return { what: `the cluster spec in ${path} gets another name`, undo: putBack, afterMs: act.undoMs };
     case 'break':
       if (before !== null) documents.set(path, before.slice(0, -3));
       return { what: `${path} is broken`, undo: putBack, afterMs: act.undoMs };

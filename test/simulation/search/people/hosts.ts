@@ -34,7 +34,7 @@ type HostAct = Extract<
 /** What ssh says when skep cannot log in to servers that run. */
 const CLOSED: Readonly<Record<Extract<HostAct, { kind: 'no-login' }>['how'], SimulatedSshFailure>> = {
   key: { silence: { kind: 'login-refused' }, said: 'Permission denied (publickey).' },
-  agent: { silence: { kind: 'ssh-not-started' }, said: 'there is no ssh on the PATH' },
+  agent: { silence: { kind: 'ssh-not-started' }, said: 'there is no ssh was not found in PATH' },
   bastion: { silence: { kind: 'no-way', through: 'ops@bastion' }, said: 'Connection closed by UNKNOWN port 65535' },
   one: { silence: { kind: 'host-key-changed' }, said: 'its host key is not the one in known_hosts' },
 };
@@ -86,11 +86,11 @@ export async function performOnHosts(
         await acts.powerOn(c, id);
         await acts.close(c, null, null);
       };
-      return { what: `${id} loses its power, and the way to all others leads through it`, undo, afterMs: act.ms };
+      return { what: `${id} loses power, and the way to all others leads through it`, undo, afterMs: act.ms };
     }
     case 'outage':
       await off();
-      return { what: `${id} loses its power`, undo: () => acts.powerOn(c, id), afterMs: act.ms };
+      return { what: `${id} loses power`, undo: () => acts.powerOn(c, id), afterMs: act.ms };
     case 'reinstall':
       await off();
       return { what: `somebody installs ${id} anew`, undo: () => acts.reinstall(c, id), afterMs: act.ms };
@@ -130,7 +130,7 @@ async function adopt(
   const ref = { cluster: c, spec, path: source.path, swarm: swarmId };
   const seen = await observe(ref, ok(null), provider, clock, signal);
   const swarm = seen.swarm.ok ? seen.swarm.value : null;
-  if (swarm === null) return { what: `skep adopt: the swarm of ${c} does not answer` };
+  if (swarm === null) return { what: `skep adopt: the swarm of ${c} is unreachable` };
   for (const { node: id, version, availability, labels } of labellingSteps(desired, seen)) {
     await provider.swarm.setNode(ref, swarm.through, { id, version }, { availability, labels }, signal);
   }

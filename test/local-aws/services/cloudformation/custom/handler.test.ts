@@ -122,8 +122,8 @@ END`);
 
   it.each([
     ['no such zone', `echo '{"Status": "FAILED", "Reason": "no such zone"}'`],
-    ['gave no answer that can be read: hello', 'echo hello'],
-    ['no answer within 500 ms', 'sleep 60 & wait'],
+    ['returned an invalid response: hello', 'echo hello'],
+    ['no response within 500 ms', 'sleep 60 & wait'],
     ['ended with SIGKILL', 'kill -9 $$'],
   ])("fails with its executable's message, and can still be deleted: %s", async (problem, how) => {
     behave(how);
@@ -165,9 +165,9 @@ END`);
   it('is rejected before anything is created if its executable is missing', () => {
     const one = { name: 'Zones', type: 'Custom::zones', properties: {} };
     expect(missingPrograms([one, { ...one, type: 'AWS::EC2::VPC' }], template, [])).toEqual([]);
-    expect(missingPrograms([one], null, [])).toEqual([expect.stringContaining('give the template as a file')]);
+    expect(missingPrograms([one], null, [])).toEqual([expect.stringContaining('pass the template as a file')]);
     expect(missingPrograms([{ ...one, name: 'Other', type: CUSTOM_RESOURCE_TYPE }], template, [])).toEqual([
-      `Other: ${CUSTOM_RESOURCE_TYPE} is made by a program of yours: there is no Other in ${directory}`,
+      `Other: ${CUSTOM_RESOURCE_TYPE} requires a custom resource provider program: Other was not found in ${directory}`,
     ]);
     chmodSync(join(directory, 'zones.sh'), 0o644);
     expect(missingPrograms([one], template, [])).toEqual([expect.stringContaining(`chmod +x ${directory}/zones.sh`)]);
