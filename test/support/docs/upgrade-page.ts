@@ -86,7 +86,7 @@ async function upgrade() {
     return { title, draw };
   };
   const trees = [
-    await at('The tree while the canary comes', /boots/),
+    await at('The tree while the canary comes', /is booting/),
     await at('The tree while the next manager waits for its turn', /demo-managers-\w+ is awaiting promotion/),
     await at('The tree while an old manager leaves', /demote/),
   ];
