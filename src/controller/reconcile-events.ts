@@ -3,6 +3,7 @@ import type { Authorship } from '../model/authorship.ts';
 import { describeDuration } from '../model/cluster-spec/duration.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { StackState } from '../model/stack.ts';
+import { parseConvergence } from '../model/status/history-change.ts';
 import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { phaseLabelOf, untimedMessageOf } from '../model/status/summary.ts';
@@ -66,10 +67,12 @@ export function emitReconcileEvents(
   }
   const finished = after.status.history.at(-1);
   if (finished && finished.at !== before?.status.history.at(-1)?.at) {
-    const { change, converged, durationMs, result } = finished;
+    const { change, durationMs, result } = finished;
     // A duration of 0 means that the cluster existed before this controller.
     const what =
-      durationMs === 0 ? 'now managed' : `${converged ? 'reconciled' : change} in ${describeDuration(durationMs)}`;
+      durationMs === 0
+        ? 'now managed'
+        : `${parseConvergence(change) ? 'reconciled' : change} in ${describeDuration(durationMs)}`;
     sink.emit('SKP207', { what, durationMs, result });
   }
   const told = before?.status.done;

@@ -40,7 +40,9 @@ it('a pending deletion is logged as a warning, once per scheduled time', async (
     await keeper.pass();
   }
   const told = keeper.events.filter(({ code }) => code === 'SKP210').map(({ data }) => data?.what);
-  expect(told).toEqual(Array(2).fill(expect.stringMatching(/^this cluster will be deleted at .* unless its spec file/)));
+  expect(told).toEqual(
+    Array(2).fill(expect.stringMatching(/^this cluster will be deleted at .* unless its spec file/)),
+  );
   expect(new Set(told).size).toBe(2);
   expect(EVENTS.SKP210.level).toBe('warn');
 });

@@ -58,7 +58,7 @@ describe('the healing circuit breaker', () => {
     expect(zone).toHaveLength(2);
     for (const name of zone) await keeper.acts.freeze(keeper.cluster, name);
     await keepFor(keeper, 8 * MINUTE);
-    expect(keeper.status().status.because).toContain('all 2 nodes of zone b are unhealthy');
+    expect(keeper.status().status.because).toContain('all 2 nodes in zone b are unhealthy');
     expect(removals(keeper)).toEqual([]);
   });
 

@@ -175,7 +175,12 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
     /swarm unlock/,
     { observed: withEngines((m) => (m.pool === 'web' ? { swarm: 'locked' } : {})) },
   ],
-  ['NewerWriter', 'a newer skep wrote the record', /newer skep/, { observed: withRecord({ writer: '0.2' }) }],
+  [
+    'NewerWriter',
+    'a newer skep wrote the record',
+    /newer version of skep/,
+    { observed: withRecord({ writer: '0.2' }) },
+  ],
   [
     'NewerWriter',
     'a higher term wrote the record',

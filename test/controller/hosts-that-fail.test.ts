@@ -23,13 +23,13 @@ describe('an unreachable host', () => {
   it('is left alone while the swarm reports it as ready', () => {
     const { steps, holds, says } = toldOf({ spec: WITH_SPARE, hosts: { w1: silent }, bad: ['w1'] });
     expect([steps, holds]).toEqual([[], []]);
-    expect(says).toContain('waits: the engine of w1 is unreachable (Connection timed out)');
+    expect(says).toContain('waiting: the engine of w1 is unreachable (Connection timed out)');
   });
 
   it('is replaced by a spare once the swarm has reported it as down for long enough', () => {
     const story = { spec: WITH_SPARE, hosts: { w1: silent }, members: { w1: DOWN } };
     expect(toldOf(story).steps).toEqual([]);
-    expect(toldOf({ ...story, bad: ['w1'] }).steps).toEqual(['take s1 into web', 'take w1 out of service']);
+    expect(toldOf({ ...story, bad: ['w1'] }).steps).toEqual(['add s1 to pool web', 'take w1 out of service']);
   });
 
   it('has a replacement deadline only if it would actually be replaced', () => {
@@ -44,14 +44,14 @@ describe('an unreachable host', () => {
     const spec = aHostsSpec({ lines: ['w1'], spares: ['w2', 's1'], more: MORE });
     const { steps, holds, says } = toldOf({ spec, hosts: { w2: silent }, isSlow: true });
     expect([steps, holds]).toEqual([[], []]);
-    expect(says).toContain('waits: w2 responds, or the managers report that it is in service');
+    expect(says).toContain('waiting: w2 responds, or the managers report that it is in service');
   });
 
   it('leaves the swarm to rejoin as a manager if it was demoted and no other server can replace it', () => {
     const members = { m3: { role: 'worker', manager: null } } as const;
     expect(toldOf({ members }).steps).toEqual(['drain m3']);
     const others = aHostsSpec({ managers: ['m4'] });
-    expect(toldOf({ spec: others, members }).steps).toEqual(['take m4 into managers']);
+    expect(toldOf({ spec: others, members }).steps).toEqual(['add m4 to pool managers']);
   });
 
   it.each([
@@ -88,7 +88,7 @@ it("the advice for an operator's own server is to remove its entry, never to del
 
 it('an unreachable host is never put into service, and the next one is used instead', () => {
   const story = { hosts: { w1: silent }, members: { w1: null } };
-  expect(toldOf({ spec: WITH_SPARE, ...story }).steps).toEqual(['take s1 into web']);
+  expect(toldOf({ spec: WITH_SPARE, ...story }).steps).toEqual(['add s1 to pool web']);
   const { steps, holds } = toldOf({ spec: ALONE, ...story });
   expect([steps, holds]).toEqual([[], [expect.stringContaining('w1: it is unreachable (Connection timed out)')]]);
 });
@@ -137,7 +137,7 @@ describe('a host that returns after its node was removed from the swarm', () => 
       'take w1 out of service',
     ]);
     expect(toldOf({ spec: ALONE, hosts: { w1: { engine: IN_NONE } }, members: { w1: null } }).steps).toEqual([
-      'take w1 into web',
+      'add w1 to pool web',
     ]);
   });
 
@@ -173,7 +173,9 @@ describe('a host that returns after its node was removed from the swarm', () => 
 describe('a reinstalled host', () => {
   it('is treated as new, after its old node is removed', () => {
     const engine = { engine: IN_NONE };
-    expect(toldOf({ spec: ALONE, hosts: { w1: engine }, members: { w1: DOWN } }).steps).toEqual(['remove member w1']);
+    expect(toldOf({ spec: ALONE, hosts: { w1: engine }, members: { w1: DOWN } }).steps).toEqual([
+      'remove swarm node w1',
+    ]);
     expect(toldOf({ spec: ALONE, hosts: { m2: engine }, members: { m2: LOST } }).steps).toEqual(['demote m2']);
   });
 
@@ -217,7 +219,7 @@ describe('a host owned by someone else', () => {
     const { steps, holds } = toldOf({ spec: ALONE, hosts: { w1: host }, members: { w1: null } });
     expect([steps, holds]).toEqual([[], [expect.stringContaining(`2 declared, 1 present; w1: ${why}`)]]);
     expect(toldOf({ spec: WITH_SPARE, hosts: { w1: host }, members: { w1: null } }).steps).toEqual([
-      'take s1 into web',
+      'add s1 to pool web',
     ]);
   });
 

@@ -34,7 +34,7 @@ it('creating a machine is retried until the cloud has capacity, with no other ac
   await keepFor(900_000);
   expect([...told]).toEqual([
     expect.stringMatching(
-      /^could not make demo-web-\w+: insufficient capacity: paper: the account may have 3 machines; tries again$/,
+      /^could not create demo-web-\w+: insufficient capacity: paper: the account may have 3 machines; retrying$/,
     ),
   ]);
   expect(keeper.status().status.nodes.map(({ state }) => state)).not.toContain('stopped');

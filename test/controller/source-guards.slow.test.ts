@@ -259,7 +259,9 @@ describe('a deletion proceeds', () => {
     await loop.clock.step(15_000);
     const status = await loop.statusOf('a');
     expect(status).toMatchObject({ phase: 'Deleting', holds: [] });
-    expect(status?.because).toMatch(/^this cluster will be deleted at [-\d]+ [:\d]+ UTC unless its spec file is restored;/);
+    expect(status?.because).toMatch(
+      /^this cluster will be deleted at [-\d]+ [:\d]+ UTC unless its spec file is restored;/,
+    );
     expect(loop.sink.events.map(({ data }) => data?.what)).toContainEqual(expect.stringMatching(/will be deleted at/));
     await loop.write('a.yaml', 'a');
     await loop.untilReady('a');

@@ -76,7 +76,7 @@ describe('the status during a reconciliation', () => {
     const keeper = await aReadyCluster();
     slow(keeper, ok(undefined));
     const { because, passing } = await readAfter(keeper, 5_000, upgrading);
-    expect(because).toMatch(/^brings w1 up to date; /);
+    expect(because).toMatch(/^upgrades w1 in place; /);
     await keeper.clock.step(60_000);
     await passing;
   });
@@ -253,7 +253,7 @@ it('the status stays the same across observations while a machine boots', async 
     said.push(keeper.status().status.because);
     await keeper.clock.step(nextMs ?? 1_000);
   }
-  expect(said.at(-1)).toMatch(/ boots.*; next check in a moment\.$/);
+  expect(said.at(-1)).toMatch(/ is booting.*; next check in a moment\.$/);
 });
 
 describe('metadata.generation', () => {

@@ -93,7 +93,7 @@ describe('the local AWS endpoint', () => {
     const groups = new AutoScalingClient(at()).send(new DescribeAutoScalingGroupsCommand({}));
     await expect(groups).rejects.toMatchObject({ name: 'ValidationError', message: 'no <group> of that name' });
     const events = new CloudFormationClient(at()).send(new DescribeStackEventsCommand({ StackName: 'shop' }));
-    await expect(events).rejects.toThrow('cloudformation has no DescribeStackEvents here.');
+    await expect(events).rejects.toThrow('cloudformation DescribeStackEvents is not emulated.');
     const unsigned = await fetch(endpoint, { method: 'POST' });
     expect([unsigned.status, await unsigned.json()]).toEqual([
       400,

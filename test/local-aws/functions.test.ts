@@ -183,7 +183,7 @@ describe('a custom resource function', () => {
     [
       'does not exit',
       'def handler(*_):\n  import time\n  time.sleep(60)',
-      'took longer than its Timeout of 1 s and gave',
+      'took longer than its Timeout of 1 s and sent',
     ],
     [
       'does not respond',

@@ -52,7 +52,7 @@ it('processes on an instance cannot read host files as templates, including nest
   await expect.poll(answers).toHaveLength(2);
   expect(answers()).toEqual([
     expect.stringContaining(`0 400 No template was found at ${TemplateURL}`),
-    expect.stringContaining('1 400 Nested: there is no file mine.yaml was not found next to the template'),
+    expect.stringContaining('1 400 Nested: the file mine.yaml was not found next to the template'),
   ]);
   // Programs of this machine can.
   const answered = await fetch(region.url, { method: 'POST', headers, body: summary });

@@ -52,7 +52,7 @@ describe('a region', () => {
     const back = await (await s3.send(new GetObjectCommand({ ...at, Key: 'stream' }))).Body?.transformToString();
     expect(back).toBe(`${'a'.repeat(70_000)}\r\n5\r\n`);
     const inParts = s3.send(new CreateMultipartUploadCommand({ ...at, Key: 'large' }));
-    await expect(inParts).rejects.toThrow('Send it whole');
+    await expect(inParts).rejects.toThrow('Multipart uploads are not supported');
 
     const summary = (TemplateURL: string) =>
       new CloudFormationClient(by('ann')).send(new GetTemplateSummaryCommand({ TemplateURL }));
@@ -113,7 +113,7 @@ describe('a region', () => {
     const TemplateURL = pathToFileURL(join(directory, 'swarm.yaml')).href;
     const status = async () => (await client.send(new DescribeStacksCommand({ StackName }))).Stacks?.[0]?.StackStatus;
     const create = (from: object) => client.send(new CreateStackCommand({ StackName, ...from }));
-    await expect(create({ TemplateURL })).rejects.toThrow(`there is no AZInfo in ${directory}`);
+    await expect(create({ TemplateURL })).rejects.toThrow(`AZInfo was not found in ${directory}`);
     const program = '#!/bin/sh\nsed \'s/.*"Region":"\\([^"]*\\)".*/{"Data": {"First": "\\1a"}}/\'\n';
     writeFileSync(join(directory, 'AZInfo'), program, { mode: 0o755 });
     await expect(create({ TemplateBody })).rejects.toThrow('pass the template as a file');

@@ -192,7 +192,7 @@ describe('stacks', () => {
     await expect(create(wrong, { Parameters: [{ ParameterKey: 'Size', ParameterValue: '3' }] })).rejects.toMatchObject({
       name: 'ValidationError',
       message: [
-        'there is no parameter Size (allowed: Type, Secret)',
+        'unknown parameter Size (allowed: Type, Secret)',
         'AWS::RDS::DBInstance is not supported here (Db)',
         'AWS::DynamoDB::Table is not supported here (Table)',
       ].join('\n'),
@@ -541,11 +541,11 @@ describe('stacks', () => {
     it('require a template with a location', async () => {
       // The other one says where it is.
       await expect(create(FILES['root.yaml'] ?? '')).rejects.toThrow(
-        'Nodes: there is no file nodes.yaml was not found next to the template\nSuch files are found only if the template is passed as TemplateURL',
+        'Nodes: the file nodes.yaml was not found next to the template\nNested templates are found only if the template is passed as TemplateURL',
       );
       const elsewhere = 'Properties: {TemplateURL: "file:///elsewhere/net.yaml"}';
       await expect(create(`Resources: {Net: {Type: AWS::CloudFormation::Stack, ${elsewhere}}}`)).rejects.toThrow(
-        'Net: there is no file net.yaml was not found next to the template',
+        'Net: the file net.yaml was not found next to the template',
       );
       const missing = client.send(new CreateStackCommand({ ...shop, TemplateURL: 'file:///templates/missing.yaml' }));
       await expect(missing).rejects.toThrow('No template was found at file:///templates/missing.yaml');

@@ -50,7 +50,10 @@ afterAll(async () => {
 });
 
 it('does not report closed ports between free servers when one has no nc', async () => {
-  expect(await doctor('root', NAMES)).toEqual({ code: 0, said: expect.stringContaining('are open between all servers') });
+  expect(await doctor('root', NAMES)).toEqual({
+    code: 0,
+    said: expect.stringContaining('are open between all servers'),
+  });
   await uninstall('nc');
   expect(await doctor('root', NAMES)).toEqual({
     code: 0,

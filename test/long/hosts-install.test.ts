@@ -76,7 +76,9 @@ it('a swarm is initialized on servers without Docker, and a spare replaces one t
   await doctor.ended;
   const said = doctor.log().replace(/\s+/g, ' ');
   expect(said).toContain('charlie: Docker is not installed yet: skep installs 28.5.2');
-  expect(said).toContain('bravo: Docker is not installed, and cannot be installed: containers are already running on the host (conmon');
+  expect(said).toContain(
+    'bravo: Docker is not installed, and cannot be installed: containers are already running on the host (conmon',
+  );
   await place.untilPhase('prod', 'Ready', 300_000);
   expect((await membersOf(engine, 'alpha')).map(({ hostname }) => hostname)).toEqual(['alpha', 'charlie']);
   expect((await hosts.on('alpha', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');

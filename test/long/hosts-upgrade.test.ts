@@ -135,7 +135,9 @@ it('engines are upgraded in place one at a time, despite a controller crash at e
   await obey('Unplaceable', /--label-add skep.drain=force(?= db)/);
   expect(await started()).toBe(first);
   const { status } = await place.until('swarm', 'held for runc', isHeldFor('CanaryFailed'), 300_000);
-  expect(status.holds).toMatchObject([{ why: expect.stringContaining('its engine is running, but cannot start a container') }]);
+  expect(status.holds).toMatchObject([
+    { why: expect.stringContaining('its engine is running, but cannot start a container') },
+  ]);
   const before = await membersOf(engine, 'alpha');
   expect(before.map(({ availability }) => availability).sort()).toEqual(['active', 'active', 'active', 'drain']);
   await hosts.on('delta', 'rm', RUNC);

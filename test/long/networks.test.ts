@@ -71,7 +71,9 @@ it(`skep restores each of ${FAULTS} lost DNS records with one restart of the ser
   const before = await world.tasksOfApi();
   for (let i = 0; i < FAULTS; i += 1) {
     await world.loseName();
-    await world.until('told', ({ lost }) => lost.some((what) => /do not resolve api \(DNS record missing\)/.test(what)));
+    await world.until('told', ({ lost }) =>
+      lost.some((what) => /do not resolve api \(DNS record missing\)/.test(what)),
+    );
     await world.until('well', ({ lost, network }) => lost.length + (network?.faults.length ?? 0) === 0);
     // A service restarts once an hour.
     await world.look(HOUR_MS);

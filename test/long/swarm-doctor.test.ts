@@ -81,7 +81,10 @@ describe('the doctor in a swarm', () => {
 
     await inTable(`bridge fdb del ${mac} dev vxlan0 dst ${via}`);
     const way = await examine();
-    expect([way.code, way.said]).toEqual([1, expect.stringContaining('alpha is missing the VXLAN forwarding (FDB) or neighbor entry for api on bravo')]);
+    expect([way.code, way.said]).toEqual([
+      1,
+      expect.stringContaining('alpha is missing the VXLAN forwarding (FDB) or neighbor entry for api on bravo'),
+    ]);
     await obey(way.said, ON_SERVER.restoreWay(table, address, via), on('alpha'));
 
     await inTable(`ip neigh del ${address} dev vxlan0`);

@@ -73,7 +73,7 @@ describe('the local AWS region of a directory', () => {
     const { url } = first;
     const ask = async (at: string) => (await fetch(new URL(at, url), { method: 'POST' })).text();
     expect(await ask(url)).toContain('not signed');
-    expect(await ask('/')).toContain('skep cloudformation serve prints it');
+    expect(await ask('/')).toContain('skep cloudformation serve prints');
     await first.close();
     expect(new URL((await open()).url).pathname).toBe(new URL(url).pathname);
   });

@@ -104,7 +104,7 @@ const MENTIONS = [
   'a key written by skep trust',
   'as it was running when skep adopt wrote this',
   'to the second: skep simulate now.yaml next.yaml',
-  'skep cloudformation serve prints it.',
+  'skep cloudformation serve prints.',
   'Submit a request, as `skep pause`',
   // What commands do, in their help.
   'changes nothing until skep resume.',

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
-  isLegacyActionOn,
   isLegacyNoLeader,
   isLegacyReleasePause,
-  legacyConvergence,
   legacySkippedRuns,
   withoutLegacyDeleteAdvice,
 } from '../../src/model/status/legacy-text.ts';
@@ -32,11 +30,7 @@ describe('a status written by a released version', () => {
     expect(isLegacyNoLeader('m1 does not answer: timeout')).toBe(false);
     expect(isLegacyReleasePause('paused by skep release: it is given back')).toBe(true);
     expect(isLegacyReleasePause('paused by ada')).toBe(false);
-    expect(isLegacyActionOn('removed machine w1', 'w1')).toBe(true);
-    expect(isLegacyActionOn('removed machine w11', 'w1')).toBe(false);
     expect(legacySkippedRuns('a run was left out; skep retry shop runs it now')).toBe('a run was left out');
-    expect(legacyConvergence('generation 4 (Updating)')).toEqual({ generation: 4, after: 'Updating' });
-    expect(legacyConvergence('created')).toBeUndefined();
   });
 });
 

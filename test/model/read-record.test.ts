@@ -66,7 +66,7 @@ describe('a record', () => {
       ok: false,
       problem: {
         kind: 'unreadable',
-        what: 'the record of demo',
+        what: 'the cluster record of demo',
         detail: typeof detail === 'string' ? detail : expect.stringMatching(detail),
       },
     });

@@ -159,7 +159,10 @@ describe('a TLS registry', () => {
     const port = await withTls((_, response) =>
       response.writeHead(401, { 'www-authenticate': `Bearer realm="${realm}",service="r"` }).end(),
     );
-    expect(await ask(port, true)).toMatchObject({ ok: false, why: expect.stringContaining('rejected the credentials') });
+    expect(await ask(port, true)).toMatchObject({
+      ok: false,
+      why: expect.stringContaining('rejected the credentials'),
+    });
     expect(asked).toEqual([]);
   });
 });

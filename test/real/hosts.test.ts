@@ -265,7 +265,10 @@ describe("an existing swarm on the user's servers", () => {
     expect([...others].sort()).toEqual(NAMES.slice(0, -1).map(hosts.addressOf));
     await obey(text, ON_SERVER.openPort(4789, 'udp', others), (line) => hosts.on('echo', 'sh', '-c', line));
     const after = await examine();
-    expect([after.code, after.text]).toEqual([0, expect.stringContaining('connectivity verified on 10 paths between servers')]);
+    expect([after.code, after.text]).toEqual([
+      0,
+      expect.stringContaining('connectivity verified on 10 paths between servers'),
+    ]);
     await drop('-D');
   });
 });

@@ -62,7 +62,9 @@ describe('the overlay networks of a swarm with repair enabled', () => {
   it.runIf(LONG)('have a lost DNS record repaired by one restart of its service', async () => {
     const tasks = await world.tasksOfApi();
     await world.loseName();
-    await world.until('told', ({ lost }) => lost.some((what) => /do not resolve api \(DNS record missing\)/.test(what)));
+    await world.until('told', ({ lost }) =>
+      lost.some((what) => /do not resolve api \(DNS record missing\)/.test(what)),
+    );
     await well();
     expect(await world.tasksOfApi()).toBe(tasks + 1);
   });

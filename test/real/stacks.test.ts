@@ -268,7 +268,9 @@ describe('a stack', () => {
     await deployed({ services: { web: how([]) } });
     await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']) } });
     const { because } = await until('RolledBack');
-    expect(because).toMatch(/^shop_web was rolled back: .*"\/nothing".*; a new commit or skep retry st retries the deployment$/);
+    expect(because).toMatch(
+      /^shop_web was rolled back: .*"\/nothing".*; a new commit or skep retry st retries the deployment$/,
+    );
     await eventually('the event', 10_000, async () => c.controller.log().includes('rolled back an update of shop_web'));
     const state = await inspect('shop_web', '{{.UpdateStatus.StartedAt}}');
     await new Promise((resolve) => setTimeout(resolve, 3_000));

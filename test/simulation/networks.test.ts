@@ -58,7 +58,7 @@ describe('a swarm whose networks fail while Docker reports no problem', () => {
     expect(degraded).toMatchObject({
       phase: 'Degraded',
       because: expect.stringMatching(
-        /^w1 and w2 find only 2 of 3 tasks of shop in DNS, since 2027-01-02 12:0\d:\d\d UTC; to resolve: .*skep docker alpha -- service update --force shop/,
+        /^w1 and w2 resolve only 2 of 3 tasks of shop in DNS, since 2027-01-02 12:0\d:\d\d UTC; to resolve: .*skep docker alpha -- service update --force shop/,
       ),
     });
     expect(degraded?.at).toBeLessThan(190_000);
@@ -95,7 +95,9 @@ describe('network repair', () => {
     async (how) => {
       const { phases } = await lived(mends, fault(how));
       expect(phases.map(({ phase }) => phase)).toEqual(['Degraded', 'Ready']);
-      expect(phases[0]?.because).toMatch(/^w\d (is missing the VXLAN forwarding \(FDB\) or neighbor entry for|has a wrong VXLAN forwarding \(FDB\) entry for) shop .*; skep is repairing it/);
+      expect(phases[0]?.because).toMatch(
+        /^w\d (is missing the VXLAN forwarding \(FDB\) or neighbor entry for|has a wrong VXLAN forwarding \(FDB\) entry for) shop .*; skep is repairing it/,
+      );
       expect(phases[0]?.restarts).toBe(0);
       expect(phases[1]?.restarts).toBe(0);
     },

@@ -172,7 +172,9 @@ describe('a change that would replace the network', () => {
     const held = async () => (await see(subject, other)).shared.held ?? [];
     expect(await subject.infrastructure.ensure(other, { forwardTo: [] }, signal)).toEqual({ ok: true });
     const [change] = await held();
-    expect(change?.why).toMatch(/replace Vpc \(AWS::EC2::VPC\), due to a change in CidrBlock: this loses the machines in it/);
+    expect(change?.why).toMatch(
+      /replace Vpc \(AWS::EC2::VPC\), due to a change in CidrBlock: this loses the machines in it/,
+    );
     const base = `skep-${ref.cluster}-Base`;
     await aws.cloudformation.send(
       new UpdateTerminationProtectionCommand({ StackName: base, EnableTerminationProtection: false }),

@@ -118,7 +118,7 @@ describe('the token form', () => {
     const bench = await createWebBench();
     const cookie = `skep-7537=${TOKENS.ada}`;
     const page = await bench.text('/token', { ...STRANGER, headers: { cookie } });
-    expect(page).toContain('You are <b>ada</b>, with read-write here.');
+    expect(page).toContain('You are signed in as <b>ada</b>, with read-write access.');
     expect(page).toContain('Log out');
     expect(await bench.text('/token')).not.toContain('Log out');
     const out = await bench.ask('/token', { ...STRANGER, headers: { cookie }, form: {} });

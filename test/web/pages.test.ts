@@ -72,10 +72,12 @@ describe('the fleet page', () => {
       'All services are running. Nothing can be changed until one manager is back.',
     );
     await show(2);
-    expect(await bench.text('/')).toContain('api runs 2 of 3 tasks. Nothing');
+    expect(await bench.text('/')).toContain('api has 2 of 3 tasks running. Nothing');
     // Two servers are silent, and the third one says that nobody leads.
     const silent = { holds: [{ ...HELD, reason: 'SwarmUnreachable' as const }], managers: null };
-    await bench.show(aStatus('shop', { phase: 'Held', ...silent, lastProblem: 'said m1', lastFailure: { problem: 'no-leader' } }));
+    await bench.show(
+      aStatus('shop', { phase: 'Held', ...silent, lastProblem: 'said m1', lastFailure: { problem: 'no-leader' } }),
+    );
     expect(await bench.text('/')).toContain('Nothing can be changed until enough managers are back.');
     await bench.show(aStatus('shop', { phase: 'Held', ...silent, lastProblem: 'm1 does not answer' }));
     expect(await bench.text('/')).not.toContain('Nothing can be changed');
@@ -88,7 +90,7 @@ describe('the fleet page', () => {
       aStatus('shop', { services: [api, { ...api, name: 'web', running: 3 }], servicesBelowStrength: [api] }),
     );
     const page = await bench.text('/');
-    expect(page).toContain('api does not run; all other services are running.');
+    expect(page).toContain('api is down; all other services are running.');
     expect(page).not.toContain('Everything is as declared');
   });
 
@@ -223,7 +225,7 @@ describe('the fleet page', () => {
     const names = Array.from({ length: 61 }, (_, i) => `c${i}`);
     await bench.show(...names.map((name) => aStatus(name, { phase: 'Updating' })));
     const page = await bench.text('/');
-    expect(page).toContain('61 clusters on their way');
+    expect(page).toContain('61 clusters in progress');
     expect(page).not.toContain('clusters/c1');
     expect(await bench.text('/?phase=Updating')).toContain('clusters/c60');
   });
@@ -343,7 +345,12 @@ describe('an action in the web UI', () => {
 
   it('warns when it takes over a cluster from another controller', async () => {
     const bench = await createWebBench();
-    const taken = { reason: 'NewerWriter', what: 'every change', why: 'another skep controller manages it', ask: 'resume' } as const;
+    const taken = {
+      reason: 'NewerWriter',
+      what: 'every change',
+      why: 'another skep controller manages it',
+      ask: 'resume',
+    } as const;
     await bench.show(aStatus('shop', { phase: 'Held', holds: [{ ...taken, release: 'skep resume shop', since }] }));
     const page = await bench.text('/clusters/shop/do/resume', AS_ADA);
     expect(page).toContain('This controller manages shop from now on');

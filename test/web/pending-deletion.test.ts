@@ -7,7 +7,8 @@ import { createWebBench } from './support/web-bench.ts';
 
 const AS_ADA = { as: 'ada' } as const;
 const since = new Date(NOW).toISOString();
-const WHY = 'this cluster will be deleted at 10:00 unless its spec file is restored; to keep it without one: skep pause shop';
+const WHY =
+  'this cluster will be deleted at 10:00 unless its spec file is restored; to keep it without one: skep pause shop';
 const coming = (): StatusFile =>
   aStatus('shop', {
     ...{ phase: 'Deleting', specHash: null, because: `${WHY}; not Ready since 09:59`, deletesAt: since },

@@ -23,7 +23,7 @@ describe('the web UI with a thousand progressing clusters', () => {
     await put(bench.dir, 'status/index.json', { apiVersion: 'skep/v1alpha1', kind: 'FleetIndex', clusters: ROWS });
     await putController(bench.dir);
     const page = await bench.text(path);
-    expect(page).toContain('1000 clusters on their way');
+    expect(page).toContain('1000 clusters in progress');
     expect(Buffer.byteLength(page)).toBeLessThan(MOST_BYTES);
   });
 });

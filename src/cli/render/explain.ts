@@ -3,7 +3,7 @@ import { holdPage } from '../../model/hold.ts';
 import { formatUtcTime, fromIsoTime } from '../../model/iso-time.ts';
 import { isSimulated, TRAITS, usesExistingMachines } from '../../model/provider-traits.ts';
 import { healthProblemsOf } from '../../model/status/health.ts';
-import { legacyConvergence } from '../../model/status/legacy-text.ts';
+import { parseConvergence } from '../../model/status/history-change.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
 import { holdsOf, nodesReady, SIMULATED, whyOf } from '../../report/cluster-branch.ts';
@@ -164,13 +164,11 @@ function stackRemediation(
 const historyLines = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
   status.history.map((entry) => {
     const end = entry.result === 'AsDeclared' || entry.result === 'Deleted' ? '' : `: ${entry.result}`;
-    return `${ago(Date.parse(entry.at), now)}: ${describeChange(entry)}${end}`;
+    return `${ago(Date.parse(entry.at), now)}: ${describeChange(entry.change)}${end}`;
   });
 
-function describeChange({
-  change,
-  converged = legacyConvergence(change),
-}: StatusFile['status']['history'][number]): string {
+function describeChange(change: string): string {
+  const converged = parseConvergence(change);
   if (!converged) return change;
   const { generation, after } = converged;
   return after === 'Updating' ? `updated to version ${generation} of the spec` : `Ready again, after ${after}`;

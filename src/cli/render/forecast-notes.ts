@@ -22,9 +22,7 @@ export function describeBatch(batch: readonly ForecastStep[]): string {
     ...(waitMs > 0 ? [`after ${formatEstimate(waitMs)}`] : []),
     ...(takesMs >= MIN_SHOWN_MS ? [`takes about ${formatEstimate(takesMs)}`] : []),
     ...(isMembership && marginAfter !== null ? [`manager fault tolerance ${marginAfter} afterwards`] : []),
-    ...(blinks.length > 0
-      ? [`${nameList(blinks, MAX_SERVICES_NAMED)} ${blinks.length === 1 ? 'is' : 'are'} briefly interrupted`]
-      : []),
+    ...(blinks.length > 0 ? [`${nameList(blinks, MAX_SERVICES_NAMED)} interrupted`] : []),
   ];
   return parts.join(', ');
 }

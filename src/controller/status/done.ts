@@ -1,8 +1,8 @@
+import type { MachineId } from '../../model/ids.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import { MAX_RECENT_ACTIONS } from '../../model/status/done-and-upcoming.ts';
-import { isLegacyActionOn } from '../../model/status/legacy-text.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { describeDone, isSameStep, type Step, type StepKind, stepKeyOf } from '../../model/step.ts';
+import { describeDone, type Step, type StepKind } from '../../model/step.ts';
 import { finishedRequestsOf } from './finished-requests.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -42,16 +42,14 @@ function withStep(
   isUnfinished: (stack: string) => boolean,
 ): readonly Done[] {
   if (!isReportedStep(step, known)) return known;
-  const what = describeDone(step.kind === 'remove-member' ? { ...step, force: false } : step);
-  const entry: Done = { at: isoTime(now), what, why: step.why, ...stepKeyOf(step) };
+  const entry: Done = { at: isoTime(now), what: titleOf(step), why: step.why };
   const [last, ...rest] = known;
   if (!last || now - fromIsoTime(last.at) > MERGE_WINDOW_MS) return [entry, ...known];
-  const isSame = isSameStep({ kind: last.kind ?? '', target: last.target }, step);
-  if (step.kind === 'deploy' && isSame)
+  if (step.kind === 'deploy' && last.what === entry.what)
     return last.why === entry.why && isUnfinished(step.stack) ? known : [entry, ...known];
   // A step may be repeated before its effect is observed.
-  if (isSame) return known;
-  if (last.why !== entry.why || last.kind !== entry.kind) return [entry, ...known];
+  if (last.what === entry.what) return known;
+  if (last.why !== entry.why || verbOf(last) !== verbOf(entry)) return [entry, ...known];
   return [{ ...entry, others: (last.others ?? 0) + 1 }, ...rest];
 }
 
@@ -60,7 +58,13 @@ function withStep(
  */
 function isReportedStep(step: Step, known: readonly Done[]): boolean {
   if (step.kind !== 'remove-member') return REPORTED_STEP_KINDS.includes(step.kind);
-  return !known.some(({ kind, target, what }) =>
-    kind === undefined ? isLegacyActionOn(what, step.hostname) : target === step.hostname && kind !== 'remake-machine',
-  );
+  const removal = { kind: 'remove-machine', machine: step.hostname as MachineId, why: '' } as const;
+  const titles = [step, removal, { ...removal, isTheirs: true as const }].map(titleOf);
+  return !known.some(({ what }) => titles.includes(what));
 }
+
+/** A forced removal has the same title as a normal one, so that a retry with force is listed once. */
+const titleOf = (step: Step): string => describeDone(step.kind === 'remove-member' ? { ...step, force: false } : step);
+
+/** Every step's description starts with its verb: see `describeStep`. */
+const verbOf = ({ what }: Done): string => what.split(' ', 1)[0] ?? '';

@@ -1,4 +1,5 @@
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
+import { formatConvergence } from '../../model/status/history-change.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 import type { Verdict } from './verdict.ts';
@@ -20,13 +21,15 @@ export function historyOf(verdict: Verdict, { before, observed, record }: Status
   }
   if (last?.status !== 'False') return past;
   const durationMs = Math.max(0, Math.round(observed.now - fromIsoTime(last.lastTransitionTime)));
-  const entry = { at: isoTime(observed.now), ...describe(last.reason), durationMs, result: verdict.reason };
-  return [...past, entry].slice(-MAX_HISTORY_ENTRIES);
-
-  function describe(after: string): Pick<ClusterStatus['history'][number], 'change' | 'converged'> {
-    if (verdict.phase === 'Deleted') return { change: verdict.released ? 'released' : 'deleted' };
-    if (isNew && record?.firstReadyAt !== null) return { change: 'created' };
-    const generation = record?.generation ?? 0;
-    return { change: `generation ${generation} (${after})`, converged: { generation, after } };
-  }
+  const change =
+    verdict.phase === 'Deleted'
+      ? removalOf(verdict)
+      : isNew && record?.firstReadyAt !== null
+        ? 'created'
+        : formatConvergence({ generation: record?.generation ?? 0, after: last.reason });
+  return [...past, { at: isoTime(observed.now), change, durationMs, result: verdict.reason }].slice(
+    -MAX_HISTORY_ENTRIES,
+  );
 }
+
+const removalOf = ({ released }: Verdict): string => (released ? 'released' : 'deleted');

@@ -10,8 +10,6 @@ export const doneSchema = z.strictObject({
   at: time('When'),
   what: z.string().describe('What skep did, e.g. `restarted m2`'),
   why: z.string().describe('Purpose of the action, or why it failed; empty: `what` is sufficient'),
-  kind: z.string().optional().describe('The step type; missing: an operator request'),
-  target: z.string().optional().describe('What the step acted on, e.g. a machine or a service'),
   request: z
     .enum(['Move', 'Restore'])
     .optional()

@@ -24,14 +24,5 @@ export const isLegacyNoLeader = (lastProblem: string): boolean => lastProblem.st
 /** Replaced by `jobs[].skipped`. */
 export const legacySkippedRuns = (because: string): string => because.split('; ')[0] ?? because;
 
-/** Replaced by `done[].target`. */
-export const isLegacyActionOn = (what: string, target: string): boolean => what.endsWith(` ${target}`);
-
-/** Replaced by `history[].converged`. */
-export function legacyConvergence(change: string): { readonly generation: number; readonly after: string } | undefined {
-  const [, generation, after] = /^generation (\d+) \((\w+)\)$/.exec(change) ?? [];
-  return after === undefined ? undefined : { generation: Number(generation), after };
-}
-
 /** Replaced by `OBSERVATION_ONLY_REASON`. */
 export const LEGACY_OBSERVATION_ONLY_REASON = 'something was learnt';

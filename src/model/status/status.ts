@@ -302,13 +302,6 @@ const clusterStatus = z.strictObject({
       z.strictObject({
         at: time('When the change finished'),
         change: z.string().describe('What changed'),
-        converged: z
-          .strictObject({
-            generation: z.int().describe('The spec generation that the cluster reached'),
-            after: z.string().describe('The reason of the Ready condition until then'),
-          })
-          .optional()
-          .describe('Missing: the cluster was created, adopted, released or deleted'),
         durationMs: z.int().describe('How long the cluster was not ready, ms'),
         result: z.string().describe('The outcome'),
       }),

@@ -186,7 +186,7 @@ describe('skep adopt', () => {
     // 1.5 ms more than a duration can say.
     const { bench, changes } = await aSwarmOfPeople({}, { dispatcherHeartbeatMs: 5_001.5 });
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('update the swarm: dispatcherHeartbeat is');
+    expect(bench.stderr.text()).toContain('update the swarm options: dispatcherHeartbeat is');
     expect(changes).toEqual([]);
   });
 });

@@ -130,7 +130,7 @@ describe('a key file', () => {
     'is rejected with any other content',
     async (text) => {
       await writeFile(path, text);
-      await expect(readKey(path)).rejects.toThrow('no key');
+      await expect(readKey(path)).rejects.toThrow('does not contain a valid key');
       await expect(readKey(path)).rejects.not.toThrow('secret\n');
     },
   );

@@ -26,8 +26,8 @@ it('a tar archive of the swarm directory is restorable, in chunks of any size', 
 
 it.each(Object.keys(SWARM_FILES))('a swarm archive is not restorable when %s is missing or empty', async (path) => {
   const { [path]: _, ...others } = SWARM_FILES;
-  expect(await flaw(tarOf(others))).toContain('it lacks');
-  expect(await flaw(tarOf({ ...others, [path]: '' }))).toContain('it lacks');
+  expect(await flaw(tarOf(others))).toContain('the archive lacks');
+  expect(await flaw(tarOf({ ...others, [path]: '' }))).toContain('the archive lacks');
 });
 
 it.each([
@@ -35,4 +35,6 @@ it.each([
   ['text', Buffer.from('Welcome to w1\n'.repeat(100))],
   ['an archive preceded by text', Buffer.concat([Buffer.from('Welcome\n'), aSwarmArchive()])],
   ['a truncated archive', aSwarmArchive().subarray(0, 100_000)],
-])('%s is not a complete tar archive', async (_, bytes) => expect(await flaw(bytes)).toBe('it is no whole tar'));
+])('%s is not a complete tar archive', async (_, bytes) =>
+  expect(await flaw(bytes)).toBe('the tar archive is truncated'),
+);

@@ -66,7 +66,7 @@ describe('skep cloudformation up', () => {
     const bench = await createRegionBench({ 'shop.yaml': wrong });
     expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(2);
     expect(bench.stderr.text()).toMatchInlineSnapshot(`
-      "shop.yaml:6:66: Manager: there is no parameter or resource Imag is not defined, or its condition is false
+      "shop.yaml:6:66: Manager: parameter or resource Imag is not defined, or its condition is false
       shop.yaml:7:17: AWS::RDS::DBInstance is not supported here (Topic)
       "
     `);
@@ -152,8 +152,8 @@ describe('skep cloudformation up', () => {
   });
 
   it.each([
-    ['swarm', 'No instance is a manager of a swarm. What i-1 did: '],
-    ['ended', 'What i-1 did: '],
+    ['swarm', 'No instance is a manager of a swarm. To see the boot log of i-1: '],
+    ['ended', 'To see the boot log of i-1: '],
   ])('points to the logs of an instance whose user data did not create a swarm: %s', async (state, line) => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     await writeFile(join(bench.dir, 'docker'), `#!/bin/sh\n[ "$1" != exec ] || echo ${state}\n`);
@@ -268,7 +268,7 @@ describe('a stack', () => {
     `);
     expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
     expect(await bench.run('cfn', 'down', 'shop')).toBe(2);
-    expect(bench.stderr.text()).toContain('there is no stack shop (found: none)\n');
+    expect(bench.stderr.text()).toContain('stack shop does not exist (found: none)\n');
   });
 });
 
@@ -308,7 +308,7 @@ it('a retained resource survives the deletion of its stack, and skep reports its
   const bench = await createRegionBench({ 'shop.yaml': kept });
   await bench.run('cfn', 'up', 'shop.yaml');
   expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
-  expect(plain(bench.stderr.text())).toContain('TIME Manager  DELETE_SKIPPED  i-1 stays\n');
+  expect(plain(bench.stderr.text())).toContain('TIME Manager  DELETE_SKIPPED  i-1 is retained\n');
   expect(plain(bench.stderr.text())).toContain('These resources were retained: Manager (i-1)\n');
 });
 

@@ -16,7 +16,7 @@ Outputs:
 
 it.each([
   ['parameter Size needs a value', '2:3: '],
-  ['condition Big: there is no parameter or resource Sice is not defined, or its condition is false', '4:22: '],
+  ['condition Big: parameter or resource Sice is not defined, or its condition is false', '4:22: '],
   ['Resources.Manager: Unrecognized key: "Propertys"', '9:5: '],
   ['Resources.Manager.Type: takes a text', '8:5: '],
   ['output Address: Manager has no attribute Adress (allowed: PrivateIp)', '11:28: '],

@@ -33,7 +33,7 @@ describe('skep backups', () => {
   });
 
   it.each([
-    [repository, ['blgo'], 2, 'no backups for blgo in cluster demo (found: blog, shop_db)'],
+    [repository, ['blgo'], 2, 'no backups of blgo in cluster demo (found: blog, shop_db)'],
     ['wrong password', [], 1, 'wrong password'],
     [{}, [], 0, 'has no backups of cluster demo'],
   ])('explains why it cannot list backups (%#)', async (repository, args, code, text) => {

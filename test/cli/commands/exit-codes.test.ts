@@ -18,7 +18,7 @@ describe('an unreadable status', () => {
     await put(bench.dir, 'status/lost.json', '{"kind":');
     await put(bench.dir, 'clusters/.keep', '');
     expect(await bench.run(...line.split(' '))).toBe(1);
-    expect(bench.stderr.text()).toContain('lost.json: not JSON');
+    expect(bench.stderr.text()).toContain('lost.json: not valid JSON');
   });
 
   it('fails if the directory cannot be listed', async () => {

@@ -49,7 +49,7 @@ const going: ClusterStatus['conditions'][number] = {
 const held: ClusterStatus['holds'][number] = {
   reason: 'DeletionHeld',
   what: 'delete demo',
-  why: 'a.yaml is there and has no document',
+  why: 'a.yaml exists but contains no cluster spec',
   since: '2026-11-21T10:03:00.000Z',
   release: 'restore the cluster spec; or delete the cluster: skep confirm demo',
 };
@@ -225,7 +225,7 @@ describe('skep plan', () => {
     await put(bench.dir, 'clusters/shop.yaml', 'services: {web: {image: web}}');
     await bench.run('plan', '--observed', 'seen');
     vi.unstubAllEnvs();
-    expect(bench.stdout.text()).toMatch(/stack none.*there is no file/);
+    expect(bench.stdout.text()).toMatch(/stack none.*does not exist/);
     expect(bench.stdout.text().replace(/\s+/g, ' ')).toContain(
       '! stack bare its env file is not available here, so this plan',
     );
@@ -238,7 +238,7 @@ describe('skep plan', () => {
     await put(bench.dir, 'seen/demo.json', '{');
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--observed', 'seen')).toBe(2);
-    expect(bench.stderr.text()).toContain('demo.json: not JSON');
+    expect(bench.stderr.text()).toContain('demo.json: not valid JSON');
   });
 
   it('asks for a newer status when the saved one has failed observations', async () => {
@@ -279,7 +279,7 @@ describe('skep plan', () => {
     [
       'that its deletion is held',
       { phase: 'Held', holds: [held] },
-      /why: a\.yaml is there and has no document\n {6}release: restore the cluster spec; or delete the cluster: skep confirm demo\n {6}see docs\/holds\.md#deletionheld\n/,
+      /why: a\.yaml exists but contains no cluster spec\n {6}to resolve: restore the cluster spec; or delete the cluster: skep confirm demo\n {6}see docs\/holds\.md#deletionheld\n/,
       '0 to remove',
     ],
   ])('reports for a missing spec %s', async (_, status, told, sum) => {

@@ -33,7 +33,7 @@ describe('skep provider test', () => {
     expect(asked).toEqual([{ program: './mine', settings: { type: 'small' }, zone: 'a', logsIn: true }]);
     expect(bench.stdout.text()).toContain('1. it makes a machine');
     expect(bench.stdout.text()).toContain(
-      '✓ lists machines\nNothing is left of the test resources.\nThe plugin passed all checks.\n',
+      '✓ lists machines\nAll test resources were removed.\nThe plugin passed all checks.\n',
     );
   });
 
@@ -84,7 +84,7 @@ describe('skep provider test', () => {
   it('exits 2 when the plugin or file does not exist', async () => {
     const { bench } = await aBench(null);
     expect(await bench.run(...TEST)).toBe(2);
-    expect(bench.stderr.text()).toContain('./mine: there is no such plugin');
+    expect(bench.stderr.text()).toContain('./mine: the plugin was not found');
     expect(await bench.run('provider', 'test', 'docker', '--settings', 'none')).toBe(2);
     expect(bench.stderr.text()).toContain('none: no such file');
   });

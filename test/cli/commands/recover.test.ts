@@ -61,7 +61,7 @@ describe('skep recover', () => {
   it.each([
     ['a healthy swarm', 0, [], 'there is nothing to recover'],
     ['--start-over while a manager responds', 2, ['--start-over'], 'still responds as a manager'],
-    ['a swarm with no reachable manager', 3, [], 'no manager answers'],
+    ['a swarm with no reachable manager', 3, [], 'no manager is reachable'],
     ['a survivor that is not a manager', 2, ['--survivor', 'demo-web-0000'], 'is not a manager that responds'],
   ] as const)('refuses %s', async (_, lost, flags, words) => {
     const place = await aPlace({ answer: 'yes' });

@@ -60,7 +60,7 @@ describe('skep restore with a service', () => {
     [['shop_db', '--undo'], 'no completed restore to undo'],
     [['shop_db', '--undo', '--to', 'w1'], 'cannot be used with'],
     [['shop_db', '--empty'], 'is not waiting for a restore'],
-    [['shop_db', '--to', 'w9'], 'there is no node w9 (allowed: w1, w2)'],
+    [['shop_db', '--to', 'w9'], 'node w9 does not exist (allowed: w1, w2)'],
     [['shop_db', '--to', 'lost'], 'lost is not up'],
     [['shop_db', '--from-service', 'wiki'], 'method files, but shop_db uses postgres'],
     [['shop_db', '--from-cluster', 'lvie'], 'no backups of shop_db in cluster lvie'],

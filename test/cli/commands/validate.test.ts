@@ -24,7 +24,7 @@ it('skep validate rejects an empty file that is named explicitly, but ignores on
   await writeFile(join(bench.dir, 'clusters/demo.yaml'), '# soon\n');
   await writeFile(join(bench.dir, 'clusters/stacks/shop/compose.yaml'), 'services: {}\n');
   for (const command of ['validate', 'plan']) expect(await bench.run(command, 'clusters/demo.yaml')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: cluster spec was not found in this file/);
+  expect(bench.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: this file contains no cluster spec/);
   expect(await bench.run('validate', 'clusters/stacks/shop/compose.yaml')).toBe(0);
   expect(await bench.run('validate', 'clusters')).toBe(0);
 });
@@ -46,7 +46,7 @@ it('skep validate checks the template that a spec references', async () => {
   await mkdir(join(bench.dir, 'clusters'));
   await writeFile(join(bench.dir, 'clusters', 'lyon.yaml'), await example());
   expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/^clusters\/lyon\.yaml:\d+:1: Docker\.tmpl: no such file/);
+  expect(bench.stdout.text()).toMatch(/^clusters\/lyon\.yaml:\d+:1: Docker\.tmpl: the file does not exist/);
 
   await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), dockerTemplate());
   expect(await bench.run('validate', 'clusters')).toBe(2);
@@ -77,7 +77,7 @@ it('skep validate resolves a template relative to its spec in a subdirectory', a
   };
   await writeFile(at('Docker.tmpl'), template);
   await writeFile(join(bench.dir, 'Docker.tmpl'), template);
-  expect(await asks('Docker.tmpl')).toMatch(/^2 .*there is no such file in .*\/clusters\/sites\/lyon\n/);
+  expect(await asks('Docker.tmpl')).toMatch(/^2 .*the file does not exist in .*\/clusters\/sites\/lyon\n/);
   expect(await asks('../../Docker.tmpl')).toMatch(/^0 /);
   expect(await asks('../../../Docker.tmpl')).toMatch(/^2 .*it is outside of .*\/clusters\n/);
   await symlink(at('Docker.tmpl'), at('sites/lyon/Docker.tmpl'));
@@ -134,7 +134,7 @@ it('skep validate accepts a stack whose env file is ignored by git', async () =>
   await writeFile(join(bench.dir, 'clusters', 'demo.yaml'), document);
   await writeFile(join(bench.dir, 'clusters', 'stacks', 'shop.yaml'), 'services: {web: {image: web}}');
   expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/its values are missing: file  does not exist\.*secrets\.env/);
+  expect(bench.stdout.text()).toMatch(/its values are missing: file {2}does not exist\.*secrets\.env/);
   execFileSync('git', ['init', '--quiet', bench.dir]);
   await writeFile(join(bench.dir, 'clusters', 'stacks', '.gitignore'), 'secrets.env\n');
   expect(await bench.run('validate', 'clusters')).toBe(0);
@@ -142,7 +142,7 @@ it('skep validate accepts a stack whose env file is ignored by git', async () =>
 });
 
 it.each([
-  ['', '', /there is no file .*stacks\/shop\.yaml/],
+  ['', '', /the file .*stacks\/shop\.yaml does not exist/],
   ['services: {web: {image: web, mem_limit: 1g}}', '', /stacks\/shop\.yaml:1: service web uses mem_limit/],
   ['services: {web: [}', '', /stack shop: stacks\/shop\.yaml:1: /],
   [`services: {web: {image: "web:\${VERSION:?}"}}`, '', /VERSION requires a value: set it in stacks\/shop\.env/],
@@ -162,5 +162,5 @@ it('skep validate does not count valid files among those with errors', async () 
   await writeFile(join(bench.dir, 'clusters/web.yaml'), good);
   await writeFile(join(bench.dir, 'clusters/db.yaml'), good.replace('web', 'db').replace('count: 1', 'count: 2'));
   expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stderr.text()).toContain('1 complaint; 2 files read.');
+  expect(bench.stderr.text()).toContain('1 error; 2 files read.');
 });

@@ -30,7 +30,7 @@ const withServers = (change: Partial<CheckUp['servers'][number]>, names = ['w1']
 describe('the swarm checks of skep doctor', () => {
   it('all pass on a healthy swarm', () => {
     expect(checkSwarm(well, START).map(({ level, saw }) => `${level} ${saw}`)).toEqual([
-      'ok connectivity verified on 10 ways between servers',
+      'ok connectivity verified on 10 paths between servers',
       'ok 1 service resolved by DNS',
       'ok the quorum tolerates the loss of 1 of 3 managers, 3 are reachable',
       'ok Docker 28.5.2 on all servers',
@@ -172,7 +172,7 @@ describe('the swarm checks of skep doctor', () => {
     const failed = aTask('api', idOf('w1'), { id: 'f', serviceId: 'api0', state: 'failed', desired: 'shutdown' });
     const levels = (tasks: readonly TaskView[]) =>
       wrongIn(aCheckUp({ swarm: { ...well.swarm, tasks } })).map(({ level, saw }) => `${level}: ${saw}`);
-    expect(levels(coming)).toEqual(['warning: 0 of 2 tasks of api run']);
+    expect(levels(coming)).toEqual(['warning: 0 of 2 tasks of api are running']);
     expect(levels([...coming, failed])).toEqual(['trouble: 0 of 2 tasks of api run: preparing']);
   });
 
@@ -182,7 +182,7 @@ describe('the swarm checks of skep doctor', () => {
       aTask('api', null, { serviceId: 'api0', state: 'pending', detail: 'no suitable node' }),
     ];
     expect(wrongIn(aCheckUp({ swarm: { ...well.swarm, tasks } }))).toMatchObject([
-      { level: 'warning', saw: '1 of 2 tasks of api runs: no suitable node' },
+      { level: 'warning', saw: '1 of 2 tasks of api is running: no suitable node' },
     ]);
   });
 
@@ -212,7 +212,7 @@ describe('the swarm checks of skep doctor', () => {
     expect(all).toContainEqual(
       expect.stringContaining('not checked on m1, m2, m3 and 2 more (the ssh user is not root)'),
     );
-    expect(all.join()).not.toMatch(/packets pass|resolved by DNS/);
+    expect(all.join()).not.toMatch(/connectivity verified|resolved by DNS/);
   });
 
   it('do not pass a host check that did not run', () => {
@@ -222,9 +222,9 @@ describe('the swarm checks of skep doctor', () => {
       "warning not checked on w1 and w2 (the ssh user is not root): the node's certificate",
       'ok disks, memory, clocks and updates',
     ]);
-    expect(servers(withServers({ skippedChecks: skipAll(HOST_CHECKS, 'no-result', 'no response within 30 s') }))).toEqual(
-      [expect.stringMatching(/^warning not checked on w1 \(no response within 30 s\): disk space, memory/)],
-    );
+    expect(
+      servers(withServers({ skippedChecks: skipAll(HOST_CHECKS, 'no-result', 'no response within 30 s') })),
+    ).toEqual([expect.stringMatching(/^warning not checked on w1 \(no response within 30 s\): disk space, memory/)]);
   });
 
   it('warn when they cannot run on any node', () => {

@@ -285,7 +285,7 @@ describe('the address check', () => {
     const networks = [{ name: 'app', cluster: null, subnets: ['172.30.0.0/20'] }];
     expect(judged({ networks }, aWanted({ subnet }))).toEqual([
       expect.stringMatching(
-        /^trouble: spec.local.subnet 172.30.7.0\/24 overlaps with the engine's network app \(172.30.0.0\/20\)/,
+        /^trouble: spec.local.subnet 172.30.7.0\/24 overlaps the engine's network app \(172.30.0.0\/20\)/,
       ),
     ]);
   });
@@ -296,7 +296,7 @@ describe('the address check', () => {
 
   it('reports an overlap with another spec', () => {
     const other = aWanted({ subnet: '172.30.0.0/16' }, { cluster: 'other' });
-    expect(judged({}, aWanted({ subnet }), other)[0]).toMatch(/^trouble: .* overlaps with the subnet of other/);
+    expect(judged({}, aWanted({ subnet }), other)[0]).toMatch(/^trouble: .* overlaps the subnet of other/);
   });
 
   it("ignores the cluster's own existing network and its bridge", () => {

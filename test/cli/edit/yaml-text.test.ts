@@ -94,7 +94,7 @@ describe('setting a value', () => {
   });
 
   it('lists the pools when the given pool does not exist', () => {
-    expect(() => change('shop', 'workers.wbe.count', 5)).toThrow('there is no wbe (available: web, db)');
+    expect(() => change('shop', 'workers.wbe.count', 5)).toThrow('wbe does not exist (available: web, db)');
   });
 
   it('quotes a string that would be parsed as another type', () => {

@@ -10,6 +10,7 @@ const creating = (ready: number, because = 'waits for demo-web-b2b2; not ready s
   aStatus('demo', {
     phase: 'Creating',
     because,
+    summary: 'waits for demo-web-b2b2',
     pools: [{ name: 'web', role: 'worker', declared: 2, machines: 2, ready, outdated: 0 }],
     nodes: [aNode('demo-web-a1a1'), aNode('demo-web-b2b2', { state: ready === 2 ? 'ready' : 'joining' })],
   });
@@ -23,7 +24,7 @@ const fleet = (...clusters: Fleet['clusters']): Fleet => ({
 describe('live output without a terminal', () => {
   it('prints each change once, without the time of the next poll', () => {
     expect(describeChanges(null, fleet(creating(1)), false)).toEqual([
-      'demo  Creating  1 of 2 nodes ready: waits for demo-web-b2b2; not ready since 14:00',
+      'demo  Creating  1 of 2 nodes ready: waits for demo-web-b2b2',
     ]);
     const later = creating(1, 'waits for demo-web-b2b2; not ready since 14:00; next check at 14:09.');
     expect(describeChanges(fleet(creating(1)), fleet(later), false)).toEqual([]);
@@ -32,7 +33,7 @@ describe('live output without a terminal', () => {
   it('prints node steps on request', () => {
     expect(describeChanges(fleet(creating(1)), fleet(creating(2)), true)).toEqual([
       'demo  node demo-web-b2b2  joining → ready',
-      'demo  Creating  2 of 2 nodes ready: waits for demo-web-b2b2; not ready since 14:00',
+      'demo  Creating  2 of 2 nodes ready: waits for demo-web-b2b2',
     ]);
   });
 

@@ -32,7 +32,7 @@ it('the forecast hides bookkeeping steps, but shows the wait before them', () =>
 });
 
 it('the forecast shows other writes to the record', () => {
-  expect(shown([noted(0, 'its document was accepted')])).toEqual([[['write-record', 0]]]);
+  expect(shown([noted(0, 'its spec was accepted')])).toEqual([[['write-record', 0]]]);
 });
 
 it('nothing is pending when only bookkeeping steps remain', () => {

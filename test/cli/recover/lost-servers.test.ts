@@ -31,7 +31,7 @@ const seen = {
 const propose = (...gone: readonly string[]) => proposeSurvivor(seen, undefined, false, gone);
 
 it('recovery is refused while servers may come back, and the error names them', () => {
-  expect(propose()).toMatchObject({ refusal: expect.stringContaining('m2 does not answer'), ifLost: ['m2', 'm3'] });
+  expect(propose()).toMatchObject({ refusal: expect.stringContaining('m2 is unreachable'), ifLost: ['m2', 'm3'] });
   expect(propose('m2')).toMatchObject({ refusal: expect.stringContaining('m3 does not answer'), ifLost: ['m2', 'm3'] });
 });
 
@@ -92,7 +92,7 @@ it('a swarm whose managers were all declared lost is not reported as never havin
   const said = (at: Parameters<typeof proposeSurvivor>[0]) =>
     (proposeSurvivor(at, undefined, false) as { refusal: string }).refusal;
   expect(said(given)).toContain(
-    'skep resumes managing the old swarm if one of m1, m2, m3 returns with it. m1: it was abandoned',
+    'skep resumes managing the old swarm if one of m1, m2, m3 returns with it. m1: it was declared lost',
   );
   expect(said({ ...given, record: { ...seen.record, swarmId: null } })).toContain('the cluster never had a swarm');
 });

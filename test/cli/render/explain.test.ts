@@ -10,7 +10,9 @@ const broken = aStatus('demo', {
   phase: 'Held',
   because: `${message}; not Ready since 2026-11-21 14:02:11 UTC; next check when something changes.`,
   complaints: ['demo.yaml:7:32: expected a number'],
-  holds: [{ reason: 'SpecInvalid', what: 'apply the cluster spec', why: 'errors', release: 'correct the file', since: at }],
+  holds: [
+    { reason: 'SpecInvalid', what: 'apply the cluster spec', why: 'errors', release: 'correct the file', since: at },
+  ],
   conditions: [{ type: 'Stalled', status: 'True', reason: 'SpecInvalid', message, lastTransitionTime: at }],
   history: [{ at, change: 'created', durationMs: 4_000, result: 'AsDeclared' }],
 });

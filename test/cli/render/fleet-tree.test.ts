@@ -10,6 +10,9 @@ import { columnsOf } from '../../../src/report/wrap.ts';
 import { NOW } from '../support/cli-context.ts';
 import { aController, aNode, aStatus } from '../support/status-builder.ts';
 
+const notReady = (reason: string, message: string) =>
+  ({ type: 'Ready', status: 'False', reason, message, lastTransitionTime: '2026-11-21T14:00:00.000Z' }) as const;
+
 const fleetOf = (clusters: readonly StatusFile[]): Fleet => ({
   clusters,
   source: null,
@@ -24,6 +27,7 @@ const troubled = () =>
   aStatus('edge', {
     phase: 'Held',
     because: 'held: remove edge-web-a1a1, because it holds local data; released by: an edit; next check at noon.',
+    conditions: [notReady('LocalDataHeld', 'held')],
     holds: [
       {
         reason: 'LocalDataHeld',
@@ -48,8 +52,8 @@ const troubled = () =>
 
 describe('the status tree', () => {
   it('shows the next steps, without bookkeeping steps', () => {
-    const note = { kind: 'write-record', what: 'write the record', why: OBSERVATION_ONLY_REASON };
-    const made = { kind: 'grow-pool', what: 'make 1 machine in web: a', why: 'web: 2 declared, 1 there' };
+    const note = { kind: 'write-record', what: 'update the cluster record', why: OBSERVATION_ONLY_REASON };
+    const made = { kind: 'grow-pool', what: 'make 1 machine in web: a', why: 'web: 2 declared, 1 present' };
     const planned = (...nextBatch: { kind: string; what: string; why: string }[]) =>
       draw(fleetOf([aStatus('a', { phase: 'Updating', plan: { digest: 'd', nextBatch, road: [] } })]), 80);
     expect(planned(note, made)).toContain('make 1 machine');
@@ -61,7 +65,7 @@ describe('the status tree', () => {
     const notices = [{ kind: 'DiskLow', what: 'little is left', cure: 'make room' }] as const;
     const text = draw(fleetOf([aStatus('a', { notices: [...notices] }), aStatus('b')]), 80);
     expect(text).toContain('! little is left\n');
-    expect(text).toContain('cure: make room');
+    expect(text).toContain('fix: make room');
     expect(text).not.toContain('b-web-a1a1');
   });
 
@@ -92,7 +96,7 @@ describe('the status tree', () => {
       "! edge  Held  3 of 4 nodes ready  local
       ├─ ! held: remove edge-web-a1a1  LocalDataHeld, for 3m20s
       │  ├─ why: volume pg of service db lives there
-      │  ├─ release: set localData: Discard on pool web, or scale it up again
+      │  ├─ to resolve: set localData: Discard on pool web, or scale it up again
       │  └─ see docs/holds.md#localdataheld
       ├─ web  2 of 3 ready, 4 machines
       │  ├─ ✗ 1 node down: edge-web-b2b2
@@ -100,7 +104,7 @@ describe('the status tree', () => {
       │  ├─ ◐ ▰▰▱▱ 1 node joining: edge-web-c3c3
       │  └─ ✓ 2 nodes ready: edge-web-d4d4, edge-web-a1a1
       └─ managers  1 of 1 ready, quorum 1, fault tolerance 0
-         └─ ✓ 1 node ready: edge-managers-m1m1 (leads)
+         └─ ✓ 1 node ready: edge-managers-m1m1 (leader)
       ✓ demo  Ready  3 of 3 nodes ready  (simulated)"
     `);
   });
@@ -118,7 +122,7 @@ describe('the status tree', () => {
       "! edge  Held  3 of 4 nodes ready  local
       ├─ ! held: remove edge-web-a1a1  LocalDataHeld, for 3m20s
       │  ├─ why: volume pg of service db lives there
-      │  ├─ release: set localData: Discard on pool web, or scale it up again
+      │  ├─ to resolve: set localData: Discard on pool web, or scale it up again
       │  └─ see docs/holds.md#localdataheld
       ├─ web  2 of 3 ready, 4 machines
       │  ├─ ✗ 1 node down: edge-web-b2b2
@@ -126,7 +130,7 @@ describe('the status tree', () => {
       │  ├─ ◐ ▰▰▱▱ 1 node joining: edge-web-c3c3
       │  └─ ✓ 2 nodes ready: edge-web-d4d4, edge-web-a1a1
       └─ managers  1 of 1 ready, quorum 1, fault tolerance 0
-         └─ ✓ 1 node ready: edge-managers-m1m1 (leads)"
+         └─ ✓ 1 node ready: edge-managers-m1m1 (leader)"
     `);
   });
 
@@ -197,7 +201,7 @@ describe('the status tree', () => {
       ✗ a.yaml:3:5: unknown key "cuont"
       ✗ two cluster specs are called twin: a.yaml:1, b.yaml:1  neither is applied
       ! deletion of old is held  nobody confirmed
-      └─ release: skep confirm old
+      └─ to resolve: skep confirm old
       ? x.json: no JSON"
     `);
   });
@@ -208,7 +212,15 @@ describe('the status tree', () => {
     const hold = { reason: 'SpecInvalid', what: 'apply it', why, release: 'correct it', since: '' } as const;
     const source = { directory: '/specs', commit: null, complete: true, vanished: false, documents: 1, conflicts: [] };
     const fleet: Fleet = {
-      ...fleetOf([aStatus('a', { phase: 'Held', because: why, holds: [hold], complaints })]),
+      ...fleetOf([
+        aStatus('a', {
+          phase: 'Held',
+          because: why,
+          conditions: [notReady('SpecInvalid', why)],
+          holds: [hold],
+          complaints,
+        }),
+      ]),
       source: { apiVersion: 'skep/v1alpha1', kind: 'SourceStatus', ...source, complaints, heldDeletions: [] },
     };
     expect(draw(fleet, 200).match(/cuont/g)).toHaveLength(1);
@@ -222,7 +234,7 @@ describe('the status tree', () => {
   });
 
   it('lists a cluster with a pending deletion before any other problem', () => {
-    const message = 'this cluster will be deleted at 10:03:20 UTC unless its file comes back';
+    const message = 'this cluster will be deleted at 10:03:20 UTC unless its spec file is restored';
     const at = new Date(NOW).toISOString();
     const missing = {
       type: 'Ready',

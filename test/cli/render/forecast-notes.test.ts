@@ -70,7 +70,7 @@ describe('the impact of a step', () => {
     expect(text(planned(forecast)).slice(2, -5)).toEqual([
       '  Forecast, 3 batches:',
       '  1. drains demo-web-x1y2  (web: 2 declared, 3 present)',
-      '     → after 30s, takes about 12s, shop blinks',
+      '     → after 30s, takes about 12s, shop interrupted',
       '  2. promotes demo-web-x1y2  (3 managers declared, 3 present)',
       '     → manager fault tolerance 1 afterwards',
       '  3. drains demo-web-x1y2  (web: 2 declared, 3 present)',
@@ -93,11 +93,11 @@ describe('the impact of a step', () => {
     const lines = text(planned([[drain({ waitMs: 5_400_000, takesMs: 12_000, blinks: SERVICES })]]), width);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(width);
     const all = lines.map((line) => line.trim()).join(' ');
-    expect(all).toContain('→ after 1h30m, takes about 12s, shop, api, search, mail and 2 more blink');
+    expect(all).toContain('→ after 1h30m, takes about 12s, shop, api, search, mail and 2 more interrupted');
   });
 
   it('is summarized by skep explain from the status file', () => {
-    const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: '1 managers declared, 1 there' };
+    const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: '1 managers declared, 1 present' };
     const estimate = { ...ESTIMATE, withoutToleranceMs: 2_000, isCut: false };
     const note = { kind: 'write-record', what: 'update the cluster record', why: OBSERVATION_ONLY_REASON };
     const forecast = [note, step, note, step];
@@ -112,7 +112,7 @@ describe('the impact of a step', () => {
   it('is formatted as code in Markdown, so that a service name is not parsed as markup', () => {
     const plan = planned([[drain({ blinks: ['<b>`'] })]], { withoutToleranceMs: 2_000 });
     const lines = planMarkdown([plan]);
-    expect(lines).toContain('   → `` <b>` blinks ``  ');
+    expect(lines).toContain('   → `` <b>` interrupted ``  ');
     expect(lines).toContain('* about 2m41s in total, estimated from earlier steps in this cluster');
   });
 
@@ -153,6 +153,6 @@ describe('a time', () => {
     vi.stubEnv('TZ', 'Asia/Tokyo');
     onTestFinished(() => void vi.unstubAllEnvs());
     expect(dayAndTime(at)).toBe('2026-11-22 08:02:11 UTC+09:00');
-    expect(planMarkdown([{ ...planned([]), observedAt: at }]).at(-1)).toContain('seen 2026-11-21 23:02:11 UTC.');
+    expect(planMarkdown([{ ...planned([]), observedAt: at }]).at(-1)).toContain('observed 2026-11-21 23:02:11 UTC.');
   });
 });

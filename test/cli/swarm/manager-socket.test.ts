@@ -143,14 +143,14 @@ describe('skep docker', () => {
     await putStatus(bench.dir, aStatus('sim', { provider: 'simulated', simulated: true }));
     expect(await bench.run('docker', 'sim', '--', 'ps')).toBe(1);
     expect(await bench.run('docker', 'nobody', '--', 'ps')).toBe(2);
-    expect(bench.stderr.text()).toContain('sim is simulated: engine to connect to does not exist.');
+    expect(bench.stderr.text()).toContain('sim is simulated: there is no engine to connect to.');
   });
 
   it('reports a missing docker client', async () => {
     const bench = await benchWithDocker(nobody);
     Object.assign(bench.context, { env: { PATH: bench.dir } });
     expect(await bench.run('docker', 'demo', '--', 'ps')).toBe(1);
-    expect(bench.stderr.text()).toContain('There is no docker binary on the PATH');
+    expect(bench.stderr.text()).toContain('The docker client is not in PATH');
   });
 });
 

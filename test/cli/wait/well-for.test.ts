@@ -75,7 +75,7 @@ describe('skep wait --well-for', () => {
   it('does not treat the last status of a stopped controller as healthy', async () => {
     const { code, said } = await waitThrough(() => aStatus(), ['demo', '--well-for', '4m', '--timeout', '30s'], 1);
     expect(code).toBe(1);
-    expect(said).toContain('no controller is running, so the cluster\'s health cannot be verified');
+    expect(said).toContain("no controller is running, so the cluster's health cannot be verified");
   });
 
   it('does not count time during which skep could not observe the cluster', async () => {

@@ -180,10 +180,10 @@ describe('a missing spec counts as a removal only if it was deliberate', () => {
       {},
       { commit: 'c3', folders: { '.': 'mount point' } },
     ],
-    ['its file is empty', /^a\.yaml is there and has no document/, BOTH, { ...OTHER, 'a.yaml': '' }],
+    ['its file is empty', /^a\.yaml exists but contains no cluster spec/, BOTH, { ...OTHER, 'a.yaml': '' }],
     [
       'its file has only comments',
-      /^a\.yaml is there and has no document/,
+      /^a\.yaml exists but contains no cluster spec/,
       BOTH,
       { ...OTHER, 'a.yaml': commented('a') },
     ],

@@ -81,7 +81,9 @@ describe('a Git history that lacks a spec', () => {
 
   it('is compared with the accepted commit first, because a checkout that catches up passes commits without the spec', async () => {
     const guard = guardWith({ kind: 'older' }, { kind: 'newer' });
-    expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toMatch(/which is older than the accepted commit bbbbbbbbbb$/);
+    expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toMatch(
+      /which is older than the accepted commit bbbbbbbbbb$/,
+    );
   });
 
   it('is compared with the last commit that had the spec, once the history was rewritten', async () => {

@@ -70,7 +70,7 @@ describe('a cluster', () => {
     const shared = { ...anInfrastructure([]).shared, state: 'partial', differences: ['no network'] } as const;
     const broken = { infrastructure: { ok: true, value: anInfrastructure(steady.machines, { shared }) } } as const;
     expect(planned(steady, broken).drift).toMatchObject([
-      { what: 'infrastructure', difference: 'no network', answer: 'put right' },
+      { what: 'infrastructure', difference: 'no network', answer: 'corrected' },
     ]);
     const before = withRecord(steady, { applied: { ...steady.record.applied, specHash: null } });
     expect(planned(before, broken).drift).toEqual([]);

@@ -55,7 +55,7 @@ describe('the progress report', () => {
     [
       'only that a machine is booting, regardless of what the swarm reports',
       () => waits(withMachine(withMember(base, W1, { state: 'unknown' }), W1, { state: 'booting' })),
-      [`${W1} boots (400)`],
+      [`${W1} is booting (400)`],
     ],
     ['nothing for a stopped machine', () => waits(withMachine(base, W1, { state: 'stopped', engine: null })), []],
     [
@@ -74,9 +74,17 @@ describe('the progress report', () => {
       [`the swarm has no heartbeat from ${W1} yet (500)`],
     ],
     ['nothing for a down member', () => waits(withMember(base, M2, { state: 'down', manager: null })), []],
-    ['a promotion', () => waits(withMember(base, M2, { manager: null })), [`${M2} is becoming a reachable manager (1000)`]],
+    [
+      'a promotion',
+      () => waits(withMember(base, M2, { manager: null })),
+      [`${M2} is becoming a reachable manager (1000)`],
+    ],
     ['a demotion', () => waits(withMember(base, M2, { role: 'worker' })), [`${M2} is being demoted (1000)`]],
-    ['a node that awaits promotion', () => waits(withMember(base, M2, CANDIDATE)), [`${M2} is awaiting promotion (1000)`]],
+    [
+      'a node that awaits promotion',
+      () => waits(withMember(base, M2, CANDIDATE)),
+      [`${M2} is awaiting promotion (1000)`],
+    ],
     ['nothing for the first manager, which has no labels yet', () => waits(withMember(base, M1, JOINING)), []],
     ['nothing for a worker that joined', () => waits(withMember(base, W1, JOINING)), []],
     ['a member whose machine is gone', () => waits(withMore(base, gone({ state: 'down' }))), left('down')],

@@ -43,5 +43,5 @@ it.each([
     ...{ state, engine, createdAt: START },
   });
   const { waits } = planCluster(at.declared, seen(at, { now: START + ageMs }), FACTS);
-  expect(waits.find(({ what }) => / (boots|joins)$/.test(what))?.recheckMs).toBe(recheckMs);
+  expect(waits.find(({ what }) => / is (booting|joining)$/.test(what))?.recheckMs).toBe(recheckMs);
 });

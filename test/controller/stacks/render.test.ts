@@ -75,9 +75,7 @@ describe('the files of a stack', () => {
   it('are not rendered until their variables are available', async () => {
     const renderer = open();
     await rm(join(specs, 'shop.env'));
-    await expect(rendered(renderer)).rejects.toThrow(
-      `the env file ${join(specs, 'shop.env')} does not exist`,
-    );
+    await expect(rendered(renderer)).rejects.toThrow(`the env file ${join(specs, 'shop.env')} does not exist`);
     await writeFile(join(specs, 'shop.env'), 'TAG=7');
     expect(await renderer.changed()).toEqual(['demo shop']);
     expect((await rendered(renderer)).values).toEqual({ TAG: '7' });

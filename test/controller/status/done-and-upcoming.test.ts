@@ -49,7 +49,7 @@ describe('the list of recent actions', () => {
 
   it('lists a repeated step once, and a removed machine once', () => {
     expect(toldAfter([0, removed('w1', 'sick')], [1_000, removed('w1', 'sick'), forgot('w1')])).toHaveLength(1);
-    expect(toldAfter([0, forgot('w1')])).toMatchObject([{ what: 'removed member w1' }]);
+    expect(toldAfter([0, forgot('w1')])).toMatchObject([{ what: 'removed swarm node w1' }]);
   });
 
   it.each([

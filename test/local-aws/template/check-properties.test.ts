@@ -48,9 +48,9 @@ Resources:
     expect(judge(WRONG).complaints).toEqual([
       'parameter Size has an unknown type: Strng',
       'Subnet: property VpcId is missing',
-      'Launch: property LaunchTemplateData.UserDta does not exist (did you mean UserData?)',
+      'Launch: unknown property LaunchTemplateData.UserDta (did you mean UserData?)',
       'Group: property HealthCheckGracePeriod must be a whole number',
-      'Group: property DesiredCapcity does not exist (did you mean DesiredCapacity?)',
+      'Group: unknown property DesiredCapcity (did you mean DesiredCapacity?)',
       'Group: property LaunchTemplate must be a mapping',
       'Rule: property IpProtocol is missing',
       'Rule: one of these is required: CidrIp, CidrIpv6, SourcePrefixListId, SourceSecurityGroupId, SourceSecurityGroupName',
@@ -71,7 +71,7 @@ Resources:
     expect(judge(topics(501)).complaints).toEqual(['501 Resources (allowed: 500)']);
     const long = topics(500, `, Description: ${'a'.repeat(100)}`);
     expect(judge(long).remarks).toContain(
-      `On AWS this template must be uploaded to S3: it has ${long.length} bytes, and the limit for a request 51200`,
+      `On AWS this template must be uploaded to S3: it has ${long.length} bytes, and the limit for a request is 51200`,
     );
   });
 

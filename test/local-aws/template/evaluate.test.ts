@@ -52,12 +52,12 @@ describe('an intrinsic function', () => {
   });
 
   it.each<[Json, string]>([
-    [{ Ref: 'Missing' }, 'there is no parameter or resource Missing is not defined, or its condition is false'],
+    [{ Ref: 'Missing' }, 'parameter or resource Missing is not defined, or its condition is false'],
     [{ 'Fn::GetAtt': ['Machine', 'Colour'] }, 'Machine has no attribute Colour'],
-    [{ 'Fn::Select': ['2', { Ref: 'Zones' }] }, 'Fn::Select: there is no entry 2'],
+    [{ 'Fn::Select': ['2', { Ref: 'Zones' }] }, 'Fn::Select: index 2 is out of range'],
     [
       { 'Fn::FindInMap': ['Images', 'mars', 'constructor'] },
-      'Fn::FindInMap: Images → mars → constructor was not found in Mappings',
+      'Fn::FindInMap: Images → mars → constructor is not defined in Mappings',
     ],
     [{ 'Fn::Cidr': ['10.1.0.0/24', '4', '8'] }, 'Fn::Cidr: 10.1.0.0/24 has no room for 4 networks of 8 bits'],
     [{ 'Fn::Join': ['', { a: 'b' }] }, 'Fn::Join: takes a string and a list of strings'],

@@ -100,7 +100,7 @@ it('changes that depend on unknown values are previewed as far as possible', () 
     end: null,
   });
   const wrong = FIRST.replace('!GetAtt First.PrivateIp', '!Select [1, !Split [".", !Ref First]]');
-  expect(previewChanges(createStack(context, design(wrong)))).toBe('Second: Fn::Select: there is no entry 1');
+  expect(previewChanges(createStack(context, design(wrong)))).toBe('Second: Fn::Select: index 1 is out of range');
 });
 
 it('a stack reports its outputs, including attributes from its creation', async () => {

@@ -83,7 +83,7 @@ Resources:
       'parameter Size needs a value',
       'condition A depends on itself',
       'AWS::RDS::DBInstance is not supported here (Db, Db2)',
-      'One: there is no parameter or resource Image is not defined, or its condition is false',
+      'One: parameter or resource Image is not defined, or its condition is false',
       'Two: One has no attribute Colour (allowed: AvailabilityZone, PrivateIp, PrivateDnsName, PublicIp, PublicDnsName, VpcId, InstanceId)',
       'Two: the local parameter store has no value for {{resolve:ssm:/key}}. Create it with aws ssm put-parameter',
       'circular dependency: One → Two → One',
@@ -91,7 +91,7 @@ Resources:
   });
 
   it.each([
-    ['{', 'not JSON'],
+    ['{', 'invalid JSON'],
     ['Resources: {A: {Type: T, Propertys: {}}}', 'Resources.A: Unrecognized key: "Propertys"'],
     ['Resources: []', 'Resources: must be a mapping'],
     ['Resources: {a-b: {Type: X}}', 'Resources.a-b: is not a valid name: only letters and digits are allowed'],
@@ -200,12 +200,12 @@ describe('a parameter', () => {
     [
       '{Type: "AWS::SSM::Parameter::Value<String>", Default: /db}',
       undefined,
-      'parameter P: /db was not found in the parameter store here',
+      'parameter P: the local parameter store has no /db',
     ],
     [
       '{Type: "AWS::SSM::Parameter::Value<AWS::EC2::VPC::Id>"}',
       '/net/vpc',
-      'parameter P: parameter of that name was not found in the parameter store here',
+      'parameter P: the local parameter store has no parameter of that name',
     ],
   ])('%s with %s: %s', (parameter, value, message) => {
     expect(of(parameter, value)).toEqual([expect.stringContaining(message)]);
@@ -242,13 +242,13 @@ Resources:
     expect(remarks).toEqual([
       'These resource types are only stubs here: AWS::CDK::Metadata',
       'Rules are not checked',
-      'Parameter Name is used literally, because there is no parameter of that name in the parameter store here',
+      'Parameter Name is used literally, because the local parameter store has no parameter of that name',
     ]);
   });
 
   it('that the template does not declare is rejected', () => {
     expect(complaints('Parameters: {P: {Type: String}}\nResources: {}', { P: 'a', Q: 'b' })).toEqual([
-      'there is no parameter Q (allowed: P)',
+      'unknown parameter Q (allowed: P)',
     ]);
   });
 });

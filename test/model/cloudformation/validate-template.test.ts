@@ -92,11 +92,11 @@ y''z'},
 
   it.each([
     ['{\n  "Resources": {\n    "A" {}\n  }}', 'at line 3, column 9'],
-    ['{"a": 1', 'not JSON'],
-    ['a: [', 'not YAML'],
-    ['A: !Nothing x\nResources: {}', 'not YAML'],
+    ['{"a": 1', 'invalid JSON'],
+    ['a: [', 'invalid YAML'],
+    ['A: !Nothing x\nResources: {}', 'invalid YAML'],
     ['- a', 'Resources is missing'],
-    [`| | a\n${'b: c\n'.repeat(1_000)}`, 'not YAML'],
+    [`| | a\n${'b: c\n'.repeat(1_000)}`, 'invalid YAML'],
   ])('is rejected if it is not a template: %s', (text, why) => {
     const [wrong = ''] = validateCustomTemplate(text, wish).wrong;
     expect(wrong).toContain(why);

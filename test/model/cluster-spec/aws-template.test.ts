@@ -53,7 +53,7 @@ describe('a spec with a custom template', () => {
       'that maps too many pools',
       own('file: a', `${POOLS}\n        big: {group: C, countParameter: D}`),
       '',
-      /no pool big/,
+      /pool big does not exist/,
     ],
     [
       'that maps a group twice',
@@ -106,8 +106,8 @@ describe('a spec with a custom template', () => {
 
   it('without the template requires image and agent, and allows no parameters', () => {
     const { said } = parse('    parameters: {A: b}\n');
-    expect(said).toMatch(/image is missing/);
-    expect(said).toMatch(/agent is missing/);
+    expect(said).toMatch(/image is required/);
+    expect(said).toMatch(/agent is required/);
     expect(said).toMatch(/requires spec\.aws\.template/);
   });
 });

@@ -31,11 +31,7 @@ it.each([
   ['program: docker', 'program: docker.sh', '9:14 spec.cloud.program: "docker.sh" is not allowed'],
   [GOOD.slice(GOOD.indexOf('  cloud:\n')), '', 'spec.provider: cloud requires spec.cloud'],
   ['{web: {size', '{wbe: {size', 'spec.cloud.pools.wbe: is not a pool of this cluster (allowed: managers, web)'],
-  [
-    'name: web, ',
-    'name: web, machine: {spot: true}, ',
-    'machine: applies only to provider aws: use spec.cloud.pools',
-  ],
+  ['name: web, ', 'name: web, machine: {spot: true}, ', 'machine: applies only to provider aws: use spec.cloud.pools'],
   ['size: 2', 'size: {a: 1}', 'spec.cloud.pools.web.size'],
 ])('%s → %s is a validation error', (from, to, told) => {
   expect(complaints(GOOD.replace(from, to)).join('\n')).toContain(told);
@@ -45,7 +41,7 @@ it('host maintenance requires SSH access, and reboots apply only to servers that
   const withCare = (care: string, provider = 'cloud') =>
     complaints(GOOD.replace('provider: cloud', `provider: ${provider}\n  care: ${care}`)).join('\n');
   expect(withCare('{reboot: Report, images: {above: 80%}}')).toBe('');
-  expect(withCare('{reboot: WhenNeeded}')).toContain('machines on cloud are replaced (providers hosts)');
+  expect(withCare('{reboot: WhenNeeded}')).toContain('(provider hosts); machines on cloud are replaced');
   expect(withCare('{images: {above: 80%}}', 'local')).toContain(
     'spec.care.images: applies only to machines that skep reaches',
   );

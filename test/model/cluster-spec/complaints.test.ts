@@ -28,14 +28,14 @@ describe('a validation error has the position of the mistake and the allowed val
       '',
       '6:1 spec.managers is missing (allowed: the keys count, availability, zones, machine, nodeLabels)',
     ],
-    ['count: 3', 'count: 3\n    count: 5', '14:5 the key "count" is there twice'],
-    ['{env: prod}', '{1: prod}', '5:12 the key 1 is not a string: put it in quotes)'],
+    ['count: 3', 'count: 3\n    count: 5', '14:5 duplicate key "count"'],
+    ['{env: prod}', '{1: prod}', '5:12 the key 1 is not a string: put it in quotes'],
     [
       '    count: 2\n',
       '    count: 2..8\n',
       '16:14 spec.workers[0].count: expected a whole number, found the string "2..8" (allowed: 0–1000; a range is written {min: 2, max: 8})',
     ],
-    ['{env: prod}', '{? [a] : prod}', '5:14 a key that is not a string)'],
+    ['{env: prod}', '{? [a] : prod}', '5:14 a key is not a string'],
     [
       '  provider: local\n',
       '  provider: local\n  stacks:\n    - {name: a, compose: [a.yaml], after: [b]}\n    - {name: b, compose: [b.yaml]}\n',
@@ -87,7 +87,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       '"28.5.2"',
       '28.5',
-      '11:21 spec.engine.version: expected a string, found the number 28.5 (allowed: such as 28.5.2: put it in quotes)',
+      '11:21 spec.engine.version: expected a string, found the number 28.5 (allowed: such as 28.5.2; put it in quotes)',
     ],
     [
       'provider: local',
@@ -118,7 +118,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       'name: web',
       'name: managers',
-      '15:13 spec.workers[0].name: a worker pool cannot have this name (allowed: any but "managers")',
+      '15:13 spec.workers[0].name: "managers" is reserved, and cannot be the name of a worker pool',
     ],
     [
       'drainTimeout: 5m',
@@ -214,16 +214,12 @@ describe('a validation error has the position of the mistake and the allowed val
       'maxUnavailable: 0%}\n  rollout: {maxSurge: 0, maxUnavailable: 1}',
       '21:33 spec.workers[1].rollout.maxUnavailable: maxSurge and maxUnavailable are both 0: at least one must be greater than 0',
     ],
-    [
-      'name: data',
-      'name: web',
-      '19:13 spec.workers[1].name: "web" is there twice (first used at spec.workers[0].name)',
-    ],
-    ['zones: [a]', 'zones: [c]', '17:15 spec.workers[0].zones[0]: "c" is not a zone in spec.local (example: a, b)'],
+    ['name: data', 'name: web', '19:13 spec.workers[1].name: duplicate "web" (first used at spec.workers[0].name)'],
+    ['zones: [a]', 'zones: [c]', '17:15 spec.workers[0].zones[0]: "c" is not a zone in spec.local (allowed: a, b)'],
     [
       'zones: [a, b]',
       'zones: [a, b, a]',
-      '24:19 spec.local.zones[2]: "a" is there twice (first used at spec.local.zones[0])',
+      '24:19 spec.local.zones[2]: duplicate "a" (first used at spec.local.zones[0])',
     ],
     [
       '    zones: [a, b]',
@@ -290,15 +286,15 @@ describe('a validation error has the position of the mistake and the allowed val
     // YAML
     ['{tier: web}', '*tiers', '18:19 the alias *tiers has no preceding anchor; quote strings that begin with *'],
     ['{tier: web}', '&a {tier: *a}', '18:29 the alias *a is used inside its own anchor'],
-    ['{tier: web}', '!!set {tier: web}', '18:19 not YAML: Unresolved tag: tag:yaml.org,2002:set'],
-    ['[a]', '!<constructor> [a]', '17:14 not YAML: an unknown tag used for seq collection, but expects scalar'],
+    ['{tier: web}', '!!set {tier: web}', '18:19 invalid YAML: Unresolved tag: tag:yaml.org,2002:set'],
+    ['[a]', '!<constructor> [a]', '17:14 invalid YAML: an unknown tag used for seq collection, but expects scalar'],
     ['{tier: web}', '{<<: [a]}', '18:24 spec.workers[0].nodeLabels."<<": expected a string, found a list'],
-    ['{tier: web}', '{tier: web', '19:5 not YAML: '],
+    ['{tier: web}', '{tier: web', '19:5 invalid YAML: '],
     [
       'apiVersion',
       '| | apiVersion',
-      '1:3 not YAML: Unexpected block-scalar-header at node end',
-      '2:1 not YAML: Unexpected scalar token in YAML stream: "kind: ClusterSpec\\nmetadata:\\n  name: edge\\n  labels: {env…',
+      '1:3 invalid YAML: Unexpected block-scalar-header at node end',
+      '2:1 invalid YAML: Unexpected scalar token in YAML stream: "kind: ClusterSpec\\nmetadata:\\n  name: edge\\n  labels: {env…',
     ],
     ['apiVersion', '%YAML 1.1\n---\napiVersion', '2:1 YAML 1.1 (allowed: 1.2)'],
   ])('%s → %s', (from, to, ...expected) => {

@@ -133,7 +133,11 @@ describe('the parser on malicious files', () => {
       `a0: &a0 [x]\n${Array.from({ length: 9 }, (_, i) => `a${i + 1}: &a${i + 1} [${`*a${i},`.repeat(9)}]\n`).join('')}`,
       /this is not a ClusterSpec/,
     ],
-    ['a quadratic blow-up', `a: &a [${'x,'.repeat(20_000)}]\nb: [${'*a,'.repeat(20_000)}]`, /this is not a ClusterSpec/],
+    [
+      'a quadratic blow-up',
+      `a: &a [${'x,'.repeat(20_000)}]\nb: [${'*a,'.repeat(20_000)}]`,
+      /this is not a ClusterSpec/,
+    ],
   ])('%s', (_, content, message) => {
     const took = timed(() => expect(firstMessage(content)).toMatch(message));
     expect(took).toBeLessThan(LIMIT_MS);

@@ -27,8 +27,8 @@ it('a hosts spec has one entry per server, and a pool may rely on spares', () =>
 
 it.each([
   ['ssh: w2', 'ssh: "-oProxyCommand=x"', 'spec.hosts.machines[2].ssh: "-oProxyCommand=x" is not allowed'],
-  ['name: s1', 'name: w1', '"w1" is there twice (first used at spec.hosts.machines[1].name)'],
-  ['ssh: s1', 'ssh: w2', '"w2" is there twice'],
+  ['name: s1', 'name: w1', 'duplicate "w1" (first used at spec.hosts.machines[1].name)'],
+  ['ssh: s1', 'ssh: w2', 'duplicate "w2"'],
   ['ssh: w2, pool: web', 'ssh: w2, pool: wbe', '"wbe" is not a pool of this cluster (allowed: managers, web, data)'],
   [
     'data, count: 1',

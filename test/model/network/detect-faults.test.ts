@@ -108,7 +108,7 @@ describe('detectNetworkFaults', () => {
       'm1 and w1 do not resolve api (DNS record missing), although its 2 tasks are running',
     ]);
     expect(sawIn(askedAll(FIVE, undefined, { m1: lacksName(1) }), swarm)).toEqual([
-      'm1 finds only 1 of 2 tasks of api in DNS',
+      'm1 resolves only 1 of 2 tasks of api in DNS',
     ]);
   });
 

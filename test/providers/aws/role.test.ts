@@ -82,7 +82,7 @@ describe('the IAM role of a cluster', () => {
     const looked = await look({ arn: ROLE, externalId: null });
     expect(looked).toMatchObject({
       ok: false,
-      problem: { kind: 'refused', detail: expect.stringContaining('not allowed') },
+      problem: { kind: 'refused', detail: expect.stringContaining('access denied') },
     });
     expect(signedBy).toEqual([]);
   });

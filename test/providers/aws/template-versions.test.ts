@@ -28,7 +28,7 @@ it('an existing cluster is unchanged when its spec selects the latest templates,
   const stacks = ['Base', 'Pool-managers', 'Pool-web'].map((each) => versionOf(`skep-one-${each}`));
   expect(await Promise.all(stacks)).toEqual([1, 1, 2]);
   const { shared } = await see(subject, ref({ web: 1, aws: { templateVersion: 2, nodePolicies: [PULL] } }));
-  expect(shared.stuck?.why).toContain('no nodePolicies');
+  expect(shared.stuck?.why).toContain('does not attach nodePolicies');
 });
 
 it('a new cluster with the latest templates attaches and detaches additional node policies', async () => {

@@ -34,14 +34,14 @@ it('the catalog check reports the price of a valid spec', () => {
 });
 
 it.each<[string, object, string]>([
-  ['a zone', { zones: ['a', 'x'] }, 'zones | trouble | there is no x | choose from a, b, c'],
+  ['a zone', { zones: ['a', 'x'] }, 'zones | trouble | unknown location x | choose from a, b, c'],
   [
     'zones without a common network',
     { zones: ['a', 'c'] },
     'zones | trouble | a, c share no private network | choose from a, b; or c',
   ],
-  ['a size', { machine: { type: 'smal' } }, 'sizes | trouble | there is no size smal | did you mean small?'],
-  ['no size', { machine: {} }, 'sizes | trouble | spec.cloud.machine.type is missing | choose from small, large'],
+  ['a size', { machine: { type: 'smal' } }, 'sizes | trouble | size smal does not exist | did you mean small?'],
+  ['no size', { machine: {} }, 'sizes | trouble | spec.cloud.machine.type is required | choose from small, large'],
   [
     'a size in the default zone',
     { zones: [], machine: { type: 'large', image: 4711 } },
@@ -50,7 +50,7 @@ it.each<[string, object, string]>([
   [
     'an image',
     { machine: { type: 'small', image: 'debian-31' } },
-    'images | trouble | there is no image debian-31 | did you mean debian-13?',
+    'images | trouble | image debian-31 does not exist | did you mean debian-13?',
   ],
   [
     'a size in one zone',
@@ -60,7 +60,7 @@ it.each<[string, object, string]>([
   [
     'one size of a list',
     { machine: { type: ['small', 'smal'], image: 'debian-13' } },
-    'sizes | trouble | there is no size smal | did you mean small?',
+    'sizes | trouble | size smal does not exist | did you mean small?',
   ],
 ])('the catalog check reports what the cloud does not offer: %s', (_, cloud, finding) => {
   expect(judge(cloud)).toContain(finding);

@@ -68,7 +68,7 @@ describe('a new machine', () => {
     [
       'without Docker needs to be started, which installs it',
       { says: BARE, version: '28.5.2' },
-      { state: 'stopped', neverStarted: true, detail: 'there is not installed yet' },
+      { state: 'stopped', neverStarted: true, detail: 'Docker is not installed yet' },
     ],
     [
       'with another Docker version gets the declared one first',

@@ -56,6 +56,8 @@ it('a price that the cloud does not report is left unknown', () => {
 it('a machine that belongs to no cluster is shown with its age and price', () => {
   const tags = { 'skep-owner': 'me', 'skep-cluster': 'old' };
   const why = (size: string) => orphansIn([listed(size, 'a', tags)], 'me', () => false)[0]?.why;
-  expect(why('small')).toBe('its cluster old no longer exists; made 2026-12-21T23:05:11Z; it costs 6.00 EUR a month');
-  expect(why('odd')).toBe('its cluster old no longer exists; made 2026-12-21T23:05:11Z');
+  expect(why('small')).toBe(
+    'its cluster old no longer exists; created 2026-12-21T23:05:11Z; it costs 6.00 EUR a month',
+  );
+  expect(why('odd')).toBe('its cluster old no longer exists; created 2026-12-21T23:05:11Z');
 });

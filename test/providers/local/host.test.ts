@@ -24,7 +24,9 @@ describe.each(['ssh://ops@host', 'tcp://10.0.0.1:2375', 'unix:///no/such.sock'])
 
     it('every port of the local provider returns a problem', async () => {
       const provider = local();
-      const detail = dockerHost.startsWith('unix:') ? 'ENOENT' : `DOCKER_HOST must be a unix:// socket, not ${dockerHost}`;
+      const detail = dockerHost.startsWith('unix:')
+        ? 'ENOENT'
+        : `DOCKER_HOST must be a unix:// socket, not ${dockerHost}`;
       for (const answer of [
         await provider.records.list(signal),
         await provider.records.read('demo' as ClusterName, signal),

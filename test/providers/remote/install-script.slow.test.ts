@@ -103,7 +103,9 @@ describe('the apt check before any node is drained', () => {
   it('detects other packages that are half-installed', () => {
     const dpkg = SERVER.dpkg.replace("'-l docker-ce')", "-l) echo 'iF  mysql-server  8' ;;\n  '-l docker-ce')");
     const { out } = troubled(({ command }) => command('dpkg', dpkg));
-    expect(out).toBe('no packages are half-installed (mysql-server), so apt would fail; run on the host: dpkg --configure -a');
+    expect(out).toBe(
+      'no packages are half-installed (mysql-server), so apt would fail; run on the host: dpkg --configure -a',
+    );
   });
 
   it('accepts an interrupted upgrade by skep, which the next attempt finishes', () => {

@@ -267,7 +267,7 @@ it('the record is listed without waiting for the unreachable hosts of another cl
   expect(await view).toMatchObject({
     records: [{ cluster: CLUSTER }],
     unreadable: [],
-    missing: 'silent: the record of silent is unreachable: no response within 3 s',
+    missing: 'silent: the cluster record of silent is unreachable: no response within 3 s',
   });
 });
 
@@ -287,7 +287,7 @@ it('a missing record does not make a swarm with one partitioned manager appear l
   };
   hosts.m2.swarm = { ...hosts.m2.swarm, hasLeader: false };
   expect(await told()).toMatch(
-    /^a manager answers: one manager reports no leader, but m[13] reaches the leader: check the network/,
+    /^a manager returned an error: one manager reports no leader, but m[13] reaches the leader: check the network/,
   );
   hosts.m1.swarm.hasLeader = false;
   expect(await told()).toMatch(/^the swarm has no leader/);

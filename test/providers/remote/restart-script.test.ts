@@ -59,9 +59,9 @@ describe('the reboot script', () => {
   });
 
   it.each([
-    ['half', 'hostname\n', 'half installed'],
+    ['half', 'hostname\n', 'half-installed'],
     ['enabled', 'disabled\n', 'does not start at boot'],
-    ['../proc/812/comm', 'update-initramf\n', 'at work'],
+    ['../proc/812/comm', 'update-initramf\n', 'is running on the host'],
   ])('does not reboot a server that would not come back: %s', (file, text, why) => {
     const { restart, restarts, write, state, run } = aServer();
     write(`run/${file}`, text);
@@ -77,7 +77,7 @@ describe('the reboot script', () => {
     boot();
     write('run/no-runc', '');
     restarts();
-    expect(restart()).toContain('starts no container');
+    expect(restart()).toContain('cannot start a container');
     expect([restarts(), state()]).toMatchObject([0, { is: 'back', failed: expect.stringContaining('no container') }]);
     run('rm /run/no-runc ;');
     expect(restart()).toBe('over');

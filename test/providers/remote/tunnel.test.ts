@@ -121,7 +121,7 @@ describe('a tunnel', () => {
       { out: 'skep no 10.0.0.21 ops\n' },
       'ops has no permission to use the Docker socket on the host: sudo usermod -aG docker ops',
     ],
-    [{ out: 'skep bare 10.0.0.21 ops\n' }, 'there is not installed'],
+    [{ out: 'skep bare 10.0.0.21 ops\n' }, 'Docker is not installed'],
     [{ out: 'skep none 10.0.0.21 ops\n' }, 'its Docker is not running: systemctl start docker on the host'],
     [
       { err: 'ops@w1: Permission denied (publickey).\n', code: 255 },

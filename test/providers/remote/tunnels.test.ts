@@ -131,7 +131,7 @@ it('an engine that stops after its tunnel was opened is detected, and the next r
   onTestFinished(() => tunnels.close());
   expect(await tunnels.lack(way, signal)).toBeNull();
   says = 'none';
-  expect((await tunnels.lack(way, signal))?.message).toContain('its Docker does not run');
+  expect((await tunnels.lack(way, signal))?.message).toContain('its Docker is not running');
   says = 'yes';
   expect([await tunnels.lack(way, signal), logins]).toEqual([null, 2]);
 });

@@ -32,7 +32,7 @@ describe('toProblem', () => {
 
   it("reports an engine's error response, not that the engine is unreachable", () => {
     const told = (error: Error) => describeProblem(toProblem(error, 's1'));
-    expect(told(new EngineError(500, 'something else'))).toBe('s1 answers: something else');
+    expect(told(new EngineError(500, 'something else'))).toBe('s1 returned an error: something else');
     expect(told(new Error('connect ECONNREFUSED'))).toBe('s1 is unreachable: connect ECONNREFUSED');
     const live = '--live-restore daemon configuration is incompatible with swarm mode';
     expect(told(new EngineError(500, live))).toMatch(/^live-restore is enabled on s1, .*: systemctl reload docker$/);

@@ -22,7 +22,7 @@ describe('S8: unmanaged resources are left alone', () => {
   it('detects a change to, or removal of, an unmanaged or held node', () => {
     const stranger = aWorld(WEB);
     memberIn(stranger, 'web-1').outside = true;
-    expect(judged('S8', anEffect('set-node', stranger, drain))).toEqual(['demo: web-1, a stranger, is changed']);
+    expect(judged('S8', anEffect('set-node', stranger, drain))).toEqual(['demo: the unmanaged node web-1 is changed']);
     const kept = aWorld(WEB);
     memberIn(kept, 'web-1').labels['skep.hold'] = 'mine';
     const said = ['demo: web-1 has the label skep.hold and is changed'];
@@ -144,7 +144,9 @@ describe('S11: secrets', () => {
     const said = { kind: 'said', at: 1, by: 'one', code: 'SKP101', data: { what: 'line: hunter2' } } as const;
     const look = aLook(aWorld(WEB), { plan: { ...PLAN, waits: [{ what: 'hunter2', recheckMs: 1 }] } });
     const found = INVARIANTS.S11(aTrace([status, said, look])).map(({ why }) => why);
-    expect(found).toEqual(['/status/demo.json', 'event SKP101', 'a plan'].map((where) => `hunter2 stands in ${where}`));
+    expect(found).toEqual(
+      ['/status/demo.json', 'event SKP101', 'a plan'].map((where) => `hunter2 appears in ${where}`),
+    );
     expect(judged('S11', { ...status, text: '{}' })).toEqual([]);
   });
 });
@@ -182,7 +184,9 @@ describe('S12: backoff', () => {
     const text = (nextLookAt: string | null) =>
       JSON.stringify({ status: { because: 'it boots', nextLookAt, conditions: [{ type: 'Reconciling' }] } });
     const status = { kind: 'status', at: 1, by: 'one', path: '/status/demo.json' } as const;
-    expect(judged('S12', { ...status, text: text(null) })).toEqual(['/status/demo.json waits without a next check time']);
+    expect(judged('S12', { ...status, text: text(null) })).toEqual([
+      '/status/demo.json waits without a next check time',
+    ]);
     expect(judged('S12', { ...status, text: text('soon') })).toEqual([]);
   });
 });
@@ -210,11 +214,19 @@ describe('L1, L2 and L3: liveness', () => {
     expect(told('L1', 'Pending', [], world)).toEqual(['demo: Pending without a hold: it boots']);
     const hold = { reason: 'Braked', why: 'because', release: 'they recover' };
     expect(told('L1', 'Held', [], world, [hold])).toEqual([]);
-    expect(told('L1', 'Held', [], world, [{ ...hold, reason: 'Whatever' }])).toEqual(['demo: a hold lacks a reason or a remediation']);
+    expect(told('L1', 'Held', [], world, [{ ...hold, reason: 'Whatever' }])).toEqual([
+      'demo: a hold lacks a reason or a remediation',
+    ]);
   });
 
   it('L1 detects a node retained for data that it does not have', () => {
-    const hold = { reason: 'LocalDataHeld', what: 'replace web-1', machine: 'web-1', why: 'because', release: 'it answers' };
+    const hold = {
+      reason: 'LocalDataHeld',
+      what: 'replace web-1',
+      machine: 'web-1',
+      why: 'because',
+      release: 'it answers',
+    };
     const world = aWorld(WEB);
     expect(told('L1', 'Held', [], world, [hold])).toEqual(['demo: web-1 is held for local data, but has none']);
     const machine = world.machines.find(({ id }) => id === 'web-1') ?? {};
@@ -269,7 +281,9 @@ describe('L1, L2 and L3: liveness', () => {
     const changed = expand(aSpec({ name: CLUSTER, managers: 1, workers: { web: 1 } }), SOURCE);
     const declared = { kind: 'document', desired: changed } as const;
     const world = aWorld(WEB);
-    expect(judged('L3', aLook(world, { declared }))).toEqual(['demo: a changed spec is not accepted by the next reconciliation']);
+    expect(judged('L3', aLook(world, { declared }))).toEqual([
+      'demo: a changed spec is not accepted by the next reconciliation',
+    ]);
     const accept = {
       kind: 'write-record',
       next: { ...(world.record as never as object), specHash: changed.specHash } as never,

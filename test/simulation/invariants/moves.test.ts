@@ -33,7 +33,7 @@ describe('S29: a service that is pinned to a different node', () => {
   it.each<[string, Case, string]>([
     ['while it still writes', { runs: true, hasUntil: START }, 'is pinned to web-2 while a task still writes'],
     ['without the last rows', { hasUntil: START - 1 }, 'starts on web-2 without what was written to data of web-1'],
-    ['without a copy', {}, 'starts on web-2 with a data that is no copy'],
+    ['without a copy', {}, 'starts on web-2 with a data that is not a copy'],
     [
       'from the unscheduled state, while it still writes',
       { from: NOWHERE, runs: true, hasUntil: START },

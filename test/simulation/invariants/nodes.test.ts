@@ -225,7 +225,7 @@ describe('S6: stale observations, and failures treated as results', () => {
     const saw = structuredClone(world);
     memberIn(world, 'web-1').version += 1;
     expect(judged('S6', anEffect('set-node', world, pause, { saw }))).toEqual([
-      'demo: web-1 is changed based on a look that is out of date',
+      'demo: web-1 is changed based on a stale observation',
     ]);
     memberIn(saw, 'web-1').version += 1;
     memberIn(saw, 'web-2').version += 1;

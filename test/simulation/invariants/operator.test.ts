@@ -133,7 +133,7 @@ describe('L5: advice that is rejected', () => {
 
   it('is a violation after three rejections with no alternative', () =>
     expect(judged('L5', typed('no'), typed('no'), typed('no'), typed('no'))).toEqual([
-      'skep adopt is advised and then refuses it, without an alternative: no',
+      'skep advises skep adopt and then refuses it, without an alternative: no',
     ]));
   it('is allowed if the status may be stale', () => {
     const soon = (): FollowedAdvice => typed('no', false, 5_000);

@@ -10,7 +10,7 @@ import { aLook, anEffect, aTrace, aWorld, memberIn, runTask, swarmIn } from '../
 
 const WEB = { managers: 1, workers: { web: 2 } } as const;
 const NODE = 'n-web-1' as NodeId;
-const ENDED = 'demo: a drain stopped a task of shop';
+const ENDED = 'demo: canceling a drain stopped a task of shop';
 
 describe('S17: tasks stopped by a drain', () => {
   const drain = (world: World) =>

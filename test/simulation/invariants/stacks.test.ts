@@ -102,7 +102,7 @@ describe('L4: eventually a stack', () => {
   });
 
   it('stops changing, and is not reported healthy on a different version', () => {
-    expect(end(stackWorld(), 'Deploying')).toEqual(['demo: stack shop still is Deploying: 1 of 1 tasks run']);
+    expect(end(stackWorld(), 'Deploying')).toEqual(['demo: stack shop is still Deploying: 1 of 1 tasks running']);
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'old' };
     expect(end(stackWorld({ labels }), 'Healthy')).toEqual([
       'demo: stack shop is Healthy, and shop_web is another version',

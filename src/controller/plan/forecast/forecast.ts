@@ -1,6 +1,5 @@
 import type { Declared } from '../../../model/declared.ts';
 import type { Desired } from '../../../model/desired.ts';
-import { sha256 } from '../../../model/hash.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Observed } from '../../../model/observed.ts';
@@ -9,13 +8,14 @@ import type { Durations } from '../../../model/policy/durations.ts';
 import { windowAt } from '../../../model/policy/maintenance.ts';
 import { traitsOf } from '../../../model/provider-traits.ts';
 import type { Rollout } from '../../../model/record.ts';
-import { describeStep, type Step } from '../../../model/step.ts';
+import type { Step } from '../../../model/step.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainModeOf, tasksOn } from '../drains/placement.ts';
 import { effectiveSpec } from '../lifecycle/effective-spec.ts';
 import { planCluster } from '../plan-cluster.ts';
 import type { PlanFacts } from '../situation.ts';
+import { digestOf } from './digest.ts';
 import { machinesIn, predictState } from './predict.ts';
 
 /**
@@ -222,10 +222,6 @@ function desiredOf(declared: Declared, observed: Observed): Desired {
   if (observed.record.ok && observed.record.value) return effectiveSpec(declared, observed.record.value).desired;
   if (declared.kind === 'document') return declared.desired;
   throw new Error('a forecast requires a cluster spec or a record');
-}
-
-function digestOf(batches: Forecast['batches']): string {
-  return sha256(batches.map((b) => b.map(describeStep).sort().join('\n')).join('\n\n')).slice(0, 12);
 }
 
 const unique = (holds: readonly Hold[]): readonly Hold[] => [

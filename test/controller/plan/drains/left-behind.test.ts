@@ -41,6 +41,7 @@ describe('local data that a rescheduled service would leave behind', () => {
     expect(hold({})).toEqual({
       reason: 'LocalDataHeld',
       what: 'drain a',
+      machine: 'a',
       why: 'service db would start on another node without rows on a',
       release: `pin db to its data: ${BIND}; or let it start without its data: ${DISCARD}`,
     });
@@ -49,7 +50,7 @@ describe('local data that a rescheduled service would leave behind', () => {
   it('is reported with compose file lines for a stack service, so that the fix survives the next deployment', () => {
     const deployment = { specHash: '', monitorMs: 0, startedAt: null };
     expect(hold({ service: { deployment } })?.release).toBe(
-      "in the compose file of db: add node.hostname==a to its deploy.placement.constraints, or add skep.data: discard to its deploy.labels to let it start without its data",
+      'in the compose file of db: add node.hostname==a to its deploy.placement.constraints, or add skep.data: discard to its deploy.labels to let it start without its data',
     );
   });
 
@@ -146,7 +147,7 @@ describe('a job with data on a node that returns after its drain', () => {
     ['the drain does not wait for the job', () => drain({ 'skep.drain': 'skip' })],
     ['the job has exceeded the timeout', () => drain({}, paused, { pool: forced })],
   ])('holds the drain when %s', (_, ask) => {
-    const release = `db ends; or let it start without its data: ${DISCARD}`;
+    const release = `db finishes; or let it start without its data: ${DISCARD}`;
     expect(ask()).toMatchObject({ kind: 'held', hold: { reason: 'LocalDataHeld', release } });
   });
 

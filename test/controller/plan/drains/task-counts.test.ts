@@ -50,8 +50,12 @@ describe('the task count of a service', () => {
     const weaker = (...tasks: readonly TaskView[]) =>
       degradedServices(left, swarmOf([y, z], ...tasks)).map((w) => w.what);
     expect(weaker(on('z', 'a'), on('z', 'b'))).toEqual([]);
-    expect(weaker(on('z', 'a'), on('z', 'b', { desired: 'shutdown' }))).toEqual(['z has 1 of 2 tasks running on other nodes']);
-    expect(weaker(on('z', 'a'), on('z', 'b', { state: 'starting' }))).toEqual(['z has 1 of 2 tasks running on other nodes']);
+    expect(weaker(on('z', 'a'), on('z', 'b', { desired: 'shutdown' }))).toEqual([
+      'z has 1 of 2 tasks running on other nodes',
+    ]);
+    expect(weaker(on('z', 'a'), on('z', 'b', { state: 'starting' }))).toEqual([
+      'z has 1 of 2 tasks running on other nodes',
+    ]);
   });
 
   it('is not awaited when the service may be stopped and fits on no node', () => {

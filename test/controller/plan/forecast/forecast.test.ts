@@ -46,7 +46,7 @@ describe('a forecast', () => {
       expect.stringContaining(`skep docker demo -- node update --availability active ${W1}`),
     ]);
     const paused = forecast(base.declared, withMachine(base, W1, { engine: null, isPaused: true }));
-    expect(paused.meanwhile).toEqual([`waits: ${W1} is paused; to resume it: docker unpause ${W1}`]);
+    expect(paused.meanwhile).toEqual([`waiting: ${W1} is paused; to resume it: docker unpause ${W1}`]);
   });
 
   it('covers the creation of a cluster from scratch', () => {

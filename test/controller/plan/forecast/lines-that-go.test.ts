@@ -52,12 +52,12 @@ function forecastTo(
 
 it('a worker whose host entry was replaced is removed once the new host is available', () => {
   expect(forecastTo(aHostsSpec({ lines: ['w1', 'w3'] }), ['w2'])).toEqual([
-    ['take w3 into web'],
+    ['add w3 to pool web'],
     ['join w3 to the swarm as a worker'],
     ['set w3 to Active, with its labels'],
     ['drain w2'],
     ['take w2 out of service'],
-    ['remove member w2'],
+    ['remove swarm node w2'],
   ]);
 });
 
@@ -65,12 +65,12 @@ it('a worker is removed without replacement when its host entry is deleted and t
   expect(forecastTo(aHostsSpec({ web: 1, lines: ['w1'] }), ['w2'])).toEqual([
     ['drain w2'],
     ['take w2 out of service'],
-    ['remove member w2'],
+    ['remove swarm node w2'],
   ]);
 });
 
 it('a host that had just joined when its entry was deleted leaves no member behind', () => {
-  expect(forecastTo(aHostsSpec({ web: 1, lines: ['w1'] }), ['w2'], {}, 'w2').at(-1)).toEqual(['remove member w2']);
+  expect(forecastTo(aHostsSpec({ web: 1, lines: ['w1'] }), ['w2'], {}, 'w2').at(-1)).toEqual(['remove swarm node w2']);
 });
 
 it('a manager whose host entry was replaced stays in Raft until its replacement is in Raft', () => {
@@ -79,10 +79,10 @@ it('a manager whose host entry was replaced stays in Raft until its replacement 
   const hosts = { ...spec.spec.hosts, machines } as ClusterSpec['spec']['hosts'];
   const steps = forecastTo({ ...spec, spec: { ...spec.spec, hosts } }, ['m3']).flat();
   const at = (step: string): number => steps.indexOf(step);
-  expect(at('take m4 into managers')).toBe(0);
+  expect(at('add m4 to pool managers')).toBe(0);
   expect(at('promote m4')).toBeLessThan(at('demote m3'));
   expect(at('demote m3')).toBeLessThan(at('drain m3'));
-  expect(steps.slice(-2)).toEqual(['take m3 out of service', 'remove member m3']);
+  expect(steps.slice(-2)).toEqual(['take m3 out of service', 'remove swarm node m3']);
 });
 
 it('when two hosts swap roles, a previously demoted worker rejoins before its promotion, and then the manager is demoted', () => {
@@ -93,8 +93,8 @@ it('when two hosts swap roles, a previously demoted worker rejoins before its pr
   expect(forecastTo({ ...spec, spec: { ...spec.spec, hosts } }, [], moved)).toEqual([
     ['set m3 to Active, with its labels', 'drain w2'],
     ['take w2 out of service'],
-    ['remove member w2'],
-    ['take w2 into managers'],
+    ['remove swarm node w2'],
+    ['add w2 to pool managers'],
     ['join w2 to the swarm as a worker'],
     ['promote w2'],
     ['demote m3', 'set w2 to Active, with its labels'],

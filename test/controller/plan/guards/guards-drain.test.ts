@@ -133,7 +133,7 @@ const ROWS: readonly Row[] = [
       swarm: { ...withHello(withMember(one, W1, preparing()), keptOffW1).swarm, tasks: [] },
     },
     never: 'set-node',
-    waits: /hello runs 0 of 1/,
+    waits: /hello has 0 of 1/,
   },
   {
     guard: 'S8: a service without the label is never constrained',
@@ -158,9 +158,9 @@ it('a long drain wait reports its deadline and how to stop waiting', () => {
       .waits.map(({ what }) => what)
       .join();
   };
-  expect(waitsAfter(29_000)).toBe(`${W1} drains: tasks of hello are still running on the node`);
+  expect(waitsAfter(29_000)).toBe(`draining ${W1}: tasks of hello are still running on the node`);
   expect(waitsAfter(30_000)).toBe(
-    `${W1} drains: tasks of hello are still running on the node, until ${formatUtcTime(START + 870_000)} at most; to stop waiting: skep docker demo -- service update --label-add skep.drain=skip hello`,
+    `draining ${W1}: tasks of hello are still running on the node, until ${formatUtcTime(START + 870_000)} at most; to stop waiting: skep docker demo -- service update --label-add skep.drain=skip hello`,
   );
 });
 

@@ -298,7 +298,7 @@ const HEALING: readonly Row[] = [
     guard: 'S1: a responding manager is not removed from Raft for looking unhealthy',
     at: sickFor(withMember(three, M2, { state: 'down' }), M2, MINUTES_6),
     steps: ['grow-pool'],
-    waits: /from the Raft cluster/,
+    waits: /has left the Raft cluster/,
   },
   {
     guard: 'an overdue machine may still join',

@@ -124,13 +124,13 @@ const ROWS: readonly Row[] = [
     guard: 'S6: no live node is removed whose engine is unreachable',
     at: withMachine(drained, W1, { engine: null }),
     never: 'remove-machine',
-    waits: /does not answer/,
+    waits: /engine of .* is unreachable/,
   },
   {
     guard: 'S6: an unreachable machine may be either of two members with its name',
     at: withMore(withMachine(leaving, W1, { engine: null }), aMember('twin', { hostname: W1 })),
     never: 'remove-machine',
-    waits: /does not answer/,
+    waits: /engine of .* is unreachable/,
   },
   {
     guard: 'S6: nothing is removed while the swarm is unreachable',
@@ -159,13 +159,13 @@ const ROWS: readonly Row[] = [
       manager: { leader: false, reachability: 'reachable' },
     }),
     never: 'remove-machine',
-    waits: /from the Raft cluster/,
+    waits: /has left the Raft cluster/,
   },
   {
     guard: 'S2: a manager that is being demoted is still in Raft',
     at: withMember(drained, W1, { ...draining('web'), manager: { leader: false, reachability: 'reachable' } }),
     never: 'remove-machine',
-    waits: /from the Raft cluster/,
+    waits: /has left the Raft cluster/,
   },
   {
     guard: 'S2: a machine that left is not removed while its member is still in Raft',

@@ -41,7 +41,7 @@ describe('the circuit breaker', () => {
       [inA('bad', 'bad'), inB('bad', 'well'), checked('db', 'a', ['well', 'well'])],
       /^3 of 4/,
     ],
-    ['an unhealthy zone', [inA('well', 'well'), inB('bad', 'bad')], /^all 2 nodes of zone b/],
+    ['an unhealthy zone', [inA('well', 'well'), inB('bad', 'bad')], /^all 2 nodes in zone b/],
     [
       'an unhealthy zone with a node that is still joining',
       [inA('well', 'well'), inB('bad', 'joining'), managers],
@@ -67,6 +67,6 @@ describe('the circuit breaker', () => {
   it('names no zone on a cloud that has none', () => {
     const all = checked('web', '', ['bad', 'bad']);
     const node = all[0]?.node as CheckedNode['node'];
-    expect(circuitBreakerReason(node, web, [...all, ...inA('well', 'well')])).toBe('all 2 nodes look bad');
+    expect(circuitBreakerReason(node, web, [...all, ...inA('well', 'well')])).toBe('all 2 nodes are unhealthy');
   });
 });

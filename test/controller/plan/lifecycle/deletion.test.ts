@@ -47,7 +47,7 @@ describe('a cluster whose spec was removed', () => {
     [
       'is held when too many clusters were deleted',
       () => judged(recordOf(DELETE), {}, { deletionsLastHour: 1 }),
-      held(/1 clusters .* 1 allowed/),
+      held(/1 clusters .* the limit is 1/),
     ],
     [
       'is deleted on confirmation even if too many clusters were deleted',
@@ -110,10 +110,10 @@ describe('a cluster whose spec was removed', () => {
     [
       'will be held',
       recordOf(CONFIRM),
-      /^its spec file is missing; from 2023-11-14 22:13:50 UTC on its deletion is held.*no operator/,
+      /^its spec file is missing; after 2023-11-14 22:13:50 UTC, its deletion is held.*no operator/,
       false,
     ],
-    ['will be retained', recordOf({ deletionPolicy: 'Retain' }), /22:13:50 UTC on skep retains/, false],
+    ['will be retained', recordOf({ deletionPolicy: 'Retain' }), /22:13:50 UTC, skep retains/, false],
   ])('reports during the grace period when it %s', (_, record, what, isDeletion) => {
     const verdict = judged(record, { settled: false, settlesAt: START + 30_000 });
     expect(verdict).toMatchObject({ kind: 'wait', wait: { what: expect.stringMatching(what) } });

@@ -71,7 +71,12 @@ describe('among nodes that their provider is reclaiming', () => {
     const heldIn = (at: Situation) =>
       planCluster(at.declared, seen(at), FACTS).holds.map(({ what, why }) => [what, why.split(' by hand')[0]]);
     const aside = (at: Situation) => withMember(leave(at, W1), W2, { availability: 'drain' });
-    expect(heldIn(aside(workers(3)))).toEqual([[`drain ${W1}`, `availability of ${W2} was manually set to drain`]]);
+    expect(heldIn(aside(workers(3)))).toEqual([
+      [
+        `drain ${W1}`,
+        `availability of ${W2} was manually set to drain, and no other node can be taken out of service until it is active`,
+      ],
+    ]);
     expect(heldIn(aside(workers(2)))).toEqual([]); // another is made first
     expect(heldIn(leave(workers(2), W1))).toEqual([]);
     expect(heldIn(withMember(leave(workers(2), W1), 'demo-managers-0001', { availability: 'drain' }))).toEqual([]);

@@ -59,7 +59,9 @@ describe('a dead manager', () => {
   it('is awaited and not demoted again when it is already demoted', () => {
     const plan = planned(withMember(without(three, M3), M3, { role: 'worker', ...DOWN }));
     expect(kinds(plan)).not.toContain('demote');
-    expect(plan.waits.map(({ what }) => what).filter((what) => what.startsWith(M3))).toEqual([`${M3} leaves raft`]);
+    expect(plan.waits.map(({ what }) => what).filter((what) => what.startsWith(M3))).toEqual([
+      `${M3} is leaving the Raft cluster`,
+    ]);
   });
 
   it('stays in Raft when a needed manager was demoted manually, and that manager is reported with a remedy', () => {
@@ -71,7 +73,7 @@ describe('a dead manager', () => {
         release: `other managers are reachable again, or skep docker demo -- node promote ${M2}`,
       },
     ]);
-    expect(waits.map(({ what }) => what)).not.toContain(`${M2} leaves raft`);
+    expect(waits.map(({ what }) => what)).not.toContain(`${M2} is leaving the Raft cluster`);
     expect(planned(withMember(three, M2, { role: 'worker' })).holds).toEqual([]);
   });
 

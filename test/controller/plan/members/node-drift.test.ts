@@ -41,7 +41,7 @@ describe('a node', () => {
           labels: { ...MINE, rack: '7' },
         },
       ],
-      drift: [{ what: `node ${W1}`, difference: why, answer: 'put right', count: 0 }],
+      drift: [{ what: `node ${W1}`, difference: why, answer: 'corrected', count: 0 }],
       corrected: [`node ${W1}`],
     });
   });

@@ -19,7 +19,7 @@ describe('drift', () => {
   it('is corrected immediately, and reported', () => {
     expect(correctWithBackoff(difference, on({ applied }))).toEqual({
       ...{ steps: [step], holds: [], waits: [], corrected: ['node x'] },
-      drift: [{ what: 'node x', difference: 'tier is db, rack is 7', answer: 'put right', count: 0 }],
+      drift: [{ what: 'node x', difference: 'tier is db, rack is 7', answer: 'corrected', count: 0 }],
     });
   });
 

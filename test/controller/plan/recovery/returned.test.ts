@@ -183,7 +183,7 @@ describe('recovery without unreachable servers', () => {
   it.each<[UnreachableCause, RegExp, string]>([
     [{ kind: 'login-refused' }, /^skep cannot log in to m3 \(no\); the engine of m2/, 'restore SSH access to m3'],
     [{ kind: 'host-key-changed' }, /^skep refuses to log in to m3/, 'skep trust demo m3'],
-    [{ kind: 'no-way', through: 'ops@b' }, /^m3 can be reached only through ops@b/, 'start ops@b'],
+    [{ kind: 'no-way', through: 'ops@b' }, /^m3 can be reached only through the bastion ops@b/, 'start ops@b'],
     [{ kind: 'docker-silent' }, /^Docker does not respond on m3/, 'start Docker on m3'],
   ])('reports the SSH error first, and does not suggest a loss: %j', (silence, why, release) => {
     const seen = world({ look: silent });

@@ -157,7 +157,7 @@ describe('managers that cannot serve the swarm API', () => {
     [
       'they elect no leader',
       [[{}, {}, {}], START - 300_000],
-      '3 of 3 managers respond and no leader since 2023-11-14 22:08:20 UTC',
+      '3 of 3 managers respond and the swarm has had no leader since 2023-11-14 22:08:20 UTC',
       'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo --survivor demo-managers-0001',
     ],
   ])('are held with a remedy: %s', (_, given, why, release) => {
@@ -204,7 +204,7 @@ describe('a swarm that no machine reports membership in', () => {
     expect(held(({ id }) => (id === M1 || id === M2 ? silent : {}))).toEqual([
       expect.stringMatching(`^SwarmUnreachable: the engine of ${M1}, ${M2} is unreachable`),
     ]);
-    expect(held(({ id }) => (id === M3 ? {} : silent))[0]).toMatch(` of ${M1}, ${M2} does`);
+    expect(held(({ id }) => (id === M3 ? {} : silent))[0]).toMatch(` of ${M1}, ${M2} is unreachable`);
   });
 
   it('is not attributed to managers that are stopped or still starting', () => {

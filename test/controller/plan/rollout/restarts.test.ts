@@ -337,7 +337,7 @@ describe('services on a rebooting server', () => {
 
   it('are down during the reboot when pinned to it, unless their drain label is wait', () => {
     expect(restartsIn(on({}))).toEqual(['restart w1']);
-    expect(planOf(on({})).written).toMatchObject([{ why: expect.stringMatching(/nothing runs of db$/) }]);
+    expect(planOf(on({})).written).toMatchObject([{ why: expect.stringMatching(/these services are down: db$/) }]);
     const { steps, holds } = forecastOf(on({ labels: { 'skep.drain': 'wait' } }));
     expect([steps, holds]).toMatchObject([[], [{ reason: 'Unplaceable', what: 'restart w1' }]]);
   });

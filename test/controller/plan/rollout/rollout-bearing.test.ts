@@ -42,26 +42,26 @@ describe('underReplicatedServices', () => {
     [
       'reports a service with fewer tasks than declared',
       () => weak({ replicas: 3 }, {}, {}),
-      ['service web has 2 of 3 tasks'],
+      ['service web has 2 of 3 tasks running'],
     ],
     ['ignores a service with all its tasks', () => weak({ replicas: 2 }, {}, {}), []],
-    ['reports a service with no tasks', () => weak({ replicas: 1 }), ['service web has 0 of 1 tasks']],
+    ['reports a service with no tasks', () => weak({ replicas: 1 }), ['service web has 0 of 1 tasks running']],
     ['ignores a job', () => weak({ mode: 'replicated-job' }), []],
     [
       'does not count tasks that are no longer desired',
       () => weak({}, { desired: 'shutdown' }),
-      ['service web has 0 of 1 tasks'],
+      ['service web has 0 of 1 tasks running'],
     ],
-    ['does not count starting tasks', () => weak({}, { state: 'starting' }), ['service web has 0 of 1 tasks']],
+    ['does not count starting tasks', () => weak({}, { state: 'starting' }), ['service web has 0 of 1 tasks running']],
     [
       'does not count tasks on a drained node',
       () => weak({}, { nodeId: 'drained' as never }),
-      ['service web has 0 of 1 tasks'],
+      ['service web has 0 of 1 tasks running'],
     ],
     [
       'does not count tasks on a down node',
       () => weak({}, { nodeId: 'down' as never }),
-      ['service web has 0 of 1 tasks'],
+      ['service web has 0 of 1 tasks running'],
     ],
     ['ignores a global service', () => weak({ mode: 'global', replicas: null }), []],
     ['ignores a service that is meant to exit', () => weak({ restart: 'none' }), []],
@@ -80,10 +80,10 @@ describe('rollout health', () => {
 
   it.each<[string, () => Situation, string | null]>([
     ['a node is missing', () => ({ ...well, machines: well.machines.slice(1) }), 'managers: 3 declared, 2 present'],
-    ['a node is leaving', () => withMember(well, W2, draining('web')), `${W2} is on its way`],
-    ['a node is joining', () => withMember(well, W2, JOINING), `${W2} is on its way`],
-    ['a node is being promoted', () => withMember(well, M2, { manager: null }), `${M2} changes its role`],
-    ['a node is being demoted', () => withMember(well, M2, { role: 'worker' }), `${M2} changes its role`],
+    ['a node is leaving', () => withMember(well, W2, draining('web')), `${W2} is joining or leaving`],
+    ['a node is joining', () => withMember(well, W2, JOINING), `${W2} is joining or leaving`],
+    ['a node is being promoted', () => withMember(well, M2, { manager: null }), `${M2} is changing its role`],
+    ['a node is being demoted', () => withMember(well, M2, { role: 'worker' }), `${M2} is changing its role`],
   ])('is in transition while %s', (_, at, moving) => expect(bearing(at()).moving).toBe(moving));
 
   it.each<[string, () => Situation, string | null]>([
@@ -93,7 +93,7 @@ describe('rollout health', () => {
     [
       'a service became under-replicated',
       () => withRecord(withWeak(well), { rollout: rollout() }),
-      'service hello has 0 of 1 tasks',
+      'service hello has 0 of 1 tasks running',
     ],
   ])('is degraded when %s', (_, at, dip) => expect(bearing(at()).dip).toBe(dip));
 

@@ -43,7 +43,7 @@ const NEVER = { timeZone: 'UTC', windows: [{ start: '0 0 30 2 *', durationMs: 1 
 describe('the next node of a rollout', () => {
   it.each<[string, () => unknown, object]>([
     ['waits until the rollout is recorded', () => gate({ rollout: null }), waits(/is starting/)],
-    ['waits until all members are known', () => gate({ seen: { ...CALM, unsure: true } }), waits(/does not know/)],
+    ['waits until all members are known', () => gate({ seen: { ...CALM, unsure: true } }), waits(/does not list/)],
     [
       'waits for the replacement in progress, which reports its own wait',
       () => gate({ seen: { ...CALM, moving: 'web' } }),

@@ -86,7 +86,7 @@ describe('an in-place engine upgrade', () => {
   it('drains, upgrades and reactivates one host at a time, managers first with the leader last among them', () => {
     const { steps, holds } = forecastOf();
     expect(holds).toEqual([]);
-    expect(steps.flat().filter((step) => step.startsWith('bring'))).toEqual(
+    expect(steps.flat().filter((step) => step.startsWith('upgrade'))).toEqual(
       ['m2', 'm3', 'm1', 'w1', 'w2'].map((name) => `upgrade ${name} in place`),
     );
     expect(steps.slice(0, 3)).toEqual([['drain m2'], ['upgrade m2 in place'], ['set m2 to Active, with its labels']]);

@@ -4,7 +4,7 @@ import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import { takeoverDigest } from '../../../../src/model/policy/takeover.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
-import { type ObservedStack, type StackRecord } from '../../../../src/model/stack.ts';
+import type { ObservedStack, StackRecord } from '../../../../src/model/stack.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import type { ServiceView, StackFacts, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
@@ -254,7 +254,9 @@ describe('a compose stack', () => {
       expect(first.note).toMatchObject({ ...NOTE, at: START, loginAt: START });
       const note = { ...NOTE, loginAt: START - 3_599_000 };
       expect(plan({ ...short, note })).toMatchObject({ state: 'Degraded', steps: [] });
-      expect(plan({ ...short, note }).because).toContain('run docker login on the controller host, then skep retry NAME');
+      expect(plan({ ...short, note }).because).toContain(
+        'run docker login on the controller host, then skep retry NAME',
+      );
       expect(kinds(plan({ ...short, note, record: { intents: [retry] } }))).toEqual(['renew-login']);
       expect(kinds(plan({ ...short, note: { ...NOTE, loginAt: START - 3_600_000 } }))).toEqual(['renew-login']);
     });

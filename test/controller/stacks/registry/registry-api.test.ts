@@ -73,8 +73,8 @@ describe('a registry', () => {
     [401, {}, /rejected the credentials: run docker login on the controller host/, 0],
     [404, {}, /has no shop\/web:main/, 0],
     [429, { 'retry-after': '90' }, /is rate limiting skep/, 90_000],
-    [503, { 'retry-after': '5' }, /answers 503/, 5_000],
-    [200, {}, /answers 200/, 0],
+    [503, { 'retry-after': '5' }, /returned HTTP 503/, 5_000],
+    [200, {}, /returned HTTP 200/, 0],
   ])('that returns HTTP %i is reported with a remedy', async (status, headers, why, waitMs) => {
     const { answer } = await asked((_, response) => response.writeHead(status, headers));
     expect(answer).toEqual({ ok: false, why: expect.stringMatching(why), waitMs });

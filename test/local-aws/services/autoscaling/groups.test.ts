@@ -555,9 +555,7 @@ describe('local Auto Scaling', () => {
     it('does not take over a group of the same name', async () => {
       await make();
       const other = put(GROUP, AutoScalingGroupName, properties, { key: 'another' });
-      expect(await maker(GROUP).create(other, signal, context)).toEqual(
-        fail('Auto Scaling group web already'),
-      );
+      expect(await maker(GROUP).create(other, signal, context)).toEqual(fail('Auto Scaling group web already exists'));
       expect([await maker(GROUP).delete(other, signal, context), (await look())?.MaxSize]).toEqual([ok({}), 4]);
     });
   });

@@ -37,7 +37,7 @@ it('the DynamoDB handler creates a table once, updates it, and retains a protect
   expect(retyped).toMatchObject({ problem: expect.stringContaining('type of a key') });
 
   const other = await table.create(aThing('b'), signal, context);
-  expect(other).toEqual({ ok: false, problem: 'table orders already' });
+  expect(other).toEqual({ ok: false, problem: 'table orders already exists' });
   expect(await table.delete(aThing('b'), signal, context)).toEqual(nothing);
 
   expect(await table.update(aThing('a', { DeletionProtectionEnabled: 'true' }), signal, context)).toEqual(nothing);

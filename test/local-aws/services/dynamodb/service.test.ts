@@ -69,7 +69,7 @@ describe('local DynamoDB tables', () => {
     ['Expected is not supported here', 'PutItem', { Item: key(1), Expected: {} }],
     ['ReturnConsumedCapacity', 'PutItem', { Item: key(1), ReturnConsumedCapacity: 'TOTAL' }],
     ['size is a reserved word', 'UpdateItem', { Key: key(1), UpdateExpression: 'REMOVE size' }],
-    ['g is a key of an index', 'UpdateItem', { Key: key(1), UpdateExpression: 'SET g = if_not_exists(n, k)' }],
+    ['g is an index key', 'UpdateItem', { Key: key(1), UpdateExpression: 'SET g = if_not_exists(n, k)' }],
     ['overlap', 'GetItem', { Key: key(1), ProjectionExpression: 'a, a.b' }],
     ['The key', 'GetItem', { Key: { k: { S: 'x' } } }],
     ['n (N)', 'GetItem', { Key: { ...key(1), n: { S: '1' } } }],

@@ -94,7 +94,7 @@ package_update: true
     ['#cloud-config\ncoreos: {units: []}\nruncmd: [echo]', 'coreos'],
   ])('that has no local effect is reported without failing: %j', (text, name) => {
     expect(remarksOn({ userData: text, subnets: [] }, () => undefined)).toBe(
-      `parts of the user data are ignored locally: ${name}`,
+      `these parts of the user data are ignored locally: ${name}`,
     );
     expect(execFileSync('sh', ['-c', bootScript(text).script], { encoding: 'utf8' })).toContain(
       `user data: ${name} is ignored locally\n`,

@@ -77,7 +77,7 @@ describe('an instance', () => {
     } as unknown as Instances;
     const attach: AttachVolume = async (name, instance, disk) => {
       asked.push(`attach ${name} to ${instance}: ${JSON.stringify(disk)}`);
-      return name.endsWith('vol-9') ? fail("there is no volume 'vol-9' does not exist") : ok({});
+      return name.endsWith('vol-9') ? fail("volume 'vol-9' does not exist") : ok({});
     };
     const handler = instanceHandlers(instances, attach, () => () => undefined)['AWS::EC2::Instance'];
     const make = (...volumes: readonly string[]) => {
@@ -87,7 +87,7 @@ describe('an instance', () => {
     };
     expect(await make('vol-1')).toMatchObject({ ok: true });
     expect(asked).toEqual(['start i-1', 'attach i-1-vol-1 to i-1: {"Device":"/dev/sdf","VolumeId":"vol-1"}']);
-    expect(await make('vol-1', 'vol-9')).toEqual(fail("there is no volume 'vol-9' does not exist"));
+    expect(await make('vol-1', 'vol-9')).toEqual(fail("volume 'vol-9' does not exist"));
   });
 
   it.each([
@@ -96,7 +96,7 @@ describe('an instance', () => {
       'its subnet is not in this region',
       'subnet-9',
       '$Latest',
-      "there is no subnet-9 does not exist locally, so the instance uses Docker's default network",
+      "subnet-9 does not exist locally, so the instance uses Docker's default network",
     ],
     [
       'it requests an earlier launch template version',

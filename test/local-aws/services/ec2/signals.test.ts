@@ -42,7 +42,10 @@ it('a wait condition receives signals by name if it has a creation policy, and b
   const make = (one: StackResource) =>
     waitConditionHandlers(signals)['AWS::CloudFormation::WaitCondition']?.create(one, signal, context);
   const named = condition({}, { CreationPolicy: { ResourceSignal: { Count: '1', Timeout: 'PT1M' } } });
-  expect(await make(named)).toMatchObject({ ok: false, problem: expect.stringMatching(/^0 of 1 signals .* 60 s/) });
+  expect(await make(named)).toMatchObject({
+    ok: false,
+    problem: expect.stringMatching(/^received 0 of 1 signals .* 60 s/),
+  });
   signals.hear('i-1', signalAddressOf(here, 'arn:shop/Ready'), good('i-1'));
   expect(await make(named)).toMatchObject({ ok: true });
   const handled = condition({ Handle: `${SIGNAL_URL_PREFIX}h1`, Timeout: '5' }, {});
@@ -55,11 +58,11 @@ it('too few signals cause a failure that names the log to read', async () => {
   signals.hear('i-1', to, good('i-1'));
   const waiting = { to: [to], from: () => ['i-1', 'i-2'], count: 2, limitMs: 1_000 };
   expect(await signals.wait(waiting, signal)).toEqual(
-    fail('1 of 2 signals within 1 s, none from i-2 (log of i-2)'),
+    fail('received 1 of 2 signals within 1 s, none from i-2 (log of i-2)'),
   );
   signals.forget('i-1');
   expect(await signals.wait({ to: [to], count: 1, limitMs: 0 }, signal)).toEqual(
-    fail('0 of 1 signals within 0 s'),
+    fail('received 0 of 1 signals within 0 s'),
   );
 });
 
@@ -80,7 +83,7 @@ it('an unreadable signal is a failure', async () => {
   const signals = listen();
   signals.hear('i-1', to, 'SUCCESS');
   const result = await signals.wait({ to: [to], count: 1, limitMs: 0 }, signal);
-  expect(result).toEqual(fail('i-1 failed: it sent a signal that is no JSON (log of i-1)'));
+  expect(result).toEqual(fail('i-1 failed: it sent a signal that is not valid JSON (log of i-1)'));
 });
 
 it('a policy may tolerate failed or missing signals, and missing ones are awaited until the timeout', async () => {
@@ -90,7 +93,7 @@ it('a policy may tolerate failed or missing signals, and missing ones are awaite
   const waiting = { to: [to], from: () => ['i-1', 'i-2', 'i-3'], count: 3, limitMs: 1_000 };
   expect(await signals.wait({ ...waiting, mayFail: 2 }, signal)).toMatchObject({ ok: true, value: { failed: 2 } });
   expect(await signals.wait({ ...waiting, mayFail: 1 }, signal)).toEqual(
-    fail('2 of 3 signals within 1 s, none from i-3 (log of i-3)'),
+    fail('received 2 of 3 signals within 1 s, none from i-3 (log of i-3)'),
   );
   signals.hear('i-3', to, good('i-3'));
   expect(await signals.wait({ ...waiting, mayFail: 1 }, signal)).toMatchObject({ ok: true, value: { failed: 1 } });

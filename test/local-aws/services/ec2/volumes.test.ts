@@ -62,9 +62,9 @@ describe('a volume', () => {
 
   it.each([
     [{ Device: '/dev/sda1' }, "invalid device name '/dev/sda1': use one such as /dev/sdf"],
-    [{ VolumeId: 'vol-9' }, "there is no volume 'vol-9' does not exist"],
+    [{ VolumeId: 'vol-9' }, "volume 'vol-9' does not exist"],
     // Docker has one with this name, and it is somebody else's.
-    [{ VolumeId: 'postgres' }, "there is no volume 'postgres' does not exist"],
+    [{ VolumeId: 'postgres' }, "volume 'postgres' does not exist"],
     [{ InstanceId: 'i-9' }, 'i-9 no longer exists'],
   ])('is not attached for %j, and nothing is created in Docker', async (wrong, problem) => {
     const { ask, asked } = makersOver([]);

@@ -270,6 +270,6 @@ describe('load balancers', () => {
     expect(await told('DescribeInstanceHealth', { LoadBalancerName: one.returnValues.ref })).toMatchObject({
       InstanceStates: [{ State: 'OutOfService' }, { State: 'OutOfService' }],
     });
-    await expect(told('DescribeTargetGroups', { Names: ['none'] })).rejects.toThrow('There is no none here.');
+    await expect(told('DescribeTargetGroups', { Names: ['none'] })).rejects.toThrow('none does not exist.');
   });
 });

@@ -114,7 +114,7 @@ END`);
     await zones.create(aThing({ Size: '1' }), signal, context);
     behave('echo "no room" >&2; exit 3');
     const failed = await zones.update(aThing({ Size: '2' }), signal, context);
-    expect(failed).toEqual({ ok: false, problem: `${join(directory, 'zones.sh')} ended with 3: no room` });
+    expect(failed).toEqual({ ok: false, problem: `${join(directory, 'zones.sh')} exited with 3: no room` });
     behave('echo "{}"');
     expect(await zones.update(aThing({ Size: '1' }), signal, context)).toMatchObject({ ok: true });
     expect(types()).toEqual([['Create', undefined], ...Array(2).fill(['Update', 'custom-1'])]);
@@ -124,7 +124,7 @@ END`);
     ['no such zone', `echo '{"Status": "FAILED", "Reason": "no such zone"}'`],
     ['returned an invalid response: hello', 'echo hello'],
     ['no response within 500 ms', 'sleep 60 & wait'],
-    ['ended with SIGKILL', 'kill -9 $$'],
+    ['exited with SIGKILL', 'kill -9 $$'],
   ])("fails with its executable's message, and can still be deleted: %s", async (problem, how) => {
     behave(how);
     const made = await zones.create(aThing({ ServiceTimeout: '0.5' }), signal, context);
@@ -139,7 +139,7 @@ END`);
     await zones.create(aThing({}), signal, context);
     template = 'file:///nowhere/swarm.yaml';
     const removed = await zones.delete(aThing({}), signal, context);
-    expect(removed).toEqual({ ok: false, problem: expect.stringContaining('there is no zones in /nowhere') });
+    expect(removed).toEqual({ ok: false, problem: expect.stringContaining('zones was not found in /nowhere') });
     template = pathToFileURL(join(directory, 'swarm.yaml')).href;
     expect(await zones.delete(aThing({}), signal, context)).toMatchObject({ ok: true });
   });
