@@ -89,7 +89,7 @@ export function directoryProblemBranches(
     found.push(branch('✗', `two cluster specs are called ${name}: ${places.join(', ')}`, 'neither is applied', 'bad'));
   }
   for (const { name, why, release } of source?.heldDeletions ?? []) {
-    found.push(branch('!', `deletion of ${name} is held`, why, 'warn', [branch('', 'release:', release, 'good')]));
+    found.push(branch('!', `deletion of ${name} is held`, why, 'warn', [branch('', 'to resolve:', release, 'good')]));
   }
   for (const why of unreadable) found.push(branch('?', why, '', 'warn'));
   return found;

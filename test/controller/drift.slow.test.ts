@@ -148,7 +148,7 @@ describe('a running cluster', () => {
         certExpiryMs: 7_776_000_000,
       });
       expect(told('SKP208')).toEqual([
-        'swarm options: taskHistoryLimit is 1, declared 5, certExpiry is 1h, declared 90d; put right',
+        'swarm options: taskHistoryLimit is 1, declared 5, certExpiry is 1h, declared 90d; corrected',
       ]);
     });
 
@@ -241,7 +241,7 @@ describe('a running cluster', () => {
     await keeper.acts.damageInfrastructure(keeper.cluster, 'the forwarder is missing');
     const passes = await keeper.keep();
     expect(passes[0]?.status.drift).toMatchObject([{ what: 'infrastructure', difference: 'the forwarder is missing' }]);
-    expect(told('SKP208')).toEqual(['infrastructure: the forwarder is missing; put right']);
+    expect(told('SKP208')).toEqual(['infrastructure: the forwarder is missing; corrected']);
     expect(keeper.status().status.infrastructure.state).toBe('ready');
   });
 

@@ -123,7 +123,7 @@ describe('raft membership', () => {
     expect((await keeper.provider.swarm.promote(ref, swarm.through, node, signal)).ok).toBe(true);
     await keeper.acts.removeMachine(keeper.cluster, id);
     await keeper.keep();
-    expect(stepsOf(keeper)).toContain(`remove swarm node ${id} by force`);
+    expect(stepsOf(keeper)).toContain(`remove swarm node ${id} (forced)`);
     await expectWhole(keeper, 1, 1);
   });
 
@@ -133,7 +133,7 @@ describe('raft membership', () => {
     await keeper.acts.makeGhost(keeper.cluster, await follower(keeper));
     await keeper.pass();
     expect(keeper.status().status.holds).toMatchObject([
-      { reason: 'MembershipUnsettled', release: expect.stringMatching(/^the leader removes them out by itself/) },
+      { reason: 'MembershipUnsettled', release: expect.stringMatching(/^the leader removes them automatically/) },
     ]);
     expect(stepsOf(keeper).slice(done).join()).not.toMatch(/promote|demote/);
     await keepFor(keeper, MINUTE);

@@ -92,7 +92,7 @@ describe('a swarm that lost two of three managers', () => {
     const done = stepsOf(keeper).length;
     agree(keeper, { how: 'survivor', survivor, swarmId, removes: [] });
     await keepFor(keeper, 2 * MINUTE);
-    expect(keeper.status().status.because).toContain('an old manager may come back');
+    expect(keeper.status().status.because).toContain('an old manager may return');
     expect(
       stepsOf(keeper)
         .slice(done)

@@ -111,7 +111,7 @@ describe('clusters are left unchanged', () => {
     const before = loop.standing('a');
     await put(loop.path('a.yaml'), '');
     expect(await loop.after(LONG, 'a')).toEqual([before]);
-    expect(await loop.holds('a')).toEqual(['DeletionHeld: a.yaml is there and has no document']);
+    expect(await loop.holds('a')).toEqual(['DeletionHeld: a.yaml exists but contains no cluster spec']);
     await loop.write('a.yaml', 'a');
     await loop.untilReady('a');
     expect(loop.standing('a')).toEqual(before);

@@ -198,7 +198,7 @@ describe('a custom resource function', () => {
     [
       'fails',
       'import cfnresponse\ndef handler(*all): print("ah"), cfnresponse.send(*all, "FAILED", {}, reason="no room")',
-      'answered FAILED: no room',
+      'responded with FAILED: no room',
     ],
   ])('creates nothing if it %s, and logs its output', PATIENCE, async (_, code, reason) => {
     const asked = await ask(code, 'python3.13', code.includes('sleep') ? '1' : '60');

@@ -65,7 +65,7 @@ describe('a region', () => {
       await expect(summary(none)).rejects.toThrow(`No template was found at ${none}`);
     await s3.send(new DeleteObjectCommand(at));
     await expect(s3.send(new GetObjectCommand(at))).rejects.toMatchObject({ name: 'NoSuchKey' });
-    await expect(summary(`https://s3.amazonaws.com/templates/${path}`)).rejects.toThrow('There is no template');
+    await expect(summary(`https://s3.amazonaws.com/templates/${path}`)).rejects.toThrow('No template was found');
   });
 
   it('stores SSM parameters, and resolves each public image parameter', async () => {

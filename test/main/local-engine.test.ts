@@ -86,11 +86,11 @@ describe('the engine for local clusters', () => {
       CONTEXT_OF_A_CLUSTER,
       'the docker context it points to a cluster',
     ],
-    ['does not exist', null, '', 'there is no docker context it'],
+    ['does not exist', null, '', 'the docker context it does not exist'],
   ])('is the default Docker socket when the current context %s', async (_, host, description, why) => {
     if (host !== null) await context('it', host, description);
     await use('it');
-    expect(await found()).toEqual({ host: socket('own'), because: `default Docker socket, since ${why}` });
+    expect(await found()).toEqual({ host: socket('own'), because: `default Docker socket, because ${why}` });
   });
 
   it('stays the one on which clusters were created before contexts were supported', async () => {

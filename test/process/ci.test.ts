@@ -143,7 +143,7 @@ describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
   const lines = LINES[where];
 
   it('validates, plans and waits for a new spec and for a change to it', async () => {
-    expect(await run(lines.validate)).toMatchObject({ code: 0, stdout: '1 document in 1 file: good.\n' });
+    expect(await run(lines.validate)).toMatchObject({ code: 0, stdout: '1 cluster spec in 1 file: valid.\n' });
 
     await mkdir(path('status'));
     const made = await run(lines.plan);

@@ -190,7 +190,7 @@ describe('the hetzner plugin', () => {
   });
 
   it('rejects a location that does not exist', async () => {
-    expect(await ask(create('x', 'web', 'moon'))).toMatchObject({ error: { message: 'there is no location moon' } });
+    expect(await ask(create('x', 'web', 'moon'))).toMatchObject({ error: { message: 'location moon does not exist' } });
   });
 
   it("deletes only its owner's servers, and succeeds if the server is already deleted", async () => {

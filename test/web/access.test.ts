@@ -119,8 +119,8 @@ describe('the token form', () => {
     const cookie = `skep-7537=${TOKENS.ada}`;
     const page = await bench.text('/token', { ...STRANGER, headers: { cookie } });
     expect(page).toContain('You are signed in as <b>ada</b>, with read-write access.');
-    expect(page).toContain('Log out');
-    expect(await bench.text('/token')).not.toContain('Log out');
+    expect(page).toContain('Sign out');
+    expect(await bench.text('/token')).not.toContain('Sign out');
     const out = await bench.ask('/token', { ...STRANGER, headers: { cookie }, form: {} });
     expect(out.headers.get('set-cookie')).toMatch(/^skep-7537=; Max-Age=0; /);
   });

@@ -243,7 +243,7 @@ describe('skep release', () => {
     writeFileSync(file, readFileSync(file, 'utf8').replace('  health:', '  engine: {version: "28.5"}\n  health:'));
     expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect(bench.stdout.text()).toContain('xargs apt-mark unhold');
-    const [, left = 'none'] = /Where skep installed Docker, (\S+) stays/.exec(bench.stdout.text()) ?? [];
+    const [, left = 'none'] = /where skep installed Docker, (\S+) also remains/.exec(bench.stdout.text()) ?? [];
     const writes = new URL('../../../src/providers/remote/engine/install-script.ts', import.meta.url);
     expect(readFileSync(writes, 'utf8')).toContain(left);
   });

@@ -76,24 +76,25 @@ describe('skep plan', () => {
           changed while the manager is down
 
         Forecast, 7 batches:
-        1. writes the record  (the cluster spec was accepted)
+        1. updates the cluster record  (the cluster spec was accepted)
         2. provisions the cluster infrastructure  (the shared infrastructure does not
            exist yet)
-        3. makes 1 machine in managers: demo-managers-xxxx  (managers: 1 declared, 0
-           there)
-           makes 2 machines in web: demo-web-xxxx, demo-web-xxxx  (web: 2 declared, 0
-           there)
+        3. creates 1 machine in managers: demo-managers-xxxx  (managers: 1 declared, 0
+           present)
+           creates 2 machines in web: demo-web-xxxx, demo-web-xxxx  (web: 2 declared,
+           0 present)
            → takes about 2s
-        4. starts the swarm on demo-managers-xxxx  (no machine has swarm state yet)
-        5. makes demo-managers-xxxx to Active, with its labels  (the node joined and has
-           no labels yet)
+        4. initializes the swarm on demo-managers-xxxx  (no machine has swarm state
+           yet)
+        5. sets demo-managers-xxxx to Active, with its labels  (the node joined and
+           has no labels yet)
         6. joins demo-web-xxxx to the swarm as a worker  (its engine is up and not in
-           no swarm)
+           a swarm)
            joins demo-web-xxxx to the swarm as a worker  (its engine is up and not in
-           no swarm)
-        7. makes demo-web-xxxx to Active, with its labels  (the node joined and has no
+           a swarm)
+        7. sets demo-web-xxxx to Active, with its labels  (the node joined and has no
            labels yet)
-           makes demo-web-xxxx to Active, with its labels  (the node joined and has no
+           sets demo-web-xxxx to Active, with its labels  (the node joined and has no
            labels yet)
         about 4s in total, estimated from defaults: no earlier steps are known
 
@@ -131,7 +132,7 @@ describe('skep plan', () => {
 
       <details><summary>Forecast: 7 batches, 10 steps</summary>
 
-      1. \`writes the record\`: "
+      1. \`updates the cluster "
     `);
     expect(text).toContain('`` de`mo`|<b>.yaml:1 ``');
   });
@@ -273,13 +274,13 @@ describe('skep plan', () => {
     [
       'when the controller will delete the cluster, before anything else',
       { phase: 'Deleting', conditions: [going] },
-      /spec removed\n {2}! this cluster will be deleted at 10:03:20 UTC unless its spec file is restored\n/,
+      /spec removed\n {2}! this cluster will be deleted at 10:03:20 UTC unless its spec file is\s+restored\n/,
       '1 to remove',
     ],
     [
       'that its deletion is held',
       { phase: 'Held', holds: [held] },
-      /why: a\.yaml exists but contains no cluster spec\n {6}to resolve: restore the cluster spec; or delete the cluster: skep confirm demo\n {6}see docs\/holds\.md#deletionheld\n/,
+      /why: a\.yaml exists but contains no cluster spec\n {6}to resolve: restore the cluster spec; or delete the cluster: skep\s+confirm\s+demo\n {6}see docs\/holds\.md#deletionheld\n/,
       '0 to remove',
     ],
   ])('reports for a missing spec %s', async (_, status, told, sum) => {

@@ -86,6 +86,6 @@ describe('skep provider test', () => {
     expect(await bench.run(...TEST)).toBe(2);
     expect(bench.stderr.text()).toContain('./mine: the plugin was not found');
     expect(await bench.run('provider', 'test', 'docker', '--settings', 'none')).toBe(2);
-    expect(bench.stderr.text()).toContain('none: no such file');
+    expect(bench.stderr.text()).toContain('none: file not found');
   });
 });

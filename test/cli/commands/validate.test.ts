@@ -134,7 +134,7 @@ it('skep validate accepts a stack whose env file is ignored by git', async () =>
   await writeFile(join(bench.dir, 'clusters', 'demo.yaml'), document);
   await writeFile(join(bench.dir, 'clusters', 'stacks', 'shop.yaml'), 'services: {web: {image: web}}');
   expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/its values are missing: file {2}does not exist\.*secrets\.env/);
+  expect(bench.stdout.text()).toMatch(/the env file .*secrets\.env does not exist/);
   execFileSync('git', ['init', '--quiet', bench.dir]);
   await writeFile(join(bench.dir, 'clusters', 'stacks', '.gitignore'), 'secrets.env\n');
   expect(await bench.run('validate', 'clusters')).toBe(0);

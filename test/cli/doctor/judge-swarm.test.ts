@@ -173,7 +173,7 @@ describe('the swarm checks of skep doctor', () => {
     const levels = (tasks: readonly TaskView[]) =>
       wrongIn(aCheckUp({ swarm: { ...well.swarm, tasks } })).map(({ level, saw }) => `${level}: ${saw}`);
     expect(levels(coming)).toEqual(['warning: 0 of 2 tasks of api are running']);
-    expect(levels([...coming, failed])).toEqual(['trouble: 0 of 2 tasks of api run: preparing']);
+    expect(levels([...coming, failed])).toEqual(['trouble: 0 of 2 tasks of api are running: preparing']);
   });
 
   it('explain why tasks are not running', () => {

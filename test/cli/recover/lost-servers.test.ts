@@ -32,7 +32,7 @@ const propose = (...gone: readonly string[]) => proposeSurvivor(seen, undefined,
 
 it('recovery is refused while servers may come back, and the error names them', () => {
   expect(propose()).toMatchObject({ refusal: expect.stringContaining('m2 is unreachable'), ifLost: ['m2', 'm3'] });
-  expect(propose('m2')).toMatchObject({ refusal: expect.stringContaining('m3 does not answer'), ifLost: ['m2', 'm3'] });
+  expect(propose('m2')).toMatchObject({ refusal: expect.stringContaining('m3 is unreachable'), ifLost: ['m2', 'm3'] });
 });
 
 it('the operator declares which servers are lost, and the plan does not claim to remove anything from them', () => {

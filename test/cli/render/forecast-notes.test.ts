@@ -117,7 +117,7 @@ describe('the impact of a step', () => {
   });
 
   it.each([
-    [30, 20, '### skep plan', '`web-29`', '<details>'],
+    [30, 18, '### skep plan', '`web-29`', '<details>'],
     [60, 80, 'the steps are omitted', '`web-59`', 'Forecast: 80 batches'],
     [500, 1, 'each cluster is shown as one line', '* `web-499`', ': 0 to create, 1 to change'],
     [2_000, 1, 'only cluster names are listed', '`web-0`, `web-1`', '`web-1999`'],

@@ -20,7 +20,7 @@ describe('docker-archive/for-aws #153', () => {
       for (const id of await namesOf(keeper, 'managers')) await keeper.acts[how](keeper.cluster, id);
       await keepFor(keeper, 40 * MINUTE);
       expect(await namesOf(keeper)).toEqual(before);
-      expect(keeper.status().status.because).toMatch(/managers run and are silent|no manager leads/);
+      expect(keeper.status().status.because).toMatch(/managers are running but unreachable|has had no leader/);
       for (const id of before) await keeper.acts[how === 'freeze' ? 'thaw' : 'heal'](keeper.cluster, id);
       await keeper.keep();
       expect(await namesOf(keeper)).toEqual(before);

@@ -303,7 +303,7 @@ describe('a validation error has the position of the mistake and the allowed val
     const lines = documents.flatMap((d) => d.complaints).map((c) => `${c.line}:${c.column} ${c.message}`);
     expect(complaints).toEqual([]);
     expect(documents[0]?.spec).toBeNull();
-    if (expected[0]?.endsWith('not YAML: ')) expect(lines[0]).toMatch(expected[0]);
+    if (expected[0]?.endsWith('invalid YAML: ')) expect(lines[0]).toMatch(expected[0]);
     else expect(lines).toEqual(expected);
   });
 

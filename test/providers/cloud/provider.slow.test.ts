@@ -134,7 +134,7 @@ describe('a cloud machine', () => {
     blame({ create: 'twice' });
     must(await grow(['one1']));
     const known = JSON.parse(readFileSync(at('me', 'orders', 'prod.json'), 'utf8')).orders[0].id;
-    expect((await look()).shared.differences).toContain(`${one} is there twice`);
+    expect((await look()).shared.differences).toContain(`${one} exists twice`);
     must(await ensure());
     expect(there().map(({ id }) => id)).toEqual([known]);
   });
@@ -258,7 +258,9 @@ describe('a machine that is missing from the list', () => {
     const its = aRef({ zones: [] });
     const machines = ['one1', 'two2'].map((suffix) => ({ ...requestFor(its, suffix), zone: '' }));
     must(await provider.infrastructure.resize(its, { pool: 'managers', count: 2, machines }, signal));
-    expect((await look(provider, its)).shared.differences).toContain(`${one} is not in the cluster record yet`);
+    expect((await look(provider, its)).shared.differences).toContain(
+      `${one} was created, but is not in the cluster record yet`,
+    );
     must(await ensure());
     blame({ hidden: [one] });
     expect((await look(provider, its)).machines.map(({ zone }) => zone)).toEqual(['north', 'north']);

@@ -92,7 +92,7 @@ describe('the apt check before any node is drained', () => {
   it('detects an interrupted installation, and does not stop the engine', () => {
     const words = 'dpkg was interrupted, you must manually run dpkg --configure -a';
     const { host, out } = troubled(({ command }) => command('apt-get', refusing(words)));
-    expect(out).toBe(`no apt cannot install docker-ce=${NEW} docker-ce-cli=${NEW} containerd.io there: ${words}`);
+    expect(out).toBe(`no apt cannot install docker-ce=${NEW} docker-ce-cli=${NEW} containerd.io: ${words}`);
     expect(parseFailure(host.run(installScript('28.5.2', false)).out)).toMatchObject({
       said: expect.stringContaining(words),
       triesAgainAt: expect.any(Number),
@@ -131,7 +131,7 @@ describe('the apt check before any node is drained', () => {
       host.write('run/listed', `${OLD}\n`);
       host.command('apt-get', 'echo "W: Failed to fetch http://deb.example.com  Could not resolve"');
     });
-    expect(out).toContain('it could not be read: Failed to fetch http://deb.example.com');
+    expect(out).toContain('some apt sources could not be read: Failed to fetch http://deb.example.com');
   });
 });
 
@@ -236,7 +236,7 @@ describe("Docker's apt repository", () => {
   it('is not added twice, because two entries with different keys break apt', () => {
     const host = bare('');
     host.command('apt-cache', 'echo " 500 https://download.docker.com/linux/debian trixie/stable amd64 Packages"');
-    expect(host.run(installScript('28.5.2', true)).out).toContain('there is not installed 28.5.2 for debian trixie');
+    expect(host.run(installScript('28.5.2', true)).out).toContain('Docker 28.5.2 is not available for debian trixie');
     expect(host.has(LIST)).toBe(false);
   });
   it('is added next to a disabled entry, as Ubuntu leaves after a release upgrade', () => {
@@ -255,7 +255,9 @@ describe("Docker's apt repository", () => {
   });
   it('is removed again if apt cannot read it', () => {
     const host = bare(`[ ! -e /${LIST} ] || { echo "E: no Release file"; exit 100; }`);
-    expect(host.run(installScript('28.5.2', true)).out).toContain('cannot read https://download.docker.com');
+    expect(host.run(installScript('28.5.2', true)).out).toContain(
+      'cannot read the repository https://download.docker.com',
+    );
     expect(host.has(LIST)).toBe(false);
   });
 });

@@ -78,7 +78,10 @@ describe('the reboot script', () => {
     write('run/no-runc', '');
     restarts();
     expect(restart()).toContain('cannot start a container');
-    expect([restarts(), state()]).toMatchObject([0, { is: 'back', failed: expect.stringContaining('no container') }]);
+    expect([restarts(), state()]).toMatchObject([
+      0,
+      { is: 'back', failed: expect.stringContaining('cannot start a container') },
+    ]);
     run('rm /run/no-runc ;');
     expect(restart()).toBe('over');
   });

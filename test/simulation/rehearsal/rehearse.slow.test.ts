@@ -38,7 +38,7 @@ describe('a rehearsal', () => {
     ]);
     expect(other.steps.median).toBeGreaterThan(same.steps.median + 3 * 4);
     expect(other.declared).toBe('local');
-    expect(other.assumptions).toContain('its provider is local, which is simulated');
+    expect(other.assumptions).toContain('its provider is local, which is simulated here');
   });
 
   it('replaces only the pool whose AWS machine settings changed', async () => {

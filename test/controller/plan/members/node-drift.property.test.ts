@@ -96,7 +96,7 @@ describe('a node that was changed manually', () => {
           now += pause;
           const { batch, waits } = planned({ ...base, record }, now);
           if (writes(batch).length > 0) times.push(now);
-          else expect(waits.map((w) => w.what).join()).toContain('it came back');
+          else expect(waits.map((w) => w.what).join()).toContain('it has recurred');
           for (const step of batch) if (step.kind === 'write-record') record = step.next;
         }
         expect(times[0]).toBe(START + (pauses[0] ?? 0));

@@ -214,7 +214,7 @@ describe('a swarm that no machine reports membership in', () => {
 
   it('is considered gone when all managers respond', () => {
     expect(held(() => ({}))).toHaveLength(1);
-    expect(held(() => ({}))[0]).not.toMatch(/does not answer/);
+    expect(held(() => ({}))[0]).not.toMatch(/is unreachable/);
   });
 });
 
