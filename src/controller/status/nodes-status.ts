@@ -166,8 +166,9 @@ function countOccurrences<T>(values: readonly T[]): ReadonlyMap<T, number> {
 
 function serviceProblemsOf(swarm: SwarmView | null): Pick<ClusterStatus, 'servicesBelowStrength' | 'pendingTasks'> {
   if (swarm === null) return { servicesBelowStrength: [], pendingTasks: [] };
-  const ready = new Set(swarm.members.filter((m) => m.state === 'ready').map((m) => m.id));
-  const serving = swarm.tasks.filter((t) => t.state === 'running' && t.nodeId !== null && ready.has(t.nodeId));
+  // After every leader election, all nodes are unknown until their next heartbeat. That is no evidence of an outage.
+  const up = new Set(swarm.members.filter((m) => m.state === 'ready' || m.state === 'unknown').map((m) => m.id));
+  const serving = swarm.tasks.filter((t) => t.state === 'running' && t.nodeId !== null && up.has(t.nodeId));
   const strength = countOccurrences(serving.map((t) => t.serviceId));
   const below = swarm.services.flatMap(({ id, name, mode, replicas, deployment }) => {
     const running = strength.get(id) ?? 0;

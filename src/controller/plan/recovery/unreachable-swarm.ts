@@ -113,7 +113,9 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
   const [pool] = desired.pools;
   // Raft also counts managers that are no longer declared or are permanently gone.
   const peers = managers.map((n) => n.machine.engine?.peers?.length ?? 0);
-  const total = Math.max(managers.length, pool.count, ...peers);
+  // A leader that has just been demoted is a worker already, while its successor is still being elected.
+  const voters = managers.filter(({ machine: { engine } }) => engine?.swarm !== 'active' || engine.isManager);
+  const total = Math.max(voters.length, pool.count, ...peers);
   // In a new cluster all managers are promoted together, and briefly none responds.
   const youngest = Math.max(0, ...managers.map((n) => n.machine.createdAt));
   const isBeingMade =
