@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { SKEP } from '../model/commands.ts';
+import { ON_SERVER, SKEP } from '../model/commands.ts';
 import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
-import { replaceFile } from './edit/replace-file.ts';
+import { createFile, replaceFile } from './edit/replace-file.ts';
 import { readSpecDirectory } from './files/spec-files.ts';
 import type { ExistingClusters } from './live/existing-clusters.ts';
 
@@ -28,13 +28,27 @@ export interface DemoOptions {
   readonly shown: string;
   probe(): Promise<DemoEnvironment>;
   living(): Promise<ExistingClusters>;
+  /** The words that run skep in the user's shell. Default: `skep`. */
+  readonly program?: string;
 }
 
+const COMPOSE_PATH = 'stacks/shop/compose.yaml';
+const COMPOSE = `services:
+  web:
+    image: nginx:alpine
+    deploy:
+      replicas: 4 # change this number, save, and watch
+      endpoint_mode: dnsrr # also works where the kernel has no IPVS
+`;
+const DOCKER_VERSIONS = { before: '28.5.2', after: '29.7.2' };
+const UPGRADED_IMAGE = 'docker:29-dind';
+
 /**
- * Writes `demo.yaml` if the directory has no spec file and it is certain that no cluster exists. Returns the
- * introductory lines to print: which provider was chosen, and why.
+ * Writes `demo.yaml` and its stack if the directory has no spec file and it is certain that no cluster exists. Returns
+ * the introductory lines to print: which provider was chosen, why, and what to try.
  */
-export async function writeDemo({ specsDir, shown, probe, living }: DemoOptions): Promise<readonly string[]> {
+export async function writeDemo(options: DemoOptions): Promise<readonly string[]> {
+  const { specsDir, shown, probe, living, program = 'skep' } = options;
   const files = await readSpecDirectory(specsDir);
   if (files.length > 0) {
     const names = files.flatMap(({ documents }) => documents.map((document) => describe(document)));
@@ -54,11 +68,31 @@ export async function writeDemo({ specsDir, shown, probe, living }: DemoOptions)
     ];
   }
   const world = await probe();
+  // An earlier demo may have left a compose file that the user has edited.
+  await createFile(join(specsDir, COMPOSE_PATH), COMPOSE).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EEXIST') throw error;
+  });
   await replaceFile(join(specsDir, 'demo.yaml'), await demoText(world));
   const file = printable(`${shown}/demo.yaml`);
   return [
     ...describeEnvironment(world).map(printable),
-    `Wrote ${file}: 1 manager, 2 workers. Change a number in it, or delete it.`,
+    `Wrote ${file}: 1 manager, 2 workers and the stack shop.`,
+    '',
+    'When the cluster is Ready, try these in a second terminal:',
+    ...suggestions(world).map(([title, command]) => `  ${title.padEnd(21)}${command.replace(/^skep/, program)}`),
+    '',
+  ];
+}
+
+function suggestions({ provider }: DemoEnvironment): readonly (readonly [title: string, command: string])[] {
+  const [crash, upgrade] =
+    provider === 'local'
+      ? [ON_SERVER.crashLocalNode('demo', 'web'), SKEP.update('demo', 'local.image', UPGRADED_IMAGE)]
+      : [SKEP.crash('demo'), SKEP.update('demo', 'engine.version', DOCKER_VERSIONS.after)];
+  return [
+    ['Scale a pool', SKEP.scale('demo', 'web', 3)],
+    ['Lose a node', crash],
+    ['Roll out an upgrade', upgrade],
   ];
 }
 
@@ -74,10 +108,10 @@ function describe({
 
 function describeEnvironment(world: DemoEnvironment): readonly string[] {
   if ('reason' in world) {
-    return ['World: simulated. No real resources are created.', `Why: ${world.reason}`];
+    return ['Provider: simulated. No real resources are created.', `Why: ${world.reason}`];
   }
   return [
-    'World: local. Nodes are containers on the local Docker engine, which is reachable and can run them.',
+    'Provider: local. Nodes are containers on the local Docker engine, which is reachable and can run them.',
     `Engine: ${world.engine}.`,
     `Node image: ${world.imageOrigin}.`,
     `Cost: ${world.cost}.`,
@@ -90,9 +124,12 @@ async function demoText(world: DemoEnvironment): Promise<string> {
     'reason' in world
       ? 'simulated # creates no real resources; with a Docker engine, use local'
       : 'local # containers on the local Docker engine';
-  const flags = 'reason' in world ? null : { local: { image: world.image, ...world.local } };
-  const more = flags === null ? '' : stringify(flags, { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
-  return `# Written because this directory was empty. It is yours: change it and watch.
+  const fields =
+    'reason' in world
+      ? { engine: { version: DOCKER_VERSIONS.before } }
+      : { local: { image: world.image, ...world.local } };
+  const more = stringify(fields, { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
+  return `# skep wrote this example because the directory was empty. Edit it, and skep applies the change.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -104,6 +141,11 @@ spec:
   workers:
     - name: web
       count: 2 # change this number, save, and watch
-${more}# Delete this file, and skep deletes the cluster half a minute later.
+  rollout:
+    settle: 5s # the default is 30s
+  stacks:
+    - name: shop
+      compose: [${COMPOSE_PATH}]
+${more}# If you delete this file, skep deletes the cluster 30 seconds later.
 `;
 }

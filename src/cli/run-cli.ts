@@ -7,6 +7,7 @@ import { addBackup } from './commands/backup.ts';
 import { addBackups } from './commands/backups.ts';
 import { addCloudFormation } from './commands/cloudformation.ts';
 import { addConnect } from './commands/connect.ts';
+import { addCrash } from './commands/crash.ts';
 import { addCreate } from './commands/create.ts';
 import { addDocker } from './commands/docker.ts';
 import { addDoctor } from './commands/doctor.ts';
@@ -46,6 +47,7 @@ const COMMANDS: readonly AddCommand[] = [
   addSchema,
   addPlan,
   addSimulate,
+  addCrash,
   addStatus,
   addExplain,
   addEvents,

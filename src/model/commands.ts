@@ -59,6 +59,8 @@ export const SKEP = {
   /** @param change the digest of a held change. If omitted, confirms the cluster's deletion. */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),
   connect: (cluster: string) => `skep connect ${cluster}`,
+  /** Only for simulated clusters. */
+  crash: (cluster: string) => `skep crash ${cluster}`,
   /** @param from the spec file to copy */
   create: (cluster: string, from: string) => `skep create ${cluster} --from ${quoteShellWord(from)}`,
   /** @param command a Docker command, run on any reachable manager */
@@ -165,6 +167,9 @@ const macOf = (address: string): string =>
 
 /** Commands that users run on their own servers. */
 export const ON_SERVER = {
+  /** Removes the newest node of a pool of a `local` cluster, without a drain. */
+  crashLocalNode: (cluster: string, pool: string) =>
+    `docker rm -fv $(docker ps -ql -f label=${LABEL.cluster}=${cluster} -f label=${LABEL.pool}=${pool})`,
   /** @param location a volume or a directory on the node */
   listFiles: (location: string, directory: string, image: string) =>
     `docker run --rm -v ${quoteShellWord(`${location}:/old:ro`)} --entrypoint ls ${quoteShellWord(image)} -lA ${quoteShellWord(`/old/${directory}`)}`,

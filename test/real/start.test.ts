@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ON_SERVER, SKEP } from '../../src/model/commands.ts';
+import type { StatusFile } from '../../src/model/status/status.ts';
 import { containersOf, membersOf } from '../support/engine/docker-oracle.ts';
 import { NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import {
@@ -10,19 +10,26 @@ import {
   type Place,
   startProgram,
 } from '../support/kept-cluster/controller-process.ts';
+import { openTerminal, type Terminal } from '../support/kept-cluster/terminal.ts';
+import { obey } from '../support/obey.ts';
 
+const isDeployed = ({ status }: StatusFile): boolean =>
+  status.phase === 'Ready' && status.stacks?.[0]?.state === 'Healthy';
 const program = fileURLToPath(new URL('../../bin/skep.js', import.meta.url));
 
 /** What `npm start` runs, at its own numbers but one, on an engine that has the default node image (here one of our making by its name). */
 describe('npm start where a Docker engine can run nodes', () => {
   let engine: RealEngine;
   let place: Place;
+  let type: Terminal;
   let started: ControllerProcess;
 
   beforeAll(async () => {
-    engine = await startEngine('start', ['--images', '28.5']);
+    engine = await startEngine('start', ['--images', '28.5,service']);
     await engine.docker('tag', NODE_IMAGES.newest, 'docker:28-dind');
+    await engine.docker('tag', 'skep-test-service:1', 'nginx:alpine');
     place = await createPlace();
+    type = await openTerminal(place, engine.dockerHost);
     started = startProgram(program, place, ['run', '--demo', '--deletion-grace', '1s'], {
       DOCKER_HOST: engine.dockerHost,
     });
@@ -33,9 +40,9 @@ describe('npm start where a Docker engine can run nodes', () => {
     await place?.remove();
   });
 
-  it('reports the provider, the source of the node image and its cost, and creates a real swarm', async () => {
+  it('says which world it is, where the node image comes from and what it costs, and makes a real swarm', async () => {
     await place.until('demo', 'Ready with 3 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 3);
-    expect(started.log()).toMatch(/World: local/);
+    expect(started.log()).toMatch(/Provider: local/);
     expect(started.log()).toMatch(/Node image: docker:28-dind, /);
     expect(started.log()).toMatch(/Cost: /);
     const nodes = await containersOf(engine, 'demo');
@@ -44,14 +51,39 @@ describe('npm start where a Docker engine can run nodes', () => {
     expect(await engine.labelled('skep.owner=probe')).toEqual([]);
   });
 
-  it('scales to the count in the file', async () => {
-    const text = await readFile(join(place.specs, 'demo.yaml'), 'utf8');
-    await place.commit('demo.yaml', text.replace('count: 2', 'count: 3'));
-    await place.until('demo', 'Ready with 4 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 4);
+  it('runs the stack', async () => {
+    // The test's nodes reach no registry.
+    await type('skep update demo --set "local.preloadImages=[nginx:alpine]"');
+    await place.until('demo', 'running its stack', isDeployed);
+  });
+
+  it('suggests a command that scales a pool', async () => {
+    await obey(started.log(), SKEP.scale('demo', 'web', 3), type);
+    await place.until('demo', 'Ready with 4 nodes', (f) => isDeployed(f) && f.status.nodes.length === 4);
     expect(await containersOf(engine, 'demo')).toHaveLength(4);
   });
 
-  it('deletes the swarm when the file is removed', async () => {
+  it('suggests a command that destroys a worker, which skep replaces', async () => {
+    const before = await containersOf(engine, 'demo');
+    await obey(started.log(), ON_SERVER.crashLocalNode('demo', 'web'), type);
+    await place.until('demo', 'healed', (f) => isDeployed(f) && f.status.nodes.some((n) => !before.includes(n.name)));
+    const after = await containersOf(engine, 'demo');
+    expect([after.length, before.filter((name) => !after.includes(name))]).toEqual([
+      4,
+      [expect.stringContaining('-web-')],
+    ]);
+  });
+
+  it.runIf(process.env.SKEP_TEST_LONG)('suggests a command that replaces every node with a new image', async () => {
+    const before = await containersOf(engine, 'demo');
+    await engine.docker('commit', await engine.docker('create', NODE_IMAGES.newest), 'docker:29-dind');
+    await obey(started.log(), SKEP.update('demo', 'local.image', 'docker:29-dind'), type);
+    await type('skep wait demo --for Deployed');
+    const after = await containersOf(engine, 'demo');
+    expect([after.length, after.filter((name) => before.includes(name))]).toEqual([4, []]);
+  });
+
+  it('goes with the file', async () => {
     await place.uncommit('demo.yaml');
     await place.untilPhase('demo', 'Deleted');
     expect(await engine.labelled('skep.cluster=demo')).toEqual([]);

@@ -19,7 +19,8 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
     return chooseDemoEnvironment(options.paths, context);
   };
   const living = () => findExistingClusters(options, context);
-  print(context, await writeDemo({ specsDir: specs, shown: relative(cwd, specs) || '.', probe, living }));
+  const program = isInClone(env) ? 'node bin/skep.js' : 'skep';
+  print(context, await writeDemo({ specsDir: specs, shown: relative(cwd, specs) || '.', probe, living, program }));
   const over = new AbortController();
   let drawing: Promise<void> | null = null;
   /** The tree is redrawn in place, so all other output must come first. */
@@ -49,6 +50,9 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
   return code;
 }
 
+/** `npm start` runs in a clone, where skep is not on the PATH. */
+const isInClone = (env: CliContext['env']): boolean => env.npm_lifecycle_event === 'start';
+
 /** Clusters keep running after skep exits, so explain how to resume managing them and how to delete them. */
 async function exitHints(statusDir: string, env: CliContext['env']): Promise<readonly string[]> {
   const { clusters } = await readFleet(statusDir);
@@ -64,9 +68,6 @@ async function exitHints(statusDir: string, env: CliContext['env']): Promise<rea
   return [
     ...kept,
     `  ${SKEP.doctor('root@SERVER')}: checks an existing swarm without changing it`,
-    // `npm start` runs in a clone, where skep is not on the PATH.
-    ...(env.npm_lifecycle_event === 'start'
-      ? ['In this clone, run node bin/skep.js instead of skep, or first run: npm link']
-      : []),
+    ...(isInClone(env) ? ['In this clone, run node bin/skep.js instead of skep, or first run: npm link'] : []),
   ].map(printable);
 }

@@ -5,8 +5,8 @@ import type { World } from './world.ts';
 import type { Cause, WorldStore } from './world-store.ts';
 
 /**
- * Calls `onHint` when one of the owner's worlds changes through this store or through a scheduled event. Keeps one
- * timer per world for the next event. Misses changes by other processes, and ignores unreadable world files.
+ * Calls `onHint` when one of the owner's worlds changes, through this store, another process or a scheduled event.
+ * Keeps one timer per world for the next event. Ignores unreadable world files.
  */
 export function followHints(
   { owner, worlds, clock }: { owner: string; worlds: WorldStore; clock: Clock },
@@ -33,17 +33,19 @@ export function followHints(
     );
   }
 
-  function onChange(cluster: ClusterName, cause: Cause): void {
+  function onChange(cluster: ClusterName, cause?: Cause): void {
     setAlarm(cluster);
     const isRecord = cause === 'write-record' || cause === 'forget-record';
     if (!isRecord && (tryReadWorld(worlds, cluster)?.owner ?? owner) === owner) onHint(cluster);
   }
 
   const unwatch = worlds.watch(onChange);
+  const unwatchOthers = worlds.watchOthers(onChange);
   signal.addEventListener(
     'abort',
     () => {
       unwatch();
+      unwatchOthers();
       for (const alarm of alarms.values()) alarm.abort(SLEEP_CANCELLED);
       alarms.clear();
     },

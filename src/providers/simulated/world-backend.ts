@@ -4,6 +4,8 @@ export interface WorldBackend {
   read(name: string): string | null;
   /** A token that changes on each write. Null if the world does not exist. */
   stamp(name: string): string | null;
+  /** Reports the worlds that other processes change, until the returned function is called. */
+  watchOthers?(onChange: (name: string) => void): () => void;
   /** Null removes the world. `during` is called when the new text is ready but not yet visible. */
   write(name: string, text: string | null, during: () => void): void;
   /** Runs `act` under the world's write lock. `act` receives a function that checks whether the lock is still held. */

@@ -9,6 +9,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  watch,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -41,6 +42,8 @@ interface SeenLock {
 export function createWorldFiles(dir: string, clock: Clock, random: Random): WorldBackend {
   mkdirSync(dir, { recursive: true });
   const pathOf = (name: string) => join(dir, `${name}${SUFFIX}`);
+  /** The stamp of each world after this process last wrote it. */
+  const written = new Map<string, string | null>();
   const lockOf = (name: string) => join(dir, `.${name}.lock`);
 
   /** Waits before the next attempt to acquire a lock that another process holds. Breaks the lock if it is stale. */
@@ -52,6 +55,11 @@ export function createWorldFiles(dir: string, clock: Clock, random: Random): Wor
     return isSame ? seen : { holder, since: clock.monotonic() };
   }
 
+  function stamp(name: string): string | null {
+    const found = statSync(pathOf(name), { bigint: true, throwIfNoEntry: false });
+    return found ? `${found.ino} ${found.mtimeNs} ${found.size}` : null;
+  }
+
   return {
     list: () =>
       readdirSync(dir)
@@ -59,15 +67,27 @@ export function createWorldFiles(dir: string, clock: Clock, random: Random): Wor
         .map((file) => file.slice(0, -SUFFIX.length))
         .sort(),
     read: (name) => readFileIfExists(pathOf(name)),
-    stamp(name) {
-      const found = statSync(pathOf(name), { bigint: true, throwIfNoEntry: false });
-      return found ? `${found.ino} ${found.mtimeNs} ${found.size}` : null;
+    stamp,
+    watchOthers(onChange) {
+      try {
+        const watcher = watch(dir, { persistent: false }, (_event, file) => {
+          if (!file?.endsWith(SUFFIX)) return;
+          const name = file.slice(0, -SUFFIX.length);
+          if (stamp(name) !== (written.get(name) ?? null)) onChange(name);
+        });
+        watcher.on('error', () => watcher.close());
+        return () => watcher.close();
+      } catch {
+        // Without a watcher, the periodic reconciliation still finds the change.
+        return () => {};
+      }
     },
     write(name, text, during) {
       if (text === null) {
         during();
         rmSync(pathOf(name), { force: true });
       } else replaceFile(pathOf(name), text, during);
+      written.set(name, stamp(name));
     },
     async exclusively(name, signal, act) {
       const token = `${process.pid}-${random.id(12)}`;

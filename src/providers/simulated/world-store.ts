@@ -30,6 +30,8 @@ export interface WorldStore {
   change<T>(cluster: ClusterName, cause: Cause, signal: AbortSignal, act: (draft: Draft) => T): Promise<T>;
   /** Calls `onChange` after each change made through this store. Returns an unsubscribe function. */
   watch(onChange: (cluster: ClusterName, cause: Cause) => void): () => void;
+  /** The same for changes that other processes make, such as `skep crash`. */
+  watchOthers(onChange: (cluster: ClusterName) => void): () => void;
 }
 
 export interface Draft {
@@ -162,6 +164,9 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
     watch(onChange) {
       watchers.add(onChange);
       return () => watchers.delete(onChange);
+    },
+    watchOthers(onChange) {
+      return backend.watchOthers?.((name) => onChange(name as ClusterName)) ?? (() => {});
     },
   };
 }

@@ -1,0 +1,44 @@
+import { SKEP } from '../../model/commands.ts';
+import type { MachineId } from '../../model/ids.ts';
+import { describeProblem } from '../../model/problem.ts';
+import { isSimulated } from '../../model/provider-traits.ts';
+import { printable } from '../../report/printable.ts';
+import { readStatus } from '../../report/status-files.ts';
+import { type AddCommand, print } from '../command.ts';
+import { badInput, EXIT, Refusal } from '../exit.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import type { ClusterSession } from '../intents/with-cluster.ts';
+
+export const addCrash: AddCommand = ({ program, context, action }) => {
+  const command = program
+    .command('crash')
+    .description('Destroy a node of a simulated cluster without a drain, to watch skep replace it.')
+    .argument('<name>', 'a cluster with provider simulated')
+    .argument('[node]', 'the node to destroy (default: a worker)');
+  withPaths(command, 'specs', 'status', 'state').action(
+    action(async (name: string, node: string | undefined, flags: PathFlags) => {
+      const paths = pathsOf(flags, context);
+      // Checked before the provider is opened, so that this command never connects to a real cluster.
+      const provider = (await readStatus(paths.status, name))?.status.provider;
+      if (provider && !isSimulated(provider))
+        throw badInput(`${name} has provider ${provider}, and only nodes of simulated clusters can be crashed`);
+      const { withCluster } = await import('../intents/with-cluster.ts');
+      const destroyed = await withCluster(name, paths, context, (session) => destroy(session, node, context.signal));
+      print(context, printable(`Destroyed ${destroyed}. To watch skep replace it: ${SKEP.status(name)}`));
+      return EXIT.asWanted;
+    }),
+  );
+};
+
+async function destroy(session: ClusterSession, node: string | undefined, signal: AbortSignal): Promise<MachineId> {
+  const { name, provider, ref, seen } = session;
+  const { machines } = seen.infrastructure;
+  const machine = machines.find(({ id, pool }) => (node === undefined ? pool !== 'managers' : id === node));
+  if (!machine) {
+    const known = machines.map(({ id }) => id).join(', ') || 'none';
+    throw badInput(`${name} has no ${node === undefined ? 'worker' : `node ${node}`} (nodes: ${known})`);
+  }
+  const removed = await provider.infrastructure.removeMachine(ref, machine.id, signal);
+  if (!removed.ok) throw new Refusal(`cannot destroy ${machine.id}: ${describeProblem(removed.problem)}`);
+  return machine.id;
+}

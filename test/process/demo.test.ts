@@ -1,0 +1,51 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SKEP } from '../../src/model/commands.ts';
+import type { StatusFile } from '../../src/model/status/status.ts';
+import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
+import { openTerminal, type RunningCommand, type Terminal } from '../support/kept-cluster/terminal.ts';
+import { obey } from '../support/obey.ts';
+
+const isDeployed = ({ status }: StatusFile): boolean =>
+  status.phase === 'Ready' && status.stacks?.[0]?.state === 'Healthy';
+const namesOf = (file: StatusFile | null): string[] => file?.status.nodes.map(({ name }) => name) ?? [];
+
+describe('the suggestions of the simulated demo', () => {
+  let place: Place;
+  let type: Terminal;
+  let demo: RunningCommand;
+  beforeAll(async () => {
+    place = await createPlace();
+    type = await openTerminal(place, 'unix:///nonexistent.sock');
+    demo = await type.keep(SKEP.runDemo(), { SKEP_WEB: 'off', SKEP_RESYNC: '1h' });
+    await place.until('demo', 'running its stack', isDeployed);
+  });
+  afterAll(async () => {
+    await demo?.end();
+    await place?.remove();
+  });
+
+  it('scale a pool', async () => {
+    await obey(demo.said(), SKEP.scale('demo', 'web', 3), type);
+    await place.until('demo', 'Ready with 4 nodes', (file) => isDeployed(file) && file.status.nodes.length === 4);
+  });
+
+  it('destroy a worker, which skep replaces', async () => {
+    const before = namesOf(await place.statusOf('demo'));
+    const lost = /Destroyed (\S+)\./.exec(await obey(demo.said(), SKEP.crash('demo'), type))?.[1] ?? '';
+    expect(before).toContain(lost);
+    await place.until(
+      'demo',
+      'healed',
+      (file) => isDeployed(file) && file.status.nodes.length === 4 && !namesOf(file).includes(lost),
+    );
+    expect(await type.said('skep crash demo nowhere; echo "exit $?"')).toMatch(/no node nowhere .*\nexit 2/);
+  });
+
+  it('upgrade every node, without a hold or an outage on the way', async () => {
+    await obey(demo.said(), SKEP.update('demo', 'engine.version', '29.7.2'), type);
+    await type('skep wait demo --for Deployed');
+    const { status } = (await place.statusOf('demo')) as StatusFile;
+    expect(status.nodes.map(({ engine }) => engine)).toEqual(Array(4).fill('29.7.2'));
+    expect(demo.said()).not.toMatch(/Held|service down/);
+  });
+});
