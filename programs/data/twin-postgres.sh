@@ -56,7 +56,11 @@ create_tablespace_directories() {
   done
 }
 
-load_dump() { LANGUAGE=C psql --no-psqlrc --no-password --quiet --set VERBOSITY=terse --dbname=postgres --file=-; }
+# TimescaleDB requires this setting while its catalog is loaded. A server without the extension ignores it.
+load_dump() {
+  PGOPTIONS="$PGOPTIONS -c timescaledb.restoring=on" LANGUAGE=C \
+    psql --no-psqlrc --no-password --quiet --set VERBOSITY=terse --dbname=postgres --file=-
+}
 
 # The bootstrap superuser is the only object of a dump that a new server already has.
 unexpected_errors() {

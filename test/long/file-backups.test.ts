@@ -149,13 +149,16 @@ describe('a SQLite database under writes', { timeout: 900_000 }, () => {
   it('is checked with its WAL, and a check that cannot run is reported', async () => {
     const unknown = `create table t (a); create index i on t (a collate nocase); insert into t values ('x'), ('y');
       pragma writable_schema = on; update sqlite_schema set sql = replace(sql, 'nocase', 'custom')`;
-    await bench.sh(`sqlite3 /srv/a.db "${unknown}"`, volume('odd'));
+    await bench.sh(`sqlite3 --unsafe-testing /srv/a.db "${unknown}"`, volume('odd'));
     await bench.start('odd', [volume('odd')]);
     expect((await bench.prove('odd', await bench.backUp('odd'))).caveat).toMatch('odd/a.db was not checked');
     // Only the WAL has the change that makes the index disagree with its table.
     const mismatch = `pragma journal_mode = wal; create table t (a, b); create index i on t (a); insert into t values (1, 2);
       pragma wal_checkpoint(truncate); pragma writable_schema = on; update sqlite_schema set sql = replace(sql, 't (a)', 't (b)')`;
-    await bench.sh(`sqlite3 /tmp/b.db "${mismatch}" '.shell cp /tmp/b.db /tmp/b.db-wal /srv'`, volume('odd'));
+    await bench.sh(
+      `sqlite3 --unsafe-testing /tmp/b.db "${mismatch}" '.shell cp /tmp/b.db /tmp/b.db-wal /srv'`,
+      volume('odd'),
+    );
     expect((await bench.prove('odd', await bench.backUp('odd'))).problem).toMatch('odd/b.db is corrupt');
   });
 });

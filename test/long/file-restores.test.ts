@@ -108,7 +108,8 @@ describe('a restore of files', () => {
     expect(full.problem).toMatch('not enough disk space');
     expect((await bench.work('test_web', { kind: 'swap', ...act })).isUnchanged).toBe(true);
     succeeded(await bench.work('test_web', { kind: 'discard', ...act }));
-    expect(await bench.volumes('test_')).toEqual([]);
+    // A volume with driver options only refers to storage elsewhere, and must exist before that can be inspected.
+    expect([await bench.volumes('test_'), readdirSync(disk)]).toEqual([['test_b'], []]);
 
     const { caveat } = succeeded(await bench.stage('test_web', snapshot, act.sources, act.mark));
     expect(caveat).toMatch('settings.json, which is not restored');

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { type DatabaseCluster, databaseCluster, expectRoundTrip } from '../support/databases/round-trip.ts';
 
-/** test/long/database-matrix.test.ts runs the other servers, and test/long/database-restores.test.ts the special cases. */
+/** test/long/database-matrix.test.ts runs the other servers, and test/long/{postgres,mysql}-restores.test.ts the special cases. */
 describe('skep backup and skep restore', () => {
   let cluster: DatabaseCluster;
   beforeAll(async () => {

@@ -15,10 +15,11 @@ export interface Choice {
  * @param list returns all snapshots of the source cluster. It is only called if the status cannot answer.
  */
 export async function chooseSnapshot(
-  { service, way, snapshot: latest }: ServiceBackup,
+  { service, way, snapshot: lastGood, notRestored }: ServiceBackup,
   { at, fromCluster, fromService }: RestoreFlags,
   list: () => Promise<readonly Snapshot[]>,
 ): Promise<Result<Choice, string>> {
+  const latest = notRestored ?? lastGood;
   const isForeign = fromCluster !== undefined || fromService !== undefined;
   if (latest && at === undefined && !isForeign)
     return ok({ snapshot: { ...latest, at: Date.parse(latest.at), service, marks: [] }, isSuspect: false });

@@ -14,11 +14,12 @@ export function backupsOf({ plan, before, desired }: StatusInput): Backups {
   if (!desired?.spec.spec.backups) return [];
   if (!plan.backups) return before?.status.backups ?? [];
   return plan.backups.map(
-    ({ snapshot, proof, restorable, restored, way, node, restoreTo, sharedWith, warnings, ...one }) => ({
+    ({ snapshot, notRestored, proof, restorable, restored, way, node, restoreTo, sharedWith, warnings, ...one }) => ({
       ...one,
       lastGoodAt: snapshot && isoTime(snapshot.at),
       bytes: snapshot?.bytes ?? null,
       ...(snapshot && { snapshot: { ...snapshot, at: isoTime(snapshot.at) } }),
+      ...(notRestored && { notRestored: { ...notRestored, at: isoTime(notRestored.at) } }),
       ...(restorable.length > 0 && { restorable: restorable.map(isoTime) }),
       ...(way !== null && { way }),
       ...(restored !== null && { restored: isoTime(restored) }),

@@ -25,6 +25,8 @@ const serviceSchema = z.object({
   since: z.number(),
   /** The swarm that this entry belongs to. Omitted by skep 0.6. */
   swarm: optional(z.string()),
+  /** A digest of the repository address that this entry describes. Omitted by skep 0.6. */
+  repository: optional(z.string()),
   /** Snapshots without a swarm tag that skep 0.6 took of this swarm. Retention removes no other untagged snapshot. */
   untagged: optional(ids),
   /** When the last attempt started. */
@@ -70,8 +72,11 @@ const serviceSchema = z.object({
   testCaveat: optional(z.string()),
   /** Another swarm that recently backed up a service of this name under this cluster's name. */
   otherSwarm: optional(z.string()),
-  /** The time of the last good backup from an earlier swarm, if the service started without restoring it. */
-  notRestored: optional(z.number()),
+  /**
+   * The last good backup from an earlier swarm or a lost node, if the service started elsewhere without it. It is retained,
+   * and remains the default for a restore, however many backups of the new volume follow.
+   */
+  notRestored: optional(recordedSnapshotSchema),
   /**
    * The last successful restore: its mark, the time of its backup, and the volumes and directories on `node` that hold
    * the replaced data. Without `node`, skep 0.6 did the restore.
@@ -118,6 +123,8 @@ export interface BackupState {
   readonly because: string;
   /** The last good backup. */
   readonly snapshot: Pick<Snapshot, 'id' | 'at' | 'bytes' | 'way'> | null;
+  /** The backup of data that the service started without. */
+  readonly notRestored?: Pick<Snapshot, 'id' | 'at' | 'bytes' | 'way'>;
   readonly proof: (Pick<RestoreTestCounts, 'of' | 'count'> & { readonly at: number }) | null;
   readonly restoreTestFailed?: string;
   readonly restorable: readonly number[];

@@ -3,6 +3,14 @@ import { BACKUP_STATES, BACKUP_WARNINGS } from '../data/backups.ts';
 import { BACKUP_WAYS } from '../data/snapshot.ts';
 import { time } from './time.ts';
 
+const snapshotSchema = () =>
+  z.strictObject({
+    id: z.string().describe('The restic snapshot ID'),
+    at: time('When the backup started'),
+    bytes: z.int().describe('Its size before compression'),
+    way: z.enum(BACKUP_WAYS).describe('The backup method'),
+  });
+
 /** The backup status of one service. */
 export const backupSchema = z.strictObject({
   service: z.string().describe('The Docker service name'),
@@ -28,15 +36,10 @@ export const backupSchema = z.strictObject({
     .optional()
     .describe('Start times of the backups available to skep restore, newest first; missing: none'),
   restored: time('Start time of the most recently restored backup; missing: none').optional(),
-  snapshot: z
-    .strictObject({
-      id: z.string().describe('The restic snapshot ID'),
-      at: time('When the backup started'),
-      bytes: z.int().describe('Its size before compression'),
-      way: z.enum(BACKUP_WAYS).describe('The backup method'),
-    })
+  snapshot: snapshotSchema().optional().describe('The last good backup; missing: none is known'),
+  notRestored: snapshotSchema()
     .optional()
-    .describe('The backup that skep restore uses by default: the last good one; missing: none is known'),
+    .describe('The backup of data that the service started without. If present, skep restore uses it by default'),
   node: z.string().optional().describe('The node that holds the data of the service; missing: unknown'),
   restoreTo: z
     .string()

@@ -45,7 +45,7 @@ export function afterBackup(
     ...remarksOf(result, earlier, before, now),
     kept: listOf(snapshots),
     ...(baseline && { good: baseline }),
-    ...(isNewSwarm && { notRestored: lastGood.at }),
+    ...(isNewSwarm && { notRestored: noted(lastGood) }),
   };
   if (made.bytes === 0) return withFailedBackup(listed, 'the snapshot is empty', now);
 

@@ -9,7 +9,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { troubleOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { afterBackup, withFailedBackup } from './backup-result.ts';
-import type { DataNode } from './data-nodes.ts';
+import { backupLeftBehind, type DataNode } from './data-nodes.ts';
 import {
   BACKUPS_REMOVED,
   hasStopped,
@@ -38,7 +38,8 @@ interface BackupStart {
   readonly request?: RequestRef;
 }
 
-export function startBackup(start: BackupStart, { now, swarm }: LiveSituation): Transition {
+export function startBackup(start: BackupStart, at: LiveSituation): Transition {
+  const { now, swarm } = at;
   const { service, method, on, note, isScheduled, request } = start;
   // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
   const isAccepted = note.acceptsNextSize || (request && note.shrunk && !note.failed);
@@ -51,7 +52,8 @@ export function startBackup(start: BackupStart, { now, swarm }: LiveSituation): 
   };
   const common = { kind: 'backup', service: service.name, ...on, startedAt: now, since: now, isScheduled } as const;
   const operation = { ...common, ...(request && { request }) };
-  const tried = { ...note, triedAt: now };
+  const notRestored = note.notRestored ?? backupLeftBehind(service, note, on, at);
+  const tried = { ...note, triedAt: now, ...(notRestored && { notRestored }) };
   if (method.mode !== 'stop') return { next: { ...operation, phase: 'snapshot', act }, work: act, note: tried };
   const sources = localSourcesOf(service);
   return {

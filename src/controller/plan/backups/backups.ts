@@ -21,7 +21,7 @@ import { advanceRestore } from './restore.ts';
 import { msUntilDue, nextRoutine } from './schedule.ts';
 import { statesOf } from './state.ts';
 import type { PhaseInput, Transition } from './transition.ts';
-import { adoptWork, endAbandonedRestores, noteForSwarm } from './upgrade.ts';
+import { adoptWork, endAbandonedRestores, noteForRepository, noteForSwarm } from './upgrade.ts';
 
 /** What to do about the backups of a cluster, and the state of each service. */
 export interface BackupsPlan {
@@ -55,11 +55,14 @@ export function planBackups(at: Situation): BackupsPlan | null {
 }
 
 /** The recorded state, with one entry for each service that is backed up now. */
-function currentNote({ record, swarm, now }: LiveSituation): BackupsRecord {
+function currentNote({ record, desired, swarm, now }: LiveSituation): BackupsRecord {
   const { services: recorded, results = [], ...rest } = record.backups ?? { services: {} };
+  // An operation in progress still reports on the repository with which it started.
+  const to = rest.operation ? undefined : desired.spec.spec.backups?.to;
   const services = swarm.services.flatMap((service) => {
-    const note = recorded[service.name] ?? { since: now };
-    return backupMethodOf(service) ? [[service.name, noteForSwarm(note, swarm.id)] as const] : [];
+    if (!backupMethodOf(service)) return [];
+    const note = noteForSwarm(recorded[service.name] ?? { since: now }, swarm.id);
+    return [[service.name, to === undefined ? note : noteForRepository(note, to, now)] as const];
   });
   const recent = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
   return { ...rest, services: Object.fromEntries(services), ...(recent.length > 0 && { results: recent }) };

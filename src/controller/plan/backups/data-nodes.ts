@@ -1,5 +1,5 @@
-import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { sourcesOf } from '../../../model/data/sources.ts';
+import type { RecordedSnapshot, ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { localSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import {
   isAwaitingRestore,
@@ -49,6 +49,21 @@ export function runningNode(service: ServiceView, note: ServiceBackupRecord, at:
   return nodes.find(({ node }) => node === note.good?.node) ?? nodes[0] ?? null;
 }
 
+/**
+ * The last good backup, if its node is unreachable and the service now runs on another one without that data. A move, a
+ * restore and `--empty` are deliberate. The tasks of a service with several replicas each have their own data.
+ */
+export function backupLeftBehind(
+  service: ServiceView,
+  { good, acceptsNextSize }: ServiceBackupRecord,
+  { node }: DataNode,
+  at: LiveSituation,
+): RecordedSnapshot | null {
+  if (good?.node === undefined || reachableNode(good.node, at) !== null) return null;
+  const isDeliberate = acceptsNextSize || pinnedNodeFromLabels(service.labels) === node;
+  return isDeliberate || service.replicas !== 1 || localSourcesOf(service).length === 0 ? null : good;
+}
+
 /** The only node that the service may run on, apart from waiting for a restore. */
 export const pinOf = (service: ServiceView): string | null =>
   pinnedNodeFromConstraints(isAwaitingRestore(service) ? withoutPinnedNode(service) : service) ??
@@ -59,7 +74,7 @@ export const pinOf = (service: ServiceView): string | null =>
  * Docker has restarted the service on an empty volume elsewhere.
  */
 export function dataNodeOf(service: ServiceView, note: ServiceBackupRecord, at: LiveSituation): string | null {
-  const backedUp = note.good?.node;
+  const backedUp = (note.notRestored ?? note.good)?.node;
   const isLost = backedUp !== undefined && reachableNode(backedUp, at) === null;
   const running = isLost ? null : runningNode(service, note, at)?.node;
   return note.halfSwappedOn ?? pinOf(service) ?? running ?? backedUp ?? null;

@@ -34,7 +34,7 @@ export function expiredSnapshots(
 ): readonly string[] {
   if (keep === 'All') return [];
   const own = snapshots.filter((snapshot) => isOwn(snapshot, note));
-  const retained = new Set([note.good?.id, note.provedId, note.rowsLost?.before]);
+  const retained = new Set([note.good?.id, note.provedId, note.rowsLost?.before, note.notRestored?.id]);
   // A suspiciously small backup never represents its period.
   const candidates = goodSnapshots(own).toReversed();
   for (const period of ['daily', 'weekly', 'monthly'] as const) {

@@ -60,7 +60,7 @@ function stateOf(
   at: LiveSituation,
 ): BackupState {
   const { way = 'files' } = backupMethodOf(service) ?? {};
-  const { good, proof, kept = [], aside } = note;
+  const { good, proof, kept = [], aside, notRestored } = note;
   const offer = isAwaitingRestore(service) ? offerFor(service.name, at) : null;
   const offered = offer?.kind === 'backup' ? offer : null;
   const snapshot = offered?.snapshot ?? (good && { way, ...good });
@@ -70,6 +70,9 @@ function stateOf(
     way,
     ...verdictOf(service, note, offer, backups, declared, at),
     snapshot: snapshot ? { id: snapshot.id, at: snapshot.at, bytes: snapshot.bytes, way: snapshot.way } : null,
+    ...(notRestored && {
+      notRestored: { id: notRestored.id, at: notRestored.at, bytes: notRestored.bytes, way: notRestored.way ?? way },
+    }),
     proof: proof ? { at: proof.at, of: proof.of, count: proof.count } : null,
     ...(note.unproved && { restoreTestFailed: note.unproved.why }),
     restorable: restorable.map((one) => one.at),
@@ -99,14 +102,14 @@ function verdictOf(
     const trouble = work ? troubleOf(work, at) : null;
     const because = `${describePhase(operation)}${trouble === null ? '' : `; retrying after: ${trouble}`}`;
     // A hanging attempt must not hide that backups are overdue, and a new attempt must not end the alert.
-    const hidesAlert = operation.kind === 'backup' && isLate && !shrunk;
-    return hidesAlert ? { state: 'Old', because: failed?.why ?? because } : { state: 'Running', because };
+    if (operation.kind !== 'backup' || !isLate) return { state: 'Running', because };
+    return { state: shrunk && !failed ? 'Shrank' : 'Old', because: failed?.why ?? because };
   }
   if (offer) return { state: 'AwaitingRestore', because: describeWait(service.name, note, offer, at.record.cluster) };
   const obstacle = backupMethodOf(service)?.mode === 'stop' ? reasonCannotStop(service, at.swarm) : null;
   if (obstacle !== null)
     return {
-      state: 'None',
+      state: isLate ? 'Old' : 'Failed',
       because: `skep cannot stop the service for a backup: ${obstacle}. Use skep.backup: freeze`,
     };
   if (shrunk && good && !failed) {

@@ -2,10 +2,11 @@ import type { BackupsRecord, ServiceBackupRecord } from '../../../model/data/bac
 import type { Operation } from '../../../model/data/operation.ts';
 import type { RecordedWork } from '../../../model/data/recorded-work.ts';
 import { sourcesOf } from '../../../model/data/sources.ts';
+import { digestOf } from '../../../model/swarm/spec-fields.ts';
 import type { LiveSituation } from '../situation.ts';
 import { serviceNamed } from './transition.ts';
 
-/** Migrates what skep 0.6 recorded, and what was recorded about an earlier swarm. */
+/** Migrates what skep 0.6 recorded, and what was recorded about an earlier swarm or repository. */
 
 /** The record entry of a service, for the current swarm. */
 export function noteForSwarm(note: ServiceBackupRecord, swarm: string): ServiceBackupRecord {
@@ -22,6 +23,14 @@ export function noteForSwarm(note: ServiceBackupRecord, swarm: string): ServiceB
     ...(own.length > 0 && { untagged: own }),
     ...(scheduledAt !== undefined && { scheduledAt }),
   };
+}
+
+/** The record entry of a service, for the declared repository. What it says about another repository is dropped. */
+export function noteForRepository(note: ServiceBackupRecord, to: string, now: number): ServiceBackupRecord {
+  const repository = digestOf(to);
+  if ((note.repository ?? repository) === repository) return { ...note, repository };
+  const { good, kept, shrunk, expired, failed, proof, unproved, triedAt, scheduledAt, notRestored, ...rest } = note;
+  return { ...rest, repository, since: now };
 }
 
 /**

@@ -32,7 +32,7 @@ export function warningsOf(service: ServiceView, note: ServiceBackupRecord, clus
       `another swarm (${otherSwarm}) also backs up ${name} as cluster ${cluster}. If this cluster replaced it, shut it down`,
     NotRestored:
       note.notRestored !== undefined &&
-      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(note.notRestored)} from an earlier swarm. To list it, run ${SKEP.listBackups(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
+      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(note.notRestored.at)} from an earlier swarm or a lost node. To restore that backup, run ${SKEP.restore(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
     IntervalAdjusted: describeInterval(service, note),
   };
   return Object.entries(messages).flatMap(([reason, message]) =>

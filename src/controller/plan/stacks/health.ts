@@ -45,8 +45,9 @@ export function explainTaskError(why: string, { registryAuth }: StackDeclaration
 export function firstHealthProblem(
   services: readonly ServiceView[],
   since: number,
-  { declared: stack, at: { swarm, now } }: HealthContext,
+  { declared: stack, at }: HealthContext,
 ): string | null {
+  const { swarm, now } = at;
   if (now >= since && now - since < UPDATE_START_DELAY_MS) return 'its services were updated';
   for (const service of services) {
     const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
@@ -58,7 +59,7 @@ export function firstHealthProblem(
       const waiting = swarm.tasks.find(
         (t) => t.serviceId === service.id && t.desired === 'running' && t.state !== 'running',
       );
-      const detail = describePinnedWait(service, swarm) ?? why ?? withPinNamed(waiting, service);
+      const detail = describePinnedWait(service, at) ?? why ?? withPinNamed(waiting, service);
       const end = service.deployment?.givenUp ? ', and Docker does not restart them' : '';
       return `${service.name} has ${running} of ${declared} tasks running${detail ? ` (${detail})` : ''}${end}`;
     }
@@ -96,10 +97,16 @@ export function firstJobProblem(
  * Explains that a pinned service is waiting for the only node that has its data. Null if that node accepts tasks or the
  * service is not pinned.
  */
-function describePinnedWait({ labels }: ServiceView, { members }: SwarmView): string | null {
+function describePinnedWait(
+  { name, labels }: ServiceView,
+  { swarm: { members }, record }: LiveSituation,
+): string | null {
   const home = pinnedNodeFromLabels(labels);
   if (home === null || members.some((member) => member.hostname === home && acceptsTasks(member))) return null;
-  return `it waits for ${home}, where its data is; if that node is permanently lost, specify another in the compose file: node.hostname==NODE under deploy.placement.constraints`;
+  const remedy = record.backups?.services[name]?.good
+    ? `restore its backup: ${SKEP.restoreLostNode(record.cluster, home)}`
+    : 'start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file';
+  return `it waits for ${home}, where its data is; if that node is permanently lost, ${remedy}`;
 }
 
 /**

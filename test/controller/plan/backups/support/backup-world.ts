@@ -48,7 +48,9 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
 
   function reschedule(all: readonly ServiceView[]): void {
     const runs = (one: ServiceView) => world.tasksRun && one.replicas !== 0 && !isAwaitingRestore(one);
-    const placed = all.filter(runs).map((one) => aTask(one.name, `n-${pinnedNodeFromConstraints(one) ?? HOME}`));
+    const placed = all
+      .filter(runs)
+      .map((one) => aTask(one.name, `n-${pinnedNodeFromConstraints(one) ?? world.unpinnedOn}`));
     at = { ...at, swarm: { ...at.swarm, services: all, tasks: placed.filter(({ nodeId }) => nodeId !== `n-${lost}`) } };
   }
 
@@ -93,6 +95,8 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
     repository: [] as readonly Snapshot[],
     listingError: null as string | null,
     tasksRun: true,
+    /** Where Docker runs the services that are not pinned. */
+    unpinnedOn: HOME,
     begun: [] as (DataAction & { readonly on: string })[],
     placed: [] as Placement[],
     listedOn: [] as string[],

@@ -1,0 +1,58 @@
+import { describe, expect, it } from 'vitest';
+import { START } from '../../../support/planner/builders.ts';
+import { aBackedUpWorld, aBackupWorld, aSnapshot, BACKUPS, DB, HOME, MINUTE, OTHER } from './support/backup-world.ts';
+
+/** An empty MySQL dump has more than half the size of a small real one, so it does not count as shrunk. */
+const EMPTY = { backup: { bytes: 640_000 } };
+const KEEP_ONE = { ...BACKUPS, keep: { daily: 1, weekly: 0, monthly: 0 } };
+
+describe('a service that Docker restarted on an empty volume after its node was lost', () => {
+  function afterLoss() {
+    const world = aBackedUpWorld([DB], KEEP_ONE);
+    const [real] = world.stored();
+    world.lose(HOME);
+    world.unpinnedOn = OTHER;
+    world.repeat(20, EMPTY);
+    return { world, real };
+  }
+
+  it('keeps the backup from the lost node, and offers that one for a restore', () => {
+    const { world, real } = afterLoss();
+    expect(world.kinds()).toContain('forget');
+    expect(world.stored()).toContain(real);
+    expect(world.state()).toMatchObject({
+      node: HOME,
+      restoreTo: OTHER,
+      notRestored: { id: real },
+      warnings: [{ reason: 'NotRestored' }],
+    });
+  });
+
+  it('keeps its current data once an operator requests a backup', () => {
+    const { world } = afterLoss();
+    world.request('save');
+    world.settle(EMPTY);
+    expect(world.state()).toMatchObject({ node: OTHER, warnings: [] });
+    expect(world.state()?.notRestored).toBeUndefined();
+  });
+
+  it('is not confused with a service that skep moved off a node that has left since', () => {
+    const world = aBackedUpWorld();
+    world.update('shop_db', { home: OTHER });
+    world.lose(HOME);
+    world.repeat(1);
+    expect(world.state()).toMatchObject({ state: 'Good', node: OTHER, warnings: [] });
+  });
+});
+
+describe('a change of spec.backups.to', () => {
+  it('finds the backup of the lost swarm after a mistyped address is corrected', () => {
+    const world = aBackupWorld();
+    world.settle(EMPTY);
+    world.repository = [aSnapshot('real', START - MINUTE, { marks: ['swarm=lost'] })];
+    world.declare({ ...BACKUPS, to: 'rest:http://correct.example.com/' });
+    expect(world.state()).toMatchObject({ state: 'Waiting', snapshot: null });
+    world.repeat(1, EMPTY, 3 * MINUTE);
+    expect(world.state()).toMatchObject({ notRestored: { id: 'real' }, warnings: [{ reason: 'NotRestored' }] });
+  });
+});
