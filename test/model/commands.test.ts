@@ -23,6 +23,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   removeReplaced: [SKEP.removeReplaced('shop', '0a1b2c3d')],
   listBackups: [SKEP.listBackups('shop'), SKEP.listBackups('shop', 'shop_db')],
   undoRestore: [SKEP.undoRestore('shop', 'shop_db')],
+  crash: [SKEP.crash('shop')],
   confirm: [SKEP.confirm('shop'), SKEP.confirm('shop', 'a1b2')],
   connect: [SKEP.connect('shop')],
   create: [SKEP.create('shop', 'my clusters/old.yaml')],

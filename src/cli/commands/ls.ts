@@ -4,7 +4,7 @@ import { nodesReady } from '../../report/cluster-branch.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
-import { type Fleet, readFleet } from '../../report/status-files.ts';
+import { type Fleet, isAlive, readFleet } from '../../report/status-files.ts';
 import { type AddCommand, print, say } from '../command.ts';
 import { EXIT } from '../exit.ts';
 import { expectComplete } from '../files/complete-fleet.ts';
@@ -45,6 +45,8 @@ export const addLs: AddCommand = ({ program, context, action }) => {
       );
       for (const { path, shown } of unparsed)
         say(context, printable(`${shown} has errors, so its clusters may be missing here: ${SKEP.validate(path)}`));
+      if (fleet.clusters.length > 0 && !isAlive(fleet.controller, context.clock.now()))
+        say(context, `No controller is running, so this is the last known state. Start one: ${SKEP.run()}`);
       expectComplete(fleet, status);
       return EXIT.asWanted;
     }),

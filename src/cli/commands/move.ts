@@ -1,9 +1,9 @@
 import { Option } from 'commander';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
-import { type AddCommand, print, say } from '../command.ts';
+import { type AddCommand, say } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
-import { badInput, EXIT } from '../exit.ts';
+import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositiveDuration } from '../flags.ts';
 
@@ -64,11 +64,11 @@ export const addMove: AddCommand = ({ program, context, action }) => {
             context,
           );
           await submitIntent(name, { ...ask, service: move.service }, paths, context);
-          print(
+          const since = Date.parse(move.askedAt);
+          return waitForMove(
+            { name, service: move.service, replicas: 1, since, statusDir: paths.status, isCancelled: true },
             context,
-            `${name}: requested cancellation of the move of ${service}. Check the result with: ${SKEP.status(name)}`,
           );
-          return EXIT.asWanted;
         }
         if (!record.spec.spec.backups)
           throw badInput(

@@ -27,9 +27,16 @@ export const addRm: AddCommand = ({ program, context, action }) => {
     action(async (name: string, flags: Flags) => {
       const paths = pathsOf(flags, context);
       const { expectKnown, submitIntent } = await import('../intents/submit-intent.ts');
+      const { remainingSpecOf } = await import('../intents/expect-deletion.ts');
       await expectKnown(name, paths);
       await expectInbox(paths, context); // before the spec is removed
       const place = await findSpecIfDeclared(name, paths);
+      const remaining = place === null ? await remainingSpecOf(name, paths) : null;
+      if (remaining !== null)
+        throw new Refusal(
+          `cannot remove the spec of ${name} from ${paths.specs}: ${remaining}. Fix that file, or set --specs to the controller's directory. Nothing was done.`,
+          EXIT.badInput,
+        );
       const isRetained = place?.document.spec?.spec.deletionPolicy === 'Retain';
       if (!isRetained) await confirmDeletion(name, flags.yesIKnow, paths, context);
       await removeFromFile(name, place, context);

@@ -13,15 +13,17 @@ import { readSpecDirectory, specsNamed, validationErrorsIn } from '../files/spec
 export async function expectDeletion(name: string, paths: Paths): Promise<void> {
   const status = (await readStatus(paths.status, name))?.status;
   if (status && (status.deletesAt !== undefined || status.holds.some(({ ask }) => ask === 'confirm'))) return;
-  const obstacle = await reasonNotDeleted(name, status, paths);
+  const isOrphaned = status?.phase === 'Orphaned';
+  const obstacle = (await remainingSpecOf(name, paths)) ?? (isOrphaned ? 'skep no longer manages the cluster' : null);
   if (obstacle === null) return;
   const held = status ? heldIn(name, status) : [];
   const list = held.length > 0 ? ['Currently held:', ...held.map((line) => `  ${line}`)] : ['Nothing is held.'];
   throw badInput([`${name} has no deletion to confirm: ${obstacle}. Nothing was confirmed.`, ...list].join('\n'));
 }
 
-/** Null if the spec was removed, although the controller may not have noticed yet. */
-async function reasonNotDeleted(name: string, status: ClusterStatus | undefined, paths: Paths): Promise<string | null> {
+/** Says which file still has the cluster's spec. Null if the spec was removed, even if the controller has not noticed yet. */
+export async function remainingSpecOf(name: string, paths: Paths): Promise<string | null> {
+  const status = (await readStatus(paths.status, name))?.status;
   // The operator may be in another directory than the controller, where no spec is found for that reason alone.
   const source = await readFileOfKind<SourceFile>(paths.status, '_source.json', 'SourceStatus');
   for (const directory of new Set([paths.specs, source?.directory ?? paths.specs])) {
@@ -31,7 +33,7 @@ async function reasonNotDeleted(name: string, status: ClusterStatus | undefined,
     const invalid = files.find((file) => file.shown === status?.source?.path && validationErrorsIn(file).length > 0);
     if (invalid) return `${invalid.shown} still exists, with errors`;
   }
-  return status?.phase === 'Orphaned' ? 'skep no longer manages the cluster' : null;
+  return null;
 }
 
 const heldIn = (name: string, { holds, stacks = [] }: ClusterStatus): readonly string[] => [

@@ -93,7 +93,9 @@ function problemLines({ status }: StatusFile): string[] {
     ...(status.stacks ?? []).flatMap(({ name, state, because }) =>
       state === 'Healthy' ? [] : [`stack ${name} is ${state}: ${because}`],
     ),
-    ...healthProblemsOf({ ...status, stacks: [], servicesBelowStrength: [], drift: [] }).map(({ message }) => message),
+    ...healthProblemsOf({ ...status, stacks: [], servicesBelowStrength: [], notices: [], drift: [] }).map(
+      ({ message }) => message,
+    ),
     ...status.drift.map(describeDrift),
     ...status.strangers.map(({ what, why }) => `unmanaged resource, ignored: ${what} (${why})`),
     ...(status.lastProblem && describeLostQuorum(status) === null ? [`last error: ${status.lastProblem}`] : []),

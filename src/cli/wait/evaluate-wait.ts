@@ -49,10 +49,7 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
     return unseen(`the repository (commit ${commit.slice(0, 8)})`);
   const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
-  if (result) return result;
-  // While the provider throttles requests, the status keeps the previous stack states under the new commit.
-  const since = file?.status.staleSince;
-  return since ? waiting(`skep has not been able to observe the cluster since ${since}`) : { kind: 'done' };
+  return result ?? { kind: 'done' };
 }
 
 /** Does not require all nodes to be ready. */
@@ -67,7 +64,10 @@ function evaluateStacks(file: StatusFile | null, { specHash, stacks: wanted = {}
   const stuck = stacks.find(({ state }) => ['Failed', 'RolledBack', 'Held'].includes(state));
   if (stuck) return failed(`stack ${stuck.name}: ${stuck.because}`);
   const unready = stacks.find(({ state }) => state !== 'Healthy');
-  return unready ? waiting(`stack ${unready.name}: ${unready.because}`) : { kind: 'done' };
+  if (unready) return waiting(`stack ${unready.name}: ${unready.because}`);
+  // While observations fail, the status keeps the previous stack states, even under a new commit.
+  const since = status.staleSince;
+  return since ? waiting(`skep has not been able to observe the cluster since ${since}`) : { kind: 'done' };
 }
 
 function evaluateReady(file: StatusFile | null, specHash: string | null): WaitResult {

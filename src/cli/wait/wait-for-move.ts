@@ -16,6 +16,8 @@ interface AwaitedMove {
   /** When the move was requested, in ms since the epoch. */
   readonly since: number;
   readonly statusDir: string;
+  /** The operator has cancelled the move, so success means that the service stays on its node. */
+  readonly isCancelled?: boolean;
 }
 
 /**
@@ -23,7 +25,7 @@ interface AwaitedMove {
  * continues if the command is interrupted.
  */
 export async function waitForMove(
-  { name, service, replicas, since, statusDir }: AwaitedMove,
+  { name, service, replicas, since, statusDir, isCancelled = false }: AwaitedMove,
   context: CliContext,
 ): Promise<number> {
   const { clock, signal } = context;
@@ -35,11 +37,12 @@ export async function waitForMove(
       const away = awaySeconds === undefined ? '' : ` Downtime: ${awaySeconds} s.`;
       if (state === 'Moved') {
         print(context, printable(`${name}: ${service} moved from ${from} to ${to}: ${because}.${away}`));
-        return awaySeconds === undefined && replicas > 0 ? EXIT.trouble : EXIT.asWanted;
+        if (isCancelled) say(context, `${name}: the cancellation came too late.`);
+        return isCancelled || (awaySeconds === undefined && replicas > 0) ? EXIT.trouble : EXIT.asWanted;
       }
       if (state === 'NotMoved') {
         say(context, printable(`${name}: ${service} was not moved: ${because}.${away}`));
-        return EXIT.trouble;
+        return isCancelled ? EXIT.asWanted : EXIT.trouble;
       }
       if (because !== last) say(context, `${timeOfDay(clock.now())} ${printable(`${service}  ${because}`)}`);
       last = because;

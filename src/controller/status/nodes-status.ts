@@ -11,8 +11,10 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { describeLeaving } from '../../model/swarm/leaving.ts';
 import { majority, raftOf } from '../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
+import { isJob } from '../plan/drains/placement.ts';
 import { describePartition } from '../plan/healing/partition.ts';
 import { intentOf, isManagedMember, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
+import { taskCountsOf } from '../plan/stacks/health.ts';
 import { type NodeWorkload, servicesOf, workloadsByNode } from './workloads.ts';
 
 /** The status fields that are derived from the observed state. */
@@ -170,9 +172,15 @@ function serviceProblemsOf(swarm: SwarmView | null): Pick<ClusterStatus, 'servic
   const up = new Set(swarm.members.filter((m) => m.state === 'ready' || m.state === 'unknown').map((m) => m.id));
   const serving = swarm.tasks.filter((t) => t.state === 'running' && t.nodeId !== null && up.has(t.nodeId));
   const strength = countOccurrences(serving.map((t) => t.serviceId));
-  const below = swarm.services.flatMap(({ id, name, mode, replicas, deployment }) => {
+  const below = swarm.services.flatMap((service) => {
+    const { id, name, mode, replicas, deployment, done = 0 } = service;
     const running = strength.get(id) ?? 0;
-    const declared = (replicas ?? 0) - (deployment?.done ?? 0);
+    // Every new node briefly lacks its task of a global service, so only a total outage is reported.
+    if (mode === 'global' && running === 0 && !isJob(service)) {
+      const { declared } = taskCountsOf([service], swarm);
+      return declared > 0 ? [{ name, declared, running }] : [];
+    }
+    const declared = (replicas ?? 0) - (deployment?.done ?? done);
     return mode === 'replicated' && running < declared ? [{ name, declared, running }] : [];
   });
   const pending = swarm.tasks

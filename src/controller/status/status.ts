@@ -41,14 +41,14 @@ export function makeStatus(ask: StatusInput): StatusFile {
   const jobs = jobsOf(ask);
   const seen = observedCountsOf(desired, observed, before?.status ?? null);
   const drifted = drift(ask);
-  const problems = healthProblemsOf({ ...seen, stacks, backups, jobs, drift: drifted });
-  const verdict = evaluateCluster(ask, before?.status ?? null, problems);
   const notices = [
     ...noticesOf(observed, desired, record),
     ...missingRepositoryNotices(observed, desired),
     ...backupNotices(observed.cluster, backups, seen.nodes),
     ...jobNotices(observed.cluster, jobs),
   ];
+  const problems = healthProblemsOf({ ...seen, stacks, backups, jobs, notices, drift: drifted });
+  const verdict = evaluateCluster(ask, before?.status ?? null, problems);
   const document = declared.kind === 'document' ? declared.desired : null;
   const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;
   // Without a spec, the provider and the spec's location come from the record. Without a readable record, they come

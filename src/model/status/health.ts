@@ -11,6 +11,8 @@ export const HEALTH_SEVERITY = {
   StackRolledBack: 'error',
   AwaitingRestore: 'error',
   ServiceDown: 'error',
+  VolumeLeft: 'error',
+  NotRestored: 'error',
   BackupOverdue: 'error',
   StackHeld: 'warning',
   StackDrifted: 'warning',
@@ -36,17 +38,19 @@ export interface HealthProblem {
   readonly message: string;
 }
 
-type Workloads = Pick<ClusterStatus, 'stacks' | 'servicesBelowStrength' | 'backups' | 'jobs' | 'drift'>;
+type Workloads = Pick<ClusterStatus, 'stacks' | 'servicesBelowStrength' | 'backups' | 'jobs' | 'drift' | 'notices'>;
 type Stack = NonNullable<Workloads['stacks']>[number];
 type Backup = NonNullable<Workloads['backups']>[number];
 
 /** Everything besides the phase that is not as declared, worst first. */
 export function healthProblemsOf(status: Workloads): readonly HealthProblem[] {
-  const { stacks = [], backups = [], jobs = [], drift } = status;
+  const { stacks = [], backups = [], jobs = [], notices = [], drift } = status;
   const problems = [
     ...stacks.flatMap(stackProblems),
     ...serviceProblems(status),
+    ...notices.flatMap(({ kind, what }) => (kind === 'VolumeLeft' ? problem(kind, what) : [])),
     ...backups.flatMap(backupProblems),
+    ...backups.flatMap(dataLossProblems),
     ...jobs.flatMap(({ service, state, because }) => {
       if (state === 'Failed') return problem('JobFailed', `job ${service} failed`, because);
       return state === 'Missed' ? problem('JobMissed', `job ${service} missed a run`, because) : [];
@@ -111,6 +115,13 @@ function backupProblems({ service, state, because, restoreTestFailed }: Backup):
       return problem('BackupFailed', `the backup of ${service} failed`, because);
   }
 }
+
+/** The backup warnings that mean that the live service may lack data. */
+const dataLossProblems = ({ service, warnings = [] }: Backup): HealthProblem[] =>
+  warnings.flatMap(({ reason }) => {
+    if (reason === 'NotRestored') return problem(reason, `service ${service} started without its backed-up data`);
+    return reason === 'RowsLost' ? problem('BackupShrank', `tables of ${service} lost most of their rows`) : [];
+  });
 
 /** The sentence for a cluster whose nodes are ready. */
 export function describeHealth([worst, ...others]: readonly HealthProblem[]): string {

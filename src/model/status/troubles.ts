@@ -27,7 +27,14 @@ export const AWAITING_CONFIRMATION = 'DeletionHeld';
 const ALERTING_STACK_STATES: readonly string[] = ['Degraded', 'Failed', 'RolledBack', 'Held'];
 
 /** Problems that would otherwise go unnoticed until a backup or a job's result is needed. */
-const ALERTING_NOTICES: readonly string[] = ['BackupOld', 'BackupShrank', 'RestoreOld', 'DataNodeLost', 'JobMissed'];
+const ALERTING_NOTICES: readonly string[] = [
+  'BackupOld',
+  'BackupShrank',
+  'RestoreOld',
+  'DataNodeLost',
+  'VolumeLeft',
+  'JobMissed',
+];
 
 /**
  * skep repairs most problems faster than this, and then sends no alert. A problem that recurs within this time counts

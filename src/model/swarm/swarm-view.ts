@@ -147,6 +147,8 @@ export interface ServiceView {
   readonly forceUpdate: number;
   /** Omitted for services outside a Compose stack, and by older agents. */
   readonly deployment?: StackFacts;
+  /** For a service outside a stack: the replicas that exited successfully and are not restarted. Omitted if none. */
+  readonly done?: number;
   /**
    * Set from the record, not by providers: the service runs on the nodes `to`, but earlier used its volumes on the
    * nodes `from`. Omitted if it has not moved.

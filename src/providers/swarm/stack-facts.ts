@@ -41,6 +41,12 @@ const runningOf = (service: string, tasks: readonly ApiTask[]): readonly ApiTask
 const mayExitPermanently = (spec: ApiServiceSpec): boolean =>
   restartConditionOf(spec) !== 'any' || (spec.TaskTemplate?.RestartPolicy?.MaxAttempts ?? 0) > 0;
 
+/** The replicas of a service that exited successfully and are not restarted. */
+export function completedReplicasOf(service: ApiService, tasks: readonly ApiTask[], open: ReadonlySet<string>): number {
+  const own = tasks.filter(({ ServiceID }) => ServiceID === service.ID);
+  return countExitedReplicas(own, service, open, null).done;
+}
+
 /**
  * Returns null if the service is not part of a stack.
  * @param tasks the desired tasks

@@ -18,7 +18,7 @@ import { createMembership } from './membership.ts';
 import { createNodeUpdates } from './node-updates.ts';
 import { createServiceUpdates } from './service-updates.ts';
 import { parseService } from './service-view.ts';
-import { degradedServiceIds, stackFactsOf, tasksWithUnknownHealth } from './stack-facts.ts';
+import { completedReplicasOf, degradedServiceIds, stackFactsOf, tasksWithUnknownHealth } from './stack-facts.ts';
 import { stateSizeOf } from './state-size.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 import { createSwarmUpdates } from './swarm-updates.ts';
@@ -135,7 +135,9 @@ async function readSwarmView(
   const health = lookAtHealth && unclear.length > 0 ? await lookAtHealth(unclear, signal) : null;
   const views = services.map((service) => {
     const deployment = stackFactsOf(service, wanted, ended, open, health);
-    return { ...parseService(service), ...(deployment && { deployment }) };
+    if (deployment) return { ...parseService(service), deployment };
+    const done = completedReplicasOf(service, [...wanted, ...ended], open);
+    return { ...parseService(service), ...(done > 0 && { done }) };
   });
   const stateBytes = await stateSizeOf(engine, { nodes, services, tasks: wanted }, signal);
   const withoutNetworks = nodesWithoutNetworks(wanted, ended);

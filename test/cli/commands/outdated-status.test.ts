@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest';
+import { evaluateWait } from '../../../src/cli/wait/evaluate-wait.ts';
+import { createBench } from '../support/cli-context.ts';
+import { aStatus, put, putStatus } from '../support/status-builder.ts';
+
+describe('a command that sees only an outdated status', () => {
+  it('skep rm confirms no deletion while the spec file exists with errors', async () => {
+    const bench = await createBench();
+    await put(bench.dir, 'clusters/demo.yaml', 'spec: [');
+    await putStatus(bench.dir, aStatus('demo', { source: { path: 'demo.yaml', line: 1, commit: null } }));
+    expect(await bench.run('rm', 'demo', '--yes-i-know', 'demo')).toBe(2);
+    expect(bench.stderr.text()).toContain('demo.yaml still exists, with errors');
+  });
+
+  it('skep ls says that no controller is running', async () => {
+    const bench = await createBench();
+    await putStatus(bench.dir, aStatus('demo'));
+    await bench.run('ls');
+    expect(bench.stderr.text()).toContain('No controller is running');
+  });
+
+  it('skep wait --for StacksReady keeps waiting while the swarm cannot be observed', () => {
+    const target = { for: 'StacksReady', specHash: 'hash-1' } as const;
+    expect(evaluateWait(aStatus('demo'), target).kind).toBe('done');
+    expect(evaluateWait(aStatus('demo', { staleSince: '2026-01-01T00:00:00Z' }), target).kind).toBe('waiting');
+  });
+});
