@@ -19,7 +19,7 @@ import { type Hosts, startHosts } from './hosts.ts';
 
 /** Nothing listens there, so Docker's attempts to resolve these images fail at once and never leave the server. */
 const REGISTRY = '127.0.0.1:1';
-const SHOP_IMAGES = { restic: `${REGISTRY}/restic:1`, postgres: `${REGISTRY}/postgres:17` } as const;
+export const SHOP_IMAGES = { restic: `${REGISTRY}/restic:1`, postgres: `${REGISTRY}/postgres:17` } as const;
 export const SHOP_PASSWORD = 'k9$$Tr4';
 const NETWORK = 'hosts-1';
 const dataImage = fileURLToPath(new URL('../../env/data-image', import.meta.url));

@@ -1,0 +1,119 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { stringify } from 'yaml';
+import { eventually } from '../support/engine/docker-oracle.ts';
+import { SHOP_IMAGES, SHOP_PASSWORD, type ShopSite, startShopSite } from '../support/hosts/shop-site.ts';
+
+const SERVER = 'solo';
+const DAY_MS = 86_400_000;
+
+const service = (volume: string, method: string, replicas = 1) => ({
+  image: SHOP_IMAGES.restic,
+  entrypoint: ['sleep', '9999'],
+  stop_grace_period: '1s',
+  volumes: [`${volume}:/data`],
+  deploy: { replicas, labels: { 'skep.backup': method }, update_config: { monitor: '1s' } },
+});
+const COMPOSE = stringify({
+  services: { web: service('media', 'files', 2), worker: service('media', 'none'), notes: service('notes', 'freeze') },
+  volumes: { media: {}, notes: {} },
+});
+
+describe('the backup commands, with a controller and a real repository', () => {
+  let site: ShopSite;
+  const docker = (...args: string[]) => site.hosts.docker(SERVER, ...args);
+  const tasksOf = async (name: string) => (await docker('ps', '-q', '-f', `name=^${name}\\.`)).split('\n');
+  const inVolume = (volume: string, script: string) =>
+    docker('run', '--rm', '--network=none', '-v', `${volume}:/v`, SHOP_IMAGES.restic, 'sh', '-c', script);
+
+  async function skep(code: number, ...args: readonly string[]): Promise<string> {
+    const command = site.skep(...args, ...(args[0] === 'restore' ? ['--yes-i-know', 'prod'] : []));
+    expect(await command.ended, command.log()).toBe(code);
+    return command.log();
+  }
+
+  /** Runs a shell command with restic, in which `/data` is empty. */
+  const restic = (script: string) =>
+    site.engine.docker(
+      ...['run', '--rm', '--network=container:store', '--tmpfs=/data', '-e', `RESTIC_PASSWORD=${SHOP_PASSWORD}`],
+      ...['-e', 'RESTIC_REPOSITORY=rest:http://127.0.0.1:8000/', SHOP_IMAGES.restic, 'sh', '-ec', script],
+    );
+
+  /** Adds a snapshot of shop_notes with this text, and returns its ID. */
+  async function seed(text: string, tags: string, at: number): Promise<string> {
+    const time = new Date(at).toISOString().slice(0, 19).replace('T', ' ');
+    const backup = `restic --json -q backup --host shop_notes --tag way=files,${tags} --time '${time}' /data`;
+    return JSON.parse(await restic(`mkdir /data/shop_notes; echo ${text} >/data/shop_notes/a; ${backup}`)).snapshot_id;
+  }
+
+  beforeAll(async () => {
+    site = await startShopSite('commands', [SERVER]);
+    await site.place.commit('stacks/shop.yaml', COMPOSE);
+    site.startController();
+    await skep(0, 'wait', 'prod', '--for', 'Deployed');
+    for (const volume of ['shop_media', 'shop_notes']) await inVolume(volume, 'echo one >/v/a');
+  });
+  afterAll(() => site?.down());
+
+  const noon = Math.floor(Date.now() / DAY_MS) * DAY_MS - 4.5 * DAY_MS;
+
+  it("prune only this swarm's snapshots after a scheduled backup", async () => {
+    const swarm = await docker('info', '-f', '{{.Swarm.Cluster.ID}}');
+    await restic('restic cat config || restic init');
+    const seeded: string[] = [];
+    // Of each pair, the earlier one is not the last of its day.
+    for (const tag of [',swarm=lost', '', `,swarm=${swarm}`])
+      for (const text of ['old', 'new'])
+        seeded.push(await seed(text, `cluster=prod${tag}`, noon + seeded.length * 60_000));
+    const [expired] = seeded.splice(4, 1);
+    await eventually('the snapshot is pruned', 400_000, async () => !(await site.snapshots()).includes(expired ?? ''));
+    expect(await site.snapshots()).toEqual(expect.arrayContaining(seeded));
+    const latest = JSON.parse(await restic('restic --json snapshots --host shop_notes')).at(-1);
+    expect(latest.tags).toEqual(expect.arrayContaining([`swarm=${swarm}`, `node=${SERVER}`]));
+  });
+
+  it('restore a volume that two services and two replicas share', async () => {
+    await skep(0, 'backup', 'prod', 'shop_web');
+    await inVolume('shop_media', 'echo two >/v/a');
+    await skep(0, 'restore', 'prod', 'shop_web');
+    await skep(0, 'wait', 'prod', '--for', 'Deployed');
+    const tasks = [...(await tasksOf('shop_web')), ...(await tasksOf('shop_worker'))];
+    expect(await Promise.all(tasks.map((task) => docker('exec', task, 'cat', '/data/a')))).toEqual(['one', 'one', 'one']);
+  });
+
+  it('list every snapshot, and restore one of a lost swarm with --at', async () => {
+    const at = new Date(noon).toISOString();
+    expect(await skep(0, 'backups', 'prod', 'shop_notes')).toContain(at.slice(0, 10));
+    await skep(0, 'restore', 'prod', 'shop_notes', '--at', at);
+    expect(await inVolume('shop_notes', 'cat /v/a')).toBe('old');
+  });
+
+  it('restore the backup of another service in another cluster', async () => {
+    await seed('live', 'cluster=live', Date.now());
+    await skep(0, 'restore', 'prod', 'shop_web', '--from-cluster', 'live', '--from-service', 'shop_notes');
+    expect(await inVolume('shop_media', 'cat /v/a')).toBe('live');
+  });
+
+  it('list the replaced data, and remove it', async () => {
+    const list = async () => JSON.parse(await skep(0, 'replaced', 'prod', '-o', 'json')).items;
+    const before = await list();
+    expect(before).toHaveLength(3);
+    await skep(0, 'replaced', 'prod', before[0].id, '--remove', '--yes-i-know', 'prod');
+    expect(await list()).toEqual(before.slice(1));
+    expect(await inVolume('shop_media', 'cat /v/a')).toBe('live');
+  });
+
+  it('hold a service whose volume is gone, until it is started with --empty', async () => {
+    await site.controller?.stop();
+    await docker('service', 'rm', 'shop_notes');
+    await eventually('the volume is removed', 60_000, () => docker('volume', 'rm', 'shop_notes'));
+    site.startController();
+    await site.place.until('prod', 'waiting for the data', ({ status }) =>
+      (status.backups ?? []).some(({ state }) => state === 'AwaitingRestore'),
+    );
+    expect(await skep(1, 'wait', 'prod', '--for', 'Deployed')).toContain('skep restore prod');
+    expect(await site.serversWith('shop_notes')).toEqual([]);
+    await skep(0, 'restore', 'prod', 'shop_notes', '--empty');
+    await skep(0, 'wait', 'prod', '--for', 'Deployed');
+    expect(await site.exec('shop_notes', 'ls', '/data')).toBe('');
+  });
+});
