@@ -30,6 +30,11 @@ describe('a backup on a real engine', () => {
   });
   afterAll(() => bench?.down());
 
+  it("runs on an engine whose containers cannot write to the test machine's system directories", async () => {
+    const mounts = await docker('run', '--rm', '-v', '/:/host', RESTIC_IMAGE, 'cat', '/proc/mounts');
+    for (const point of ['/host', '/host/dev', '/host/usr']) expect(mounts).toMatch(new RegExp(` ${point} \\S+ ro,`));
+  });
+
   it('contains the complete dump, is readable by restic itself, and discloses no secret', async () => {
     await database('shop_db', 'seq 1 5000');
     const { problem, made, backups } = await bench.work('shop_db', { kind: 'backup', way: 'postgres' });
