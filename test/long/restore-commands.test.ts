@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { eventually } from '../support/engine/docker-oracle.ts';
@@ -47,7 +49,7 @@ describe('the backup commands, with a controller and a real repository', () => {
 
   beforeAll(async () => {
     site = await startShopSite('commands', [SERVER]);
-    await site.place.commit('stacks/shop.yaml', COMPOSE);
+    await writeFile(join(site.place.specs, 'stacks/shop.yaml'), COMPOSE);
     site.startController();
     await skep(0, 'wait', 'prod', '--for', 'Deployed');
     for (const volume of ['shop_media', 'shop_notes']) await inVolume(volume, 'echo one >/v/a');

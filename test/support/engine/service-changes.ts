@@ -114,8 +114,8 @@ export const SERVICE_CHANGES: readonly ServiceChange[] = [
   update('--group-add 7 --group-add 8 && --group-rm 8', 'group_add'),
   ...each('healthcheck', '--health-cmd false', '--health-interval 9s', '--health-retries 9', '--health-timeout 9s'),
   ...each('healthcheck', '--health-start-period 9s', '--no-healthcheck'),
-  // The client ignores this option unless another one changes the health check too.
-  update('--health-start-interval 9s --health-retries 2', 'healthcheck'),
+  // Docker 28.5 accepts this option and leaves the stored spec as it is, so there is no drift.
+  update('--health-start-interval 9s', null),
   ...each('extra_hosts', '--host-add cache:192.0.2.8', '--host-rm db:192.0.2.7'),
   update('--hostname other', 'hostname'),
   update('--init', 'init'),
