@@ -49,7 +49,8 @@ export function createBackupListings(stores: BackupStores, clock: Clock): Backup
         .catch((error: Error) => (signal.aborted ? null : fail(error.message)))
         .then((result) => {
           const last = result ? { at: clock.now(), machine, result } : before?.last;
-          entry.state = { isRunning: false, ...(last && { last }) };
+          const failures = result?.ok ? 0 : (before?.failures ?? 0) + (result ? 1 : 0);
+          entry.state = { isRunning: false, failures, ...(last && { last }) };
         });
     },
   };

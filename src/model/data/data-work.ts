@@ -205,6 +205,8 @@ export interface ObservedListing {
   readonly isRunning: boolean;
   /** The last completed one, with the time at which it ended and the machine that ran it. */
   readonly last?: { readonly at: number; readonly machine: MachineId; readonly result: Result<Listing, string> };
+  /** How many listings in a row have failed. */
+  readonly failures?: number;
 }
 
 /** A swap completes even when the repository's settings have become unreadable, because its services are stopped. */

@@ -20,6 +20,9 @@ const FRESH_MS = 60_000;
 /** How often the offered backup is refreshed while a service waits. */
 const REFRESH_MS = 10 * 60_000;
 
+/** One node may lack the restic image or a route to the repository, so a deployment waits until this many have tried. */
+const LISTING_ATTEMPTS = 3;
+
 /** What the repository has of one service. */
 export type Offer =
   | { readonly kind: 'backup'; readonly snapshot: Snapshot; readonly all: readonly Snapshot[] }
@@ -42,7 +45,8 @@ export function offerFor(service: string, { data, now }: LiveSituation, maxAgeMs
  */
 export function servicesToHoldBack(stack: DeclaredStack, at: LiveSituation): readonly string[] | null {
   const offers = missingData(stack, at).map((service) => ({ service, ...offerFor(service.name, at, FRESH_MS) }));
-  if (offers.some(({ kind }) => kind === 'unknown')) return null;
+  const mayRetry = (at.data?.listing?.failures ?? LISTING_ATTEMPTS) < Math.min(LISTING_ATTEMPTS, at.nodes.length);
+  if (offers.some(({ kind }) => kind === 'unknown' || (kind === 'error' && mayRetry))) return null;
   const held = offers.filter(({ kind }) => kind !== 'none').map(({ service }) => service);
   const waiting = at.swarm.services.filter(isAwaitingRestore);
   const sources = [...held.flatMap(({ data }) => data?.sources ?? []), ...waiting.flatMap((one) => one.localData)];
