@@ -1,15 +1,15 @@
-# Tests of the alert rules: promtool test rules alerts.test.yaml
+# Tests for the alert rules. Run: promtool test rules alerts.test.yaml
 rule_files: [alerts.yaml]
 evaluation_interval: 30s
 tests:
-  - name: a rollout and a change of the leading controller that go well wake nobody
+  - name: a healthy rollout and a controller failover fire no alert
     interval: 30s
     input_series:
       - { series: 'skep_leading{instance="a"}', values: '1x20 0x60' }
       - { series: 'skep_leading{instance="b"}', values: '0x22 1x58' }
       - { series: 'skep_cluster_phase{cluster="shop",phase="Updating"}', values: '1x80' }
       - { series: 'skep_cluster_blind_seconds{cluster="shop"}', values: '0x10 30 60 0x68' }
-      # While a node is replaced, its cluster may be held or Degraded for a moment.
+      # While a node is replaced, its cluster may briefly be held or Degraded.
       - { series: 'skep_cluster_trouble{cluster="shop",reason="Degraded"}', values: '1x10 stale _x10 1x10 stale _x48' }
     alert_rule_test:
       - { alertname: SkepNobodyLeads, eval_time: 12m }
@@ -18,7 +18,7 @@ tests:
       - { alertname: SkepDegraded, eval_time: 15m }
       - { alertname: SkepBlind, eval_time: 7m }
 
-  - name: nobody leads, or nobody can be asked
+  - name: no controller is the leader, or none can be scraped
     interval: 30s
     input_series:
       - { series: 'skep_leading{instance="a"}', values: '1x10 0x10 1x10' }
@@ -29,8 +29,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: No controller of skep keeps the clusters
-              description: Clusters run on, but nothing heals or changes them. Start skep, or see in its log why it does not lead.
+              summary: No skep controller is the leader
+              description: Clusters keep running, but are not healed or updated. Start the controller, or check its log for why it is not the leader.
               help: docs/failure-modes.md#the-controller
       - { alertname: SkepNobodyLeads, eval_time: 15m }
       - alertname: SkepNobodyLeads
@@ -38,11 +38,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: No controller of skep keeps the clusters
-              description: Clusters run on, but nothing heals or changes them. Start skep, or see in its log why it does not lead.
+              summary: No skep controller is the leader
+              description: Clusters keep running, but are not healed or updated. Start the controller, or check its log for why it is not the leader.
               help: docs/failure-modes.md#the-controller
 
-  - name: a deletion that comes, at once and only while it can be called off
+  - name: a pending deletion fires at once, and only while it can be canceled
     interval: 30s
     input_series:
       - { series: 'skep_leading', values: '1x80' }
@@ -55,13 +55,13 @@ tests:
           - exp_labels: { severity: critical, cluster: shop, reason: DocumentMissing }
             exp_annotations:
               summary: shop will be deleted
-              description: 'Its document is missing. Put it back, or type: skep pause shop'
+              description: 'The cluster spec is missing. To cancel the deletion, restore the file or run: skep pause shop'
               help: docs/failure-modes.md#missing-documents
               link: ''
       - { alertname: SkepHeld, eval_time: 25m }
       - { alertname: SkepDeletion, eval_time: 35m }
 
-  - name: trouble that lasts while another controller takes over
+  - name: a problem that persists across a controller failover
     interval: 30s
     input_series:
       - { series: 'skep_leading{instance="a"}', values: '1x20 0x20' }
@@ -75,12 +75,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: apps, reason: StacksNotReady }
             exp_annotations:
-              summary: A stack on apps is broken or waits for a person
-              description: 'Which one, and what to do, says: skep explain apps'
+              summary: A stack on apps is unhealthy or needs an operator
+              description: 'For the affected stack and the remediation, run: skep explain apps'
               help: docs/guides/stacks.md#states
               link: ''
 
-  - name: trouble that lasts
+  - name: persistent problems
     interval: 30s
     input_series:
       - { series: 'skep_leading', values: '1x80' }
@@ -99,7 +99,7 @@ tests:
           - exp_labels: { severity: critical, cluster: shop, reason: QuorumLost }
             exp_annotations:
               summary: shop has lost its quorum
-              description: 'Services run on, but the swarm cannot be changed. Bring managers back, or type: skep explain shop'
+              description: 'Services keep running, but the swarm cannot be changed. Bring the failed managers back. For other options, run: skep explain shop'
               help: docs/holds.md#quorumlost
               link: ''
       - alertname: SkepHeld
@@ -108,7 +108,7 @@ tests:
           - exp_labels: { severity: warning, cluster: blog, reason: DeletionHeld }
             exp_annotations:
               summary: 'blog is held: DeletionHeld'
-              description: 'skep waits for a person or a change. What releases it says: skep explain blog'
+              description: 'skep is waiting for an operator or for a change. To see what clears the hold, run: skep explain blog'
               help: docs/holds.md#deletionheld
               link: ''
       - alertname: SkepDegraded
@@ -116,8 +116,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: new, reason: StepRefused }
             exp_annotations:
-              summary: new is not as declared, and skep cannot mend it
-              description: 'What is in the way says: skep explain new'
+              summary: new does not match its spec, and skep cannot repair it
+              description: 'To see what blocks reconciliation, run: skep explain new'
               help: docs/failure-modes.md#nodes
               link: ''
       - alertname: SkepStacks
@@ -125,8 +125,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: apps, reason: StacksNotReady }
             exp_annotations:
-              summary: A stack on apps is broken or waits for a person
-              description: 'Which one, and what to do, says: skep explain apps'
+              summary: A stack on apps is unhealthy or needs an operator
+              description: 'For the affected stack and the remediation, run: skep explain apps'
               help: docs/guides/stacks.md#states
               link: ''
       - alertname: SkepBlind
@@ -134,12 +134,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: edge }
             exp_annotations:
-              summary: skep has not seen edge for 12m 0s
-              description: 'Nothing there is healed meanwhile. What does not answer says: skep explain edge'
+              summary: skep has been unable to observe edge for 12m 0s
+              description: 'Self-healing is suspended until the cluster is reachable. To see what is not responding, run: skep explain edge'
               help: docs/failure-modes.md#docker-and-the-host
               link: ''
 
-  - name: two fleets with clusters of one name, and the controller of production ends
+  - name: two fleets have a cluster of the same name, and the production controller stops
     interval: 30s
     input_series:
       - { series: 'skep_leading{fleet="staging"}', values: '1x80' }
@@ -156,7 +156,7 @@ tests:
           - exp_labels: { severity: critical, fleet: production, cluster: shop, reason: QuorumLost }
             exp_annotations:
               summary: 'production: shop has lost its quorum'
-              description: 'Services run on, but the swarm cannot be changed. Bring managers back, or type: skep explain shop'
+              description: 'Services keep running, but the swarm cannot be changed. Bring the failed managers back. For other options, run: skep explain shop'
               help: docs/holds.md#quorumlost
               link: https://ops.example.com/skep/clusters/shop
       - alertname: SkepNobodyLeads
@@ -164,11 +164,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, fleet: production }
             exp_annotations:
-              summary: 'production: No controller of skep keeps the clusters'
-              description: Clusters run on, but nothing heals or changes them. Start skep, or see in its log why it does not lead.
+              summary: 'production: No skep controller is the leader'
+              description: Clusters keep running, but are not healed or updated. Start the controller, or check its log for why it is not the leader.
               help: docs/failure-modes.md#the-controller
 
-  - name: nodes that do not reach services
+  - name: nodes that cannot reach services
     interval: 30s
     input_series:
       - { series: 'skep_leading{instance="a"}', values: '1x60' }
@@ -182,13 +182,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: shop, kind: NameLost }
             exp_annotations:
-              summary: 'Nodes of shop do not reach its services: NameLost'
-              description: 'Docker shows all green. Which nodes and services, and what helps, says: skep explain shop'
+              summary: 'Nodes of shop cannot reach its services: NameLost'
+              description: 'Docker does not report this fault. For the affected nodes and services, and the remediation, run: skep explain shop'
               help: docs/guides/networks.md#faults
               link: ''
       - { alertname: SkepDegraded, eval_time: 20m }
 
-  - name: services without a new backup
+  - name: services without a recent backup
     interval: 30s
     input_series:
       - { series: 'skep_leading{instance="a"}', values: '1x80' }
@@ -202,13 +202,49 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: shop, service: shop_db }
             exp_annotations:
-              summary: 'shop_db on shop has no new good backup'
-              description: 'Which one, why, and what to do, says: skep explain shop'
+              summary: 'shop_db on shop has no recent good backup'
+              description: 'A backup or restore test is overdue, or a backup is much smaller than before. For the cause and the remediation, run: skep explain shop'
               help: docs/guides/backups.md#states
               link: ''
           - exp_labels: { severity: warning, cluster: blog, reason: BackupShrank }
             exp_annotations:
-              summary: 'A service on blog has no new good backup'
-              description: 'Which one, why, and what to do, says: skep explain blog'
+              summary: 'A service on blog has no recent good backup'
+              description: 'A backup or restore test is overdue, or a backup is much smaller than before. For the cause and the remediation, run: skep explain blog'
               help: docs/guides/backups.md#states
               link: ''
+
+  - name: data at risk and a missed job have their own alerts, and are not reported as holds
+    interval: 30s
+    input_series:
+      - { series: 'skep_leading', values: '1x80' }
+      - { series: 'skep_cluster_trouble{cluster="shop",reason="DataNodeLost"}', values: '1x80' }
+      - { series: 'skep_cluster_trouble{cluster="blog",reason="VolumeLeft"}', values: '1x80' }
+      - { series: 'skep_cluster_trouble{cluster="apps",reason="JobMissed"}', values: '1x80' }
+    alert_rule_test:
+      - { alertname: SkepDataAtRisk, eval_time: 4m }
+      - alertname: SkepDataAtRisk
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: shop, reason: DataNodeLost }
+            exp_annotations:
+              summary: 'Service data on shop is at risk: DataNodeLost'
+              description: 'The node with the data of a service is down, or a service now runs on another node without its volume. For the affected service and the remediation, run: skep status shop'
+              help: docs/guides/disaster-recovery.md#one-server-is-lost
+              link: ''
+          - exp_labels: { severity: critical, cluster: blog, reason: VolumeLeft }
+            exp_annotations:
+              summary: 'Service data on blog is at risk: VolumeLeft'
+              description: 'The node with the data of a service is down, or a service now runs on another node without its volume. For the affected service and the remediation, run: skep status blog'
+              help: docs/guides/disaster-recovery.md#one-server-is-lost
+              link: ''
+      - { alertname: SkepJobMissed, eval_time: 14m }
+      - alertname: SkepJobMissed
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: apps, reason: JobMissed }
+            exp_annotations:
+              summary: 'A scheduled job on apps missed a run'
+              description: 'The run was skipped, for example because the controller was down or the cluster was paused. To run the job now, run: skep retry apps'
+              help: docs/guides/stacks.md#jobs
+              link: ''
+      - { alertname: SkepHeld, eval_time: 20m }

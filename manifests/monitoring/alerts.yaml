@@ -1,11 +1,11 @@
-# Alert rules of skep for Prometheus: docs/guides/monitoring.md. `help` names a page and its heading in the docs that skep ships.
-# `max without (instance, pod)`: a trouble lasts on while another controller takes over.
-# `link` leads to the page of the cluster, when skep runs with SKEP_URL.
+# Prometheus alert rules for skep. See docs/guides/monitoring.md. `help` is a page and section of the manual that ships with skep.
+# `max without (instance, pod)` keeps an alert active across a controller failover.
+# `link` is the cluster's page in the web UI, if the controller runs with SKEP_URL.
 groups:
   - name: skep
     rules:
       - alert: SkepNobodyLeads
-        # Each fleet with a name (SKEP_NAME) that had a leader within the last week needs one.
+        # Every named fleet (SKEP_NAME) that had a leader within the last week must still have one.
         expr: |
           (group by (fleet) (last_over_time(skep_leading{fleet!=""}[1w])) unless max by (fleet) (skep_leading) > 0)
             or on () ((max(skep_leading) or vector(0)) < 1)
@@ -13,18 +13,18 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}No controller of skep keeps the clusters'
-          description: Clusters run on, but nothing heals or changes them. Start skep, or see in its log why it does not lead.
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}No skep controller is the leader'
+          description: Clusters keep running, but are not healed or updated. Start the controller, or check its log for why it is not the leader.
           help: docs/failure-modes.md#the-controller
 
-      # It comes in time only when skep runs with a --deletion-grace of several minutes.
+      # Fires before the deletion only if the controller runs with a --deletion-grace of several minutes.
       - alert: SkepDeletion
         expr: max without (instance, pod) (skep_cluster_trouble{reason="DocumentMissing"}) > 0
         labels:
           severity: critical
         annotations:
           summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.cluster }} will be deleted'
-          description: 'Its document is missing. Put it back, or type: skep pause {{ $labels.cluster }}'
+          description: 'The cluster spec is missing. To cancel the deletion, restore the file or run: skep pause {{ $labels.cluster }}'
           help: docs/failure-modes.md#missing-documents
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
@@ -35,30 +35,41 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.cluster }} has lost its quorum'
-          description: 'Services run on, but the swarm cannot be changed. Bring managers back, or type: skep explain {{ $labels.cluster }}'
+          description: 'Services keep running, but the swarm cannot be changed. Bring the failed managers back. For other options, run: skep explain {{ $labels.cluster }}'
           help: docs/holds.md#quorumlost
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
+      - alert: SkepDataAtRisk
+        expr: max without (instance, pod) (skep_cluster_trouble{reason=~"DataNodeLost|VolumeLeft"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}Service data on {{ $labels.cluster }} is at risk: {{ $labels.reason }}'
+          description: 'The node with the data of a service is down, or a service now runs on another node without its volume. For the affected service and the remediation, run: skep status {{ $labels.cluster }}'
+          help: docs/guides/disaster-recovery.md#one-server-is-lost
+          link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
+
       - alert: SkepHeld
-        expr: max without (instance, pod) (skep_cluster_trouble{reason!~"QuorumLost|DocumentMissing|Degraded|StepRefused|StacksNotReady|BackupOld|BackupShrank|RestoreOld"}) > 0
+        expr: max without (instance, pod) (skep_cluster_trouble{reason!~"QuorumLost|DocumentMissing|Degraded|StepRefused|StacksNotReady|BackupOld|BackupShrank|RestoreOld|DataNodeLost|VolumeLeft|JobMissed"}) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.cluster }} is held: {{ $labels.reason }}'
-          description: 'skep waits for a person or a change. What releases it says: skep explain {{ $labels.cluster }}'
+          description: 'skep is waiting for an operator or for a change. To see what clears the hold, run: skep explain {{ $labels.cluster }}'
           help: docs/holds.md#{{ $labels.reason | toLower }}
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
       - alert: SkepDegraded
-        # Faults of networks have their own alert.
+        # Network faults have their own alert.
         expr: max without (instance, pod) (skep_cluster_trouble{reason=~"Degraded|StepRefused"}) > 0 unless ignoring(reason) max without (instance, pod, node, kind) (skep_network_fault) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.cluster }} is not as declared, and skep cannot mend it'
-          description: 'What is in the way says: skep explain {{ $labels.cluster }}'
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.cluster }} does not match its spec, and skep cannot repair it'
+          description: 'To see what blocks reconciliation, run: skep explain {{ $labels.cluster }}'
           help: docs/failure-modes.md#nodes
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
@@ -68,8 +79,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}Nodes of {{ $labels.cluster }} do not reach its services: {{ $labels.kind }}'
-          description: 'Docker shows all green. Which nodes and services, and what helps, says: skep explain {{ $labels.cluster }}'
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}Nodes of {{ $labels.cluster }} cannot reach its services: {{ $labels.kind }}'
+          description: 'Docker does not report this fault. For the affected nodes and services, and the remediation, run: skep explain {{ $labels.cluster }}'
           help: docs/guides/networks.md#faults
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
@@ -79,13 +90,24 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}A stack on {{ $labels.cluster }} is broken or waits for a person'
-          description: 'Which one, and what to do, says: skep explain {{ $labels.cluster }}'
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}A stack on {{ $labels.cluster }} is unhealthy or needs an operator'
+          description: 'For the affected stack and the remediation, run: skep explain {{ $labels.cluster }}'
           help: docs/guides/stacks.md#states
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
+      - alert: SkepJobMissed
+        expr: max without (instance, pod) (skep_cluster_trouble{reason="JobMissed"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}A scheduled job on {{ $labels.cluster }} missed a run'
+          description: 'The run was skipped, for example because the controller was down or the cluster was paused. To run the job now, run: skep retry {{ $labels.cluster }}'
+          help: docs/guides/stacks.md#jobs
+          link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
+
       - alert: SkepBackup
-        # skep knows when backups are due; the ages tell which service has none.
+        # skep decides when a backup is overdue. The age metrics identify the service.
         expr: |
           (max without (instance, pod) (skep_data_backup_age_seconds) > 86400 and on (fleet, cluster) skep_cluster_trouble{reason="BackupOld"} > 0)
             or (max without (instance, pod) (skep_data_restore_age_seconds) > 1209600 and on (fleet, cluster) skep_cluster_trouble{reason="RestoreOld"} > 0)
@@ -94,20 +116,20 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ with $labels.service }}{{ . }}{{ else }}A service{{ end }} on {{ $labels.cluster }} has no new good backup'
-          description: 'Which one, why, and what to do, says: skep explain {{ $labels.cluster }}'
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ with $labels.service }}{{ . }}{{ else }}A service{{ end }} on {{ $labels.cluster }} has no recent good backup'
+          description: 'A backup or restore test is overdue, or a backup is much smaller than before. For the cause and the remediation, run: skep explain {{ $labels.cluster }}'
           help: docs/guides/backups.md#states
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
-      # Signs are missing for some seconds when another controller begins.
+      # Host conditions are absent for a few seconds after a controller failover.
       - alert: SkepRebootNeeded
         expr: max without (instance, pod) (max_over_time(skep_node_sign{sign="RebootNeeded"}[10m])) > 0
         for: 14d
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.node }} of {{ $labels.cluster }} has needed a restart for two weeks'
-          description: 'Security updates there have no effect before it. What waits for it says: skep status {{ $labels.cluster }}'
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.node }} of {{ $labels.cluster }} has needed a reboot for two weeks'
+          description: 'Security updates on this node do not take effect until it reboots. To see which updates are waiting, run: skep status {{ $labels.cluster }}'
           help: docs/guides/monitoring.md#what-servers-show
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
@@ -117,8 +139,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.node }} of {{ $labels.cluster }} is sick: {{ $labels.sign }}'
-          description: 'What helps says: skep status {{ $labels.cluster }}'
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.node }} of {{ $labels.cluster }} is unhealthy: {{ $labels.sign }}'
+          description: 'For the remediation, run: skep status {{ $labels.cluster }}'
           help: docs/guides/monitoring.md#what-servers-show
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
@@ -129,7 +151,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}skep has not seen {{ $labels.cluster }} for {{ $value | humanizeDuration }}'
-          description: 'Nothing there is healed meanwhile. What does not answer says: skep explain {{ $labels.cluster }}'
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}skep has been unable to observe {{ $labels.cluster }} for {{ $value | humanizeDuration }}'
+          description: 'Self-healing is suspended until the cluster is reachable. To see what is not responding, run: skep explain {{ $labels.cluster }}'
           help: docs/failure-modes.md#docker-and-the-host
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'

@@ -1,8 +1,8 @@
-# Tests of the alerts that wait for days: promtool test rules servers.test.yaml
+# Tests for the alerts that take days to fire. Run: promtool test rules servers.test.yaml
 rule_files: [alerts.yaml]
 evaluation_interval: 1h
 tests:
-  - name: what servers show, also while another controller takes over
+  - name: host conditions, including across a controller failover
     interval: 1h
     input_series:
       - { series: 'skep_leading', values: '1x360' }
@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: prod, node: w1, sign: RebootNeeded }
             exp_annotations:
-              summary: w1 of prod has needed a restart for two weeks
-              description: 'Security updates there have no effect before it. What waits for it says: skep status prod'
+              summary: w1 of prod has needed a reboot for two weeks
+              description: 'Security updates on this node do not take effect until it reboots. To see which updates are waiting, run: skep status prod'
               help: docs/guides/monitoring.md#what-servers-show
               link: ''
       - alertname: SkepHostSick
@@ -26,7 +26,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: prod, node: w2, sign: DiskFails }
             exp_annotations:
-              summary: 'w2 of prod is sick: DiskFails'
-              description: 'What helps says: skep status prod'
+              summary: 'w2 of prod is unhealthy: DiskFails'
+              description: 'For the remediation, run: skep status prod'
               help: docs/guides/monitoring.md#what-servers-show
               link: ''
