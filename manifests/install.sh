@@ -9,7 +9,7 @@
 # Exit 1: stderr says why, and the previous installation is unchanged.
 set -eu
 
-# Where releases are published: the project has no such address yet. With one, `curl -fsSL ADDRESS/install.sh | sh` installs skep.
+# The URL of published releases. The project has none yet. Once it is set, `curl -fsSL ADDRESS/install.sh | sh` installs skep.
 ADDRESS=''
 
 # In the installation directory: the checksum and path of every installed file.

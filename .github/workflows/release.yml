@@ -1,4 +1,4 @@
-# Publishes a release when a tag such as v0.5.0 is pushed. All that it does is in build/publish.sh; at GitHub it was never run.
+# Publishes a release when a tag such as v0.5.0 is pushed. The logic is in build/publish.sh. This workflow has never been run on GitHub.
 name: release
 
 on:
@@ -17,7 +17,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 26
-      - run: npm ci --ignore-scripts # nothing is compiled: a release has SQLite's own binaries
+      - run: npm ci --ignore-scripts # nothing is compiled: a release includes prebuilt SQLite binaries
       - uses: docker/setup-qemu-action@v4
       - uses: docker/setup-buildx-action@v4
       - uses: docker/login-action@v4

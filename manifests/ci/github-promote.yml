@@ -1,10 +1,10 @@
-# From staging to production in GitHub Actions. Copy to .github/workflows/promote.yml, and see docs/guides/ci.md.
+# Promotes stacks from staging to production in GitHub Actions. Copy to .github/workflows/promote.yml, and see docs/guides/ci.md.
 name: promote
 on:
   push:
     branches: [main]
     paths: [clusters/staging/**]
-concurrency: {group: promote, cancel-in-progress: true} # a newer version begins at staging again
+concurrency: {group: promote, cancel-in-progress: true} # a newer version starts again at staging
 permissions: {contents: write}
 jobs:
   promote:

@@ -12,7 +12,7 @@ permissions:
   contents: read
 
 env:
-  SKEP_PACKAGE: ${{ vars.SKEP_PACKAGE }} # what npm install takes: a tarball's address, or a name with a version
+  SKEP_PACKAGE: ${{ vars.SKEP_PACKAGE }} # the argument for npm install: a tarball URL, or name@version
 
 jobs:
   plan:
@@ -34,10 +34,10 @@ jobs:
       - name: Validate
         run: sh "$(npm root --global)/skep/manifests/ci/validate.sh"
       - name: Plan
-        if: ${{ !cancelled() }} # with what is wrong in it: else the comment goes on showing the plan before
+        if: ${{ !cancelled() }} # also after failed validation, or the comment would keep showing the previous plan
         run: sh "$(npm root --global)/skep/manifests/ci/plan.sh"
       - name: Comment
-        if: ${{ !cancelled() && github.event.pull_request.head.repo.full_name == github.repository }} # a fork's token may not
+        if: ${{ !cancelled() && github.event.pull_request.head.repo.full_name == github.repository }} # a fork's token cannot write comments
         env:
           GH_TOKEN: ${{ github.token }}
           NUMBER: ${{ github.event.pull_request.number }}

@@ -1,11 +1,11 @@
 #!/bin/sh
-# validate.sh: says everything that is wrong with the spec files, as file:line:column. Touches no controller, no provider.
+# validate.sh: prints every validation error in the spec files, as file:line:column. Contacts no controller and no provider.
 #
 #   SPECS  directory with the spec files, default clusters
-#   SKEP   the program, default skep
+#   SKEP   the skep command, default skep
 #
-# On GitHub (GITHUB_ACTIONS is set) each complaint becomes an annotation at its line too.
-# Exit 0: good; 2: complaints.
+# On GitHub (GITHUB_ACTIONS is set) each error is also reported as an annotation on its line.
+# Exit 0: valid; 2: validation errors.
 set -eu
 
 code=0
@@ -16,7 +16,7 @@ if [ -z "${GITHUB_ACTIONS:-}" ]; then
   exit "$code"
 fi
 
-# A file's name could read like a command to the runner: nothing is obeyed until the token comes back.
+# A file name could look like a workflow command, so suspend command processing until the token is printed again.
 token=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
 printf '::stop-commands::%s\n%s\n::%s::\n' "$token" "$said" "$token"
 printf '%s\n' "$said" | awk '

@@ -6,7 +6,7 @@
 #   STATUS   status directory of the controller, default status
 #   FOR      Deployed (nodes and stacks, the default), Ready (nodes only) or StacksReady (stacks only)
 #   TIMEOUT  give up after this long, default 15m
-#   SKEP     the program, default skep
+#   SKEP     the skep command, default skep
 #
 # Exit 0: all clusters match; 1: a stack failed, a cluster is stalled or held, or the timeout expired; 2: bad input.
 set -eu

@@ -1,19 +1,19 @@
-# The controller of skep on a host of its own in EC2, whose role has the policy skep-controller-<region>: docs/guides/aws.md.
-# AWS_REGION and SKEP_OWNER are asked for; there is no secret among the settings.
+# Runs the skep controller on a dedicated EC2 instance whose role has the policy skep-controller-<region>. See docs/guides/aws.md.
+# AWS_REGION and SKEP_OWNER are required. None of the settings is a secret.
 name: skep
 services:
   controller:
     image: skep
     environment:
-      AWS_REGION: ${AWS_REGION:?the region of the clusters}
-      SKEP_OWNER: ${SKEP_OWNER:?a name for whose clusters these are}
+      AWS_REGION: ${AWS_REGION:?set it to the AWS region of the clusters}
+      SKEP_OWNER: ${SKEP_OWNER:?set it to a name for the owner of these clusters}
       SKEP_STATE: dynamodb://skep
       SKEP_WEB: 127.0.0.1:7537
       SKEP_NAME: ${SKEP_NAME:-}
       SKEP_URL: ${SKEP_URL:-}
-    # The role's credentials are one hop away, and a container of a bridge would be two. The page is for this host only.
+    # The role's credentials have a hop limit of 1, and a bridge network adds a second hop. The web UI listens on loopback only.
     network_mode: host
-    # So that skep sees whether a person of this host asks for the page, or a proxy.
+    # Lets skep distinguish a local user of the web UI from a proxy.
     pid: host
     user: "10001:10001"
     read_only: true
@@ -23,7 +23,7 @@ services:
     volumes:
       - ./clusters:/etc/skep/clusters:ro
       - state:/var/lib/skep
-    # Steps in hand are ended and the lease is released: within seconds.
+    # On shutdown, skep stops the running steps and releases the lease within seconds.
     stop_grace_period: 30s
     restart: unless-stopped
 volumes:

@@ -1,5 +1,5 @@
-// healthy: whether the status directory (SKEP_STATUS) is kept up to date. Exit 0: a controller wrote into it within the last
-// minute. Exit 1: none did, or it has ended; the reason is on stdout, where `docker inspect` shows it.
+// Health check for the status directory (SKEP_STATUS). Exit 0: a controller wrote to it within the last minute.
+// Exit 1: none did, or the controller has stopped. The reason is printed to stdout, which `docker inspect` shows.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

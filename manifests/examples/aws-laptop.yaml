@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# On AWS as `skep cloudformation serve` has it on your own machine. docs/guides/aws.md says how to try it.
+# A cluster on the local AWS emulator, `skep cloudformation serve`. See docs/guides/aws.md.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata: {name: laptop}
@@ -12,7 +12,7 @@ spec:
   aws:
     region: us-east-1
     templateVersion: 2
-    image: {id: ami-00000000} # any will do there
+    image: {id: ami-00000000} # the emulator accepts any ID
     agent:
-      source: http://169.254.169.254/skep/agent.tgz # where machines find AWS there
+      source: http://169.254.169.254/skep/agent.tgz # the emulator's address, as seen from the instances
       sha256: "0000000000000000000000000000000000000000000000000000000000000000"

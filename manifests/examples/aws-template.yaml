@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# In a stack of a CloudFormation template of your own. docs/guides/aws-own-template.md says what that means.
+# A cluster created from your own CloudFormation template. See docs/guides/aws-own-template.md.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -13,7 +13,7 @@ spec:
     region: eu-west-3
     onStackFailure: Keep
     template:
-      url: https://my-templates.s3.eu-west-3.amazonaws.com/Docker.tmpl # or file: Docker.tmpl, beside this one
+      url: https://my-templates.s3.eu-west-3.amazonaws.com/Docker.tmpl # or file: Docker.tmpl, relative to this spec
       pools:
         managers: {group: ManagerAsg, countParameter: ManagerSize}
         default: {group: NodeAsg, countParameter: ClusterSize}
@@ -21,4 +21,4 @@ spec:
       KeyName: ops
       ManagerInstanceType: t3.medium
       InstanceType: t3.medium
-      RegistryPassword: {fromFile: /run/secrets/registry-password} # where the controller runs
+      RegistryPassword: {fromFile: /run/secrets/registry-password} # a path on the controller's host

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# On Amazon EC2. docs/guides/aws.md says what an account needs first.
+# A cluster on Amazon EC2. See docs/guides/aws.md for the account prerequisites.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -21,7 +21,7 @@ spec:
   aws:
     region: eu-west-3
     templateVersion: 2
-    image: {id: ami-0123456789abcdef0, rootDevice: /dev/sda1} # of Ubuntu; most others boot from /dev/xvda, the default
+    image: {id: ami-0123456789abcdef0, rootDevice: /dev/sda1} # for Ubuntu; most other images boot from the default, /dev/xvda
     agent:
       source: https://example.com/skep-agent-0.7.0-linux-x64.tgz
       sha256: "0000000000000000000000000000000000000000000000000000000000000000"

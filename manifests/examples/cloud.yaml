@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# A swarm on machines that a program makes and deletes: here the program `docker`, for which containers are machines. docs/guides/clouds.md tells
-# what the image needs.
+# A swarm on machines that a provider plugin creates and deletes. The `docker` plugin uses containers as machines. See docs/guides/clouds.md
+# for the image requirements.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -17,4 +17,4 @@ spec:
     zones: [a, b, c]
     machine: {image: "machine:1", options: [--privileged, --volume=/var/lib/docker]}
     pools:
-      managers: {image: "machine:small"} # another image for this pool, and the same options
+      managers: {image: "machine:small"} # overrides the image for this pool, and inherits the options

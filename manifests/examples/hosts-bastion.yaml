@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# Servers in a private network. All are reached through one bastion, which needs no Docker: it only passes on.
+# Servers in a private network. All are reached through one bastion host, which only forwards SSH and needs no Docker.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -14,7 +14,7 @@ spec:
   hosts:
     ssh:
       user: deploy
-      jump: ops@bastion.example.com # as after ssh -J; its key has to be in your agent, or in ~/.ssh/config
+      jump: ops@bastion.example.com # same syntax as ssh -J; the key must be in your SSH agent or in ~/.ssh/config
     machines:
       - {name: a1, ssh: 10.0.0.11, pool: managers}
       - {name: a2, ssh: 10.0.0.12, pool: managers}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# Three servers that are managers and run the services too: one of them may fail.
+# Three managers that also run the services. The swarm tolerates one failure.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:

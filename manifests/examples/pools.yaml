@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# 3 managers and 2 pools of workers with labels to place services by, e.g.
-# `docker service create --constraint node.labels.tier==web …`. Port 8080 of this machine leads to port 80 of the swarm.
+# 3 managers and 2 worker pools, with node labels for placement constraints, such as
+# `docker service create --constraint node.labels.tier==web …`. Local port 8080 is forwarded to port 80 of the swarm.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -11,12 +11,12 @@ spec:
   swarm:
     addressPools: [10.210.0.0/16]
     subnetSize: 24
-    taskHistoryLimit: 3 # can be changed on the living swarm, as can dispatcherHeartbeat and certExpiry
+    taskHistoryLimit: 3 # can be changed on a running swarm, as can dispatcherHeartbeat and certExpiry
   engine:
     config: {log-opts: {max-size: 10m}} # the daemon.json of every node
   managers:
     count: 3
-    availability: Drain # no tasks on managers: the workers have them all
+    availability: Drain # tasks run only on workers
   workers:
     - name: web
       count: 1
@@ -25,23 +25,23 @@ spec:
       count: 1
       zones: [a]
       nodeLabels: {tier: data}
-      localData: Protect # a node that holds a volume of a service is not taken away without a word from you
+      localData: Protect # a node with a service's volume is not removed without your confirmation
       rollout:
-        maxSurge: 0 # no node more than declared: its disk is too dear …
-        maxUnavailable: 1 # … so one at a time goes before its successor comes
+        maxSurge: 0 # never exceed the declared count, because the disks are expensive …
+        maxUnavailable: 1 # … so remove one node at a time, before creating its replacement
         drainTimeout: 30m
         onDrainTimeout: Pause
       health:
-        unhealthyAfter: 30m # its data comes back only with its machine: wait longer
+        unhealthyAfter: 30m # wait longer, because the data is lost with the machine
   health:
-    unhealthyAfter: 5m # a node that runs and is Down that long is replaced
-    maxUnhealthy: 20% # … unless more of its pool look bad: then something else is wrong
+    unhealthyAfter: 5m # replace a node whose machine is running but that has been Down this long
+    maxUnhealthy: 20% # … unless more of the pool than this is unhealthy, which suggests another cause
   rollout:
-    maxSurge: 25% # up to a quarter more nodes while new ones take over; rounds up
-    settle: 1m # all healthy that long before the next node
+    maxSurge: 25% # up to 25% extra nodes during a rolling update, rounded up
+    settle: 1m # all nodes must be healthy this long before the next is replaced
     drainTimeout: 5m
     onDrainTimeout: Force
-  maintenance: # healthy nodes are taken away on Tuesday and Thursday nights only; what is sick is healed at once
+  maintenance: # healthy nodes are removed only on Tuesday and Thursday nights; unhealthy nodes are healed at once
     timeZone: Europe/Paris
     windows: [{start: "0 2 * * 2,4", duration: 3h}]
   local:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# No engine at all: machines and swarm are imagined. To try out a spec or to look at skep without Docker.
+# The machines and the swarm are simulated. Use this to try a spec, or to explore skep without Docker.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:

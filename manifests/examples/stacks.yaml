@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# A cluster with what runs on it: a proxy, and behind it an application with its database. docs/guides/stacks.md explains it.
+# A cluster with two stacks: a reverse proxy, and an application with its database. See docs/guides/stacks.md.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -15,4 +15,4 @@ spec:
     - name: shop
       compose: [stacks/shop/compose.yaml]
       env: stacks/shop/shop.env
-      after: [proxy] # which makes the network that they share
+      after: [proxy] # proxy creates the shared network

@@ -1,4 +1,4 @@
-# Several clusters in one file, each a document of its own.
+# Several clusters in one file, as separate YAML documents.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
@@ -17,7 +17,7 @@ metadata:
   name: blue
 spec:
   provider: local
-  paused: true # looked at, not changed
+  paused: true # observed, but not changed
   managers:
     count: 1
   workers:

@@ -1,4 +1,4 @@
-/** The module that AWS lays beside functions whose code is in a template (AWS CloudFormation User Guide, "cfn-response module"). */
+/** The module that AWS provides to functions with inline code (AWS CloudFormation User Guide, "cfn-response module"). */
 const https = require('node:https');
 
 exports.SUCCESS = 'SUCCESS';

@@ -1,15 +1,15 @@
-"""Runs the code of one function of AWS Lambda for one event, and carries its requests.
+"""Runs one AWS Lambda function for one event, and proxies its requests.
 
-The function has no network but its own loopback, or that of its VPC. What it asks of AWS's API there, and the answer that it puts to the
-event's ResponseURL, are for skep, which is attached to this program's input and output: both sides write one JSON object a line, as they do
-with manifests/instances/network.py. When skep ends, so does this.
+The function has only loopback, or the network of its VPC. Its AWS API calls, and the response that it sends to the event's
+ResponseURL, go to skep, which is attached to this process's stdin and stdout. Both sides write one JSON object per line, as
+in manifests/instances/network.py. This process exits when skep does.
 """
 import base64, http.server, itertools, json, os, queue, select, ssl, subprocess, sys, tempfile, threading
 
 HERE, TRUSTED = "127.0.0.1", "/opt/skep/trusted.pem"
-# Lambda gives code so long to load before its time-out counts.
+# The initialization time that Lambda allows before the function's timeout starts.
 LOAD_S = 10
-# As much as is kept of what it prints.
+# How much of the function's output is retained.
 OUTPUT = 65536
 
 with open("/opt/skep/function.json") as file:
@@ -49,7 +49,7 @@ class Answer(http.server.BaseHTTPRequestHandler):
 
     def answer(self):
         if "Transfer-Encoding" in self.headers:
-            # Neither does S3, which has the ResponseURL on AWS.
+            # S3, which serves the ResponseURL on AWS, also rejects chunked requests.
             return self.send_error(501, "A request needs a Content-Length")
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
         said = ask(self.command, self.path, dict(self.headers), body)
@@ -72,7 +72,7 @@ def serve(port, context=None):
 
 
 def certified():
-    """Code that sends its answer by itself takes for granted that the ResponseURL is one of https, at port 443."""
+    """Code that sends its own response assumes that the ResponseURL uses HTTPS on port 443."""
     key, own = "/opt/skep/own.key", "/opt/skep/own.pem"
     command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -subj /CN=skep -addext"
     subprocess.run([*command.split(), f"subjectAltName=IP:{HERE}", "-keyout", key, "-out", own], check=True, stderr=subprocess.DEVNULL)
@@ -85,7 +85,7 @@ def certified():
 
 
 def run():
-    """Returns how the function ended, and what it printed."""
+    """Returns the function's outcome and output."""
     trust = dict.fromkeys(["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"], TRUSTED)
     environment = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "TZ": "UTC", "HOME": "/tmp", **trust, **told["environment"]}
     ready, begun = os.pipe()
@@ -107,7 +107,7 @@ def run():
 
 
 if told["isInVpc"]:
-    # Docker would carry its other requests to the internet.
+    # Otherwise Docker would route the function's other requests to the internet.
     subprocess.run(["ip", "route", "delete", "default"], check=True)
 serve(80)
 serve(443, certified())

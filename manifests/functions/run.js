@@ -1,4 +1,4 @@
-/** Calls a function that is written for Node, as AWS Lambda does. */
+/** Invokes a Node.js handler, as AWS Lambda does. */
 const { readFileSync, writeSync } = require('node:fs');
 const { createRequire } = require('node:module');
 
@@ -28,7 +28,7 @@ const context = {
 async function run() {
   const [, file, name] = /^(.*)\.([^.]*)$/.exec(told.handler);
   const path = `/var/task/${file}.js`;
-  // The second version of AWS's SDK reads no endpoint from the environment.
+  // AWS SDK v2 does not read the endpoint from the environment.
   if (/['"]aws-sdk/.test(readFileSync(path, 'utf8')))
     createRequire(path)('aws-sdk').config.update({ endpoint: process.env.AWS_ENDPOINT_URL, s3ForcePathStyle: true });
   const module = await import(path);
@@ -39,7 +39,7 @@ async function run() {
   const result = handler(told.event, context, (error) => {
     if (error || !context.callbackWaitsForEmptyEventLoop) finish(error);
   });
-  // Only a function without a promise goes on until nothing is left to do.
+  // Only a handler that returns no promise runs until the event loop is empty.
   if (typeof result?.then !== 'function') return;
   await result;
   finish();

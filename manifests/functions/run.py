@@ -1,4 +1,4 @@
-"""Calls a function that is written in Python, as AWS Lambda does."""
+"""Invokes a Python handler, as AWS Lambda does."""
 import importlib, json, logging, os, sys, time, types
 
 with open("/opt/skep/function.json") as file:
@@ -15,5 +15,5 @@ os.write(int(sys.argv[1]), b".")
 end = time.monotonic() + told["limit"]
 handler(told["event"], context)
 sys.stdout.flush()
-# Lambda waits for no thread.
+# Lambda does not wait for threads.
 os._exit(0)

@@ -1,11 +1,11 @@
-"""Takes connections on ports and carries them to targets that answer, by turns.
+"""A round-robin load balancer that forwards connections to reachable targets.
 
-Its arguments are a file and the address to listen at. The file says what to do, and may be replaced at any time:
+The arguments are a configuration file and the listen address. The file may be replaced at any time:
 {"listeners": {"80": {"isTls": false, "asksAll": false, "targets": ["10.0.0.3:8080"]}},
  "targets": {"10.0.0.3:8080": {"isTls": false, "check": null}}}
-`asksAll`: when no target is healthy, all get connections. A target without a check is healthy. The last line of the output names the healthy
-ones. A listener may have `rules` for requests, {"hosts": ["*.example.com"], "paths": ["/shop/*"], "targets": […]}: the first one that fits
-counts, and the listener itself when none does. Instead of targets each may have a `reply` of its own, {"status", "type", "body"}.
+`asksAll`: fail open to all targets when none is healthy. A target without a check is healthy. The last line of output lists the healthy
+targets. A listener may have routing `rules`, {"hosts": ["*.example.com"], "paths": ["/shop/*"], "targets": […]}: the first matching rule
+applies, and the listener is the default. Either may have a fixed `reply`, {"status", "type", "body"}, instead of targets.
 """
 import asyncio, functools, itertools, json, os, re, signal, ssl, subprocess, sys
 
@@ -14,7 +14,7 @@ PATIENCE_S = 3
 
 told, servers, watches, healthy, turns = {"listeners": {}, "targets": {}}, {}, {}, set(), itertools.count()
 
-# Targets have certificates of their own making, as a rule; AWS does not check them either.
+# Targets usually have self-signed certificates. AWS does not verify them either.
 to_target = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 to_target.check_hostname = False
 to_target.verify_mode = ssl.CERT_NONE
@@ -53,10 +53,10 @@ def fits(patterns, text):
 
 
 async def judge(listener, near):
-    """Reads the head of a request. Returns what to do with it, and the head as its target gets it."""
+    """Reads the request headers. Returns the matching rule, and the headers to send to the target."""
     start = await near.readexactly(1)
     if not start.isalpha():
-        raise ValueError  # TLS, as a rule: its client would wait for an answer for ever
+        raise ValueError  # usually TLS, whose client would otherwise wait forever
     first, *lines = (start + await near.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")[:-2]
     path = first.split(" ")[1].partition("?")[0]
     fields = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
@@ -66,7 +66,7 @@ async def judge(listener, near):
             break
     else:
         rule = listener
-    # The next request may be another target's, so each has a connection of its own.
+    # The next request may route to another target, so disable keep-alive.
     if fields.get("upgrade", "").lower() != "websocket":
         lines = [line for line in lines if not line.lower().startswith("connection:")] + ["Connection: close"]
     return rule, "\r\n".join([first, *lines, "", ""]).encode("latin-1")
@@ -101,7 +101,7 @@ async def carry(port, near, out):
         back.write(head)
         sending = asyncio.create_task(pour(near, back))
         await pour(far, out)
-        # A target that has said all listens no longer: a client that went on would wait for ever.
+        # The target has finished and no longer reads, so a client that kept sending would block forever.
         sending.cancel()
         back.close()
         break
@@ -133,7 +133,7 @@ async def watch(target):
             is_healthy = check is None or await asyncio.wait_for(answers(target, check), check["seconds"])
         except Exception:
             is_healthy = False
-        # wait_for may swallow the cancellation by follow() when the answer came in the same moment.
+        # wait_for may swallow the cancellation by follow() if the response arrives at the same moment.
         if watches.get(target) is not asyncio.current_task():
             return
         if is_healthy != (target in healthy):
@@ -166,7 +166,7 @@ async def main():
             with open(FILE) as text:
                 told.update(json.load(text))
         except ValueError:
-            pass  # it is just being written
+            pass  # the file is being written
         await follow()
         await asyncio.sleep(0.5)
 

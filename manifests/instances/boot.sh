@@ -1,5 +1,5 @@
 #!/bin/sh
-# The first program of an instance. Beside it the user data runs once, after the boot, as cloud-init does it; then comes what the image itself runs.
+# The instance's entrypoint. Executes the image's own command, and runs the user data once in the background after boot, as cloud-init does.
 cloud=/var/lib/cloud/instance
 log=/var/log/cloud-init-output.log
 
@@ -8,23 +8,23 @@ boot() {
   if command -v systemctl; then
     until systemctl is-system-running --wait | grep -qE 'running|degraded'; do sleep 0.1; done
   fi
-  # Those that come with the instance are there before anything looks for them, as on AWS.
+  # As on AWS, volumes specified at launch are attached before the user data runs.
   for disk in $(cat /opt/skep/volumes.txt); do
     timeout 20 sh -c "until [ -b /dev/sd$disk ]; do sleep 0.1; done"
   done
-  # Images of EC2 have a user of their own, and user data counts on the one that it names.
+  # EC2 images have a default user. Create the ones that the user data mentions.
   for user in $(cat /opt/skep/users.txt); do id "$user" || useradd -m -s /bin/bash "$user"; done
-  # Only bash reads it. It writes down which command failed.
+  # BASH_ENV applies only to bash. The script records which command failed.
   BASH_ENV=/opt/skep/failed-command.sh $cloud/user-data.txt >>$log 2>&1
   code=$?
   touch $cloud/boot-finished
   [ $code != 0 ] || exit
   echo "user data ended with exit code $code" >>$log
-  # A signal to nobody: the user data will send none any more.
+  # A signal without a target means that the user data will send no more signals.
   {
     echo "exit code $code"
     cat $cloud/failed-command
-    # Docker and systemd end with a line that only leads elsewhere. Commands that a shell tells (-x) have the values of secrets.
+    # Skip the final usage hints of Docker and systemd, and shell traces (-x), which may contain secrets.
     head -n -1 $log | grep -vE "^(See|Run) .*--help|^\++ |^$" | tail -n 1
   } | curl -fsS -X PUT --data-binary @- http://169.254.169.254/signal/
 }

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Stands in for AWS's programs cfn-init, cfn-get-metadata and cfn-hup, by the name that it is called by."""
+"""Emulates cfn-init, cfn-get-metadata or cfn-hup, depending on the name it is invoked by."""
 import argparse, base64, json, os, re, shutil, subprocess, sys, tarfile, tempfile, time, urllib.parse, urllib.request, zipfile
 import xml.etree.ElementTree as xml
 
 NAME = os.path.basename(sys.argv[0])
 API = os.environ.get("AWS_ENDPOINT_URL", "http://169.254.169.254")
 ROLES = "http://169.254.169.254/latest/meta-data/iam/security-credentials/"
-# How each tool installs a package, and what stands before a version.
+# The install command of each package manager, and its version separator.
 TOOLS = {
     "apt": ("apt-get install -y", "="),
     "python": ("pip install", "=="),
@@ -25,7 +25,7 @@ def is_true(value):
 
 
 def run(command, **more):
-    """Runs a list of words, or a line in a shell."""
+    """Runs an argument list, or a string in a shell."""
     print("+", command if isinstance(command, str) else " ".join(command), flush=True)
     subprocess.run(command, shell=isinstance(command, str), check=True, **more)
 
@@ -43,7 +43,7 @@ def install_packages(packages):
         if tool == "apt":
             run(["apt-get", "update"])
         for name, versions in wanted.items():
-            # Of rpm there is the address of a package instead of versions.
+            # For rpm, the value is a package URL instead of versions.
             run([*how.split(), versions if before is None else before.join([name, *versions[:1]])])
 
 
@@ -110,12 +110,12 @@ def set_services(services):
         if "enabled" in about:
             run(["systemctl", "enable" if is_true(about["enabled"]) else "disable", name])
         if "ensureRunning" in about:
-            # What is named there was made a moment ago.
+            # The dependencies listed under these keys were just installed, so restart the service.
             begin = "restart" if {"commands", "files", "packages", "sources"} & about.keys() else "start"
             run(["systemctl", begin if is_true(about["ensureRunning"]) else "stop", name])
 
 
-# In the order in which cfn-init does them.
+# In cfn-init's execution order.
 PARTS = {
     "packages": install_packages,
     "groups": add_groups,
@@ -128,7 +128,7 @@ PARTS = {
 
 
 def configs_in(sets, name):
-    """Names of configs. A set may name other sets."""
+    """Returns config names. A config set may include other sets."""
     if name not in sets:
         sys.exit(f"there is no config set {name}")
     for each in [sets[name]] if isinstance(sets[name], str) else sets[name]:
@@ -138,7 +138,7 @@ def configs_in(sets, name):
 def metadata_of(stack, resource, region):
     key = json.loads(read(ROLES + read(ROLES).decode()))["AccessKeyId"]
     asked = {"Action": "DescribeStackResource", "StackName": stack, "LogicalResourceId": resource}
-    # Nobody checks a signature here.
+    # The emulator does not verify signatures.
     scope = f"{key}/{time.strftime('%Y%m%d')}/{region}/cloudformation/aws4_request"
     headers = {"Authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0"}
     answer = read(urllib.request.Request(API + "/", urllib.parse.urlencode(asked).encode(), headers))

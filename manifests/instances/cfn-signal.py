@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Stands in for AWS's program of that name. The instance's metadata service takes the signal."""
+"""Emulates cfn-signal by sending the signal to the instance's metadata service."""
 import argparse, json, urllib.parse, urllib.request
 
 HERE = "http://169.254.169.254"

@@ -1,12 +1,12 @@
 #!/bin/sh
-# disk.sh FILE GIB NAME [ROOT]: makes a file the disk /dev/sdNAME of an instance, which is /dev/xvdNAME too. ROOT is where the instance has
-# its root; then this ends with the disk. The kernel frees the loop device behind it once nothing has it open or mounted: when the instance
-# ends at the latest.
+# disk.sh FILE GIB NAME [ROOT]: exposes FILE as the instance's block device /dev/sdNAME and /dev/xvdNAME. If ROOT, the instance's root
+# directory, is given, the script runs as long as the disk is attached. The kernel frees the loop device once it is neither open nor mounted,
+# at the latest when the instance stops.
 file=$1 gib=$2 name=$3 dev=${4-}/dev
-# So it is on AWS too.
+# AWS has the same restriction.
 busy='an instance still has it: take the attachment out of the template in one update, and put it back in the next'
 
-nodes() { # A container has those that were there when it started, or none.
+nodes() { # A container has only the device nodes that existed when it started, if any.
   [ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237
   for loop in /sys/block/loop*; do
     number=${loop#/sys/block/loop}
@@ -21,7 +21,7 @@ while [ -n "$(losetup -j "$file" 2>/dev/null)" ]; do
   [ $((tries -= 1)) -gt 0 ] || { echo "$busy"; exit 1; }
   sleep 0.1
 done
-# Others take loop devices at the same time, and then the kernel makes new ones.
+# Other processes allocate loop devices concurrently, and the kernel then creates new ones.
 until loop=$(losetup --find --show "$file" 2>/dev/null); do
   [ $((tries -= 1)) -gt 0 ] || { echo 'Docker gives containers no loop devices here'; exit 1; }
   nodes
@@ -34,7 +34,7 @@ for disk in "$dev/sd$name" "$dev/xvd$name"; do
   mknod -m 660 "$disk" b 7 "${loop#/dev/loop}"
 done
 [ -n "${4-}" ] || exit 0
-# Another disk gets the loop device later.
+# Remove the device nodes, because another disk will reuse the loop device.
 trap 'rm -f "$dev/sd$name" "$dev/xvd$name"; exit' TERM
 echo attached
 wait

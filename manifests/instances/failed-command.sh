@@ -1,4 +1,4 @@
-# Read by bash before a script. Keeps the last command that failed, for people who ask why the user data did. Nothing of it is in the log.
+# Sourced by bash before a script. Records the last failed command, to explain a user data failure. Writes nothing to the log.
 {
   unset BASH_ENV
   set -E

@@ -1,17 +1,17 @@
-"""Holds the network of an instance, and answers there at EC2's metadata address.
+"""Holds an instance's network namespace, and serves the EC2 metadata address in it.
 
-The address is taken before the instance starts, so no request to it ever leaves the instance: on a machine at Amazon it would be answered with
-that machine's real credentials. Requests without a token are answered too, as EC2 does unless HttpTokens is `required`.
+The address is bound before the instance starts, so no request to it leaves the instance. On a real EC2 host, such a request would return
+the host's real credentials. Requests without a token are also served, as on EC2 unless HttpTokens is `required`.
 
-What is not for the metadata service is for AWS's API. skep answers that: it is attached to this program's input and output, and both sides
-write one JSON object a line. While skep is away, calls wait and signals are kept.
+All other requests are AWS API calls, which skep handles. skep is attached to this process's stdin and stdout, and both sides
+write one JSON object per line. While skep is disconnected, calls block and signals are retained.
 """
 import base64, http.server, itertools, json, os, pathlib, queue, re, secrets, signal, socket, subprocess, sys, threading, time, urllib.parse
 
 HERE = "169.254.169.254"
-# Not 80, which a service of the instance may want.
+# Not port 80, which a service on the instance may need.
 PORT = 1338
-# AWS's clients ask again after a 503.
+# AWS clients retry after a 503.
 PATIENCE_S = 30
 
 signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
@@ -20,7 +20,7 @@ subprocess.run(["ip", "address", "replace", HERE + "/32", "dev", "lo"], check=Tr
 rules = [f"-A {chain} -d {HERE} -p tcp --dport 80 -j DNAT --to-destination {HERE}:{PORT}" for chain in ("OUTPUT", "PREROUTING")]
 subprocess.run(["iptables-restore", "--noflush"], check=True, text=True, input="\n".join(["*nat", *rules, "COMMIT", ""]))
 
-# The metadata by path, the signals that were sent, and the calls that wait for an answer.
+# The metadata by path, the signals that were sent, and the calls that await a response.
 told, signals, calls = json.loads(os.environ["METADATA"]), [], {}
 changed = pathlib.Path("/opt/skep/metadata.json")
 if changed.exists():
@@ -46,7 +46,7 @@ def listen():
         try:
             said = json.loads(line)
         except ValueError:
-            continue  # it ended while it wrote, and another one goes on
+            continue  # skep exited mid-write, and another process takes over
         with lock:
             told.update(said.get("metadata", {}))
             answer = said.get("answer")

@@ -1,14 +1,14 @@
 #!/bin/sh
-# as-service: skep as its service runs it, with the same user, settings and ssh key. So each command that the page, the messages and
-# `skep status` name works on this server as it stands there: for root, and by sudo for members of the group skep.
+# as-service: runs skep with the same user, settings and SSH key as skep.service, so that commands suggested by the web UI, messages
+# and `skep status` work as printed on this server: for root, and through sudo for members of the group skep.
 #
 # Usage: ln -s /opt/skep/manifests/systemd/as-service.sh /usr/local/bin/skep
-#        as /etc/sudoers.d/skep has it, `%skep ALL=(skep) NOPASSWD: /usr/local/bin/skep` lets the group
+#        To allow the group, put this in /etc/sudoers.d/skep: %skep ALL=(skep) NOPASSWD: /usr/local/bin/skep
 set -eu
 
 case $(id -un) in
   skep) ;;
-  # skep notes who asks.
+  # skep records which user made a request.
   root) exec runuser -u skep -- env "USER=${SUDO_USER:-root}" /usr/local/bin/skep "$@" ;;
   *) exec sudo -u skep /usr/local/bin/skep "$@" ;;
 esac
@@ -18,6 +18,6 @@ settings=$(/opt/skep/node /opt/skep/dist/main/systemd/print-environment.js)
 eval "$settings"
 
 export HOME=/var/lib/skep "USER=${SUDO_USER:-${USER:-skep}}"
-# A folder of root's is closed to the service: files that skep writes go to its own.
+# If the service user cannot read the current directory, such as /root, skep writes its files to that user's home.
 [ -r . ] || cd "$HOME"
 exec /opt/skep/skep "$@"

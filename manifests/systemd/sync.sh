@@ -1,14 +1,14 @@
 #!/bin/sh
-# sync: gets the newest commit of the clusters' repository. Where the repository has a branch skep-status, it puts the status files there for pipelines.
+# sync: pulls the latest commit of the cluster repository. If the repository has a skep-status branch, pushes the status files to it for pipelines.
 #
-# Usage: sync.sh REPOSITORY STATUS   a clone, and the directory of status files
+# Usage: sync.sh REPOSITORY STATUS   the clone, and the status directory
 set -eu
 cd "$1"
 git pull --quiet --ff-only
 branch=refs/remotes/origin/skep-status
 git show-ref --quiet --verify "$branch" || exit 0
 
-# The branch has one commit, which holds only the newest status. Neither the index nor the files of the clone are touched.
+# The branch has one commit, with only the latest status. The clone's index and working tree are not modified.
 export GIT_INDEX_FILE="$PWD/.git/skep-status"
 rm -f "$GIT_INDEX_FILE"
 git --work-tree="$2" add -- "$2"/[!_]*.json

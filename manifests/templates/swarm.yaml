@@ -8,11 +8,11 @@ Parameters:
     Type: Number
     Default: 2
     MaxValue: 10
-    Description: how many workers
+    Description: The number of workers
   Image:
     Type: AWS::EC2::Image::Id
     Default: ami-docker
-    Description: an image with Docker in it (on one machine any name does)
+    Description: An image with Docker installed (the local emulator accepts any name)
 
 Resources:
   Vpc:
@@ -76,5 +76,5 @@ Resources:
 
 Outputs:
   Manager:
-    Description: its container
+    Description: The manager's instance ID, which is its container in the local emulator
     Value: !Ref Manager

@@ -1,10 +1,10 @@
-# Droplets of DigitalOcean. docs/guides/clouds.md says how skep uses a module; copy this one and change it.
+# DigitalOcean Droplets. Copy this module and adapt it. See docs/guides/clouds.md for how skep uses modules.
 #
 #   export DIGITALOCEAN_TOKEN=…
 #   cloud: {program: digitalocean, zones: [fra1], machine: {type: s-2vcpu-4gb, image: debian-12-x64}}
 #
-# One region for a cluster: droplets of two regions have no private network together.
-# Written by the provider's documentation (2.99), and not yet run at DigitalOcean.
+# Use one region per cluster: Droplets in different regions share no private network.
+# Written from the provider's documentation (2.99), and not yet run on DigitalOcean.
 
 terraform {
   required_providers {
@@ -32,7 +32,7 @@ resource "digitalocean_droplet" "machine" {
   size      = each.value.settings.type
   image     = each.value.settings.image
   user_data = each.value.user_data
-  # A tag is one word here.
+  # Tags are single strings, not key-value pairs.
   tags = concat([digitalocean_tag.skep.id], [for key, value in each.value.tags : "${key}:${value}"])
   lifecycle {
     ignore_changes = all
@@ -60,7 +60,7 @@ resource "digitalocean_firewall" "skep" {
       source_addresses = ["0.0.0.0/0", "::/0"]
     }
   }
-  # Among themselves, and to everywhere: all.
+  # Allow all TCP and UDP traffic between the Droplets, and outbound.
   dynamic "inbound_rule" {
     for_each = ["tcp", "udp"]
     content {

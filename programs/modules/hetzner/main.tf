@@ -1,12 +1,12 @@
-# Servers at Hetzner Cloud. docs/guides/clouds.md says how skep uses a module; copy this one and change it.
+# Hetzner Cloud servers. Copy this module and adapt it. See docs/guides/clouds.md for how skep uses modules.
 #
 #   export HCLOUD_TOKEN=…
 #   cloud: {program: hetzner, zones: [fsn1, nbg1, hel1], machine: {type: cx23, image: debian-12}}
 #   engine: {config: {default-network-opts: {overlay: {com.docker.network.driver.mtu: "1450"}}}}
 #
-# The second line is needed: private networks carry packets of up to 1450 bytes here, and Docker would send larger ones.
+# The engine setting is required: Hetzner's private networks have an MTU of 1450, which is below Docker's default.
 #
-# Tried with the provider 1.68 against a stand-in for the API, and not yet run at Hetzner.
+# Tested with provider 1.68 against a mock API, and not yet run on Hetzner.
 
 terraform {
   required_providers {
@@ -63,7 +63,7 @@ resource "hcloud_network_subnet" "skep" {
   ip_range     = "10.0.0.0/20"
 }
 
-# Only for what comes from the internet: the machines reach each other over the private network.
+# Applies only to traffic from the internet. The machines reach each other over the private network.
 resource "hcloud_firewall" "skep" {
   name = "skep"
   dynamic "rule" {

@@ -1,11 +1,11 @@
-# Virtual machines of a Proxmox cluster. docs/guides/clouds.md says how skep uses a module; copy this one and change it.
+# Proxmox virtual machines. Copy this module and adapt it. See docs/guides/clouds.md for how skep uses modules.
 #
 #   export PROXMOX_VE_ENDPOINT=https://pve1:8006/ PROXMOX_VE_API_TOKEN=… PROXMOX_VE_SSH_USERNAME=…
 #   cloud: {program: proxmox, zones: [pve1, pve2], machine: {template: 9000, cores: 2, memory: 4096}}
 #
-# A zone is a node. The template has cloud-init and the QEMU guest agent, which tells the address. The storage "local" of
-# each node takes snippets, which the provider brings there by ssh.
-# Tried with the provider 0.111 against a stand-in for the API, and not yet run on Proxmox.
+# A zone is a Proxmox node. The template needs cloud-init, and the QEMU guest agent to report the IP address. The "local"
+# storage of each node must accept snippets, which the provider uploads over SSH.
+# Tested with provider 0.111 against a mock API, and not yet run on Proxmox.
 
 terraform {
   required_providers {
@@ -30,11 +30,11 @@ resource "proxmox_virtual_environment_vm" "machine" {
   for_each  = var.machines
   name      = each.key
   node_name = each.value.zone
-  # A tag is one word here.
+  # Tags are single strings, not key-value pairs.
   tags = sort([for key, value in each.value.tags : "${key}.${value}"])
   clone {
     vm_id     = each.value.settings.template
-    node_name = each.value.settings.template_node # left out: each node has the template
+    node_name = each.value.settings.template_node # if omitted, every node must have the template
   }
   agent {
     enabled = true
@@ -57,7 +57,7 @@ resource "proxmox_virtual_environment_vm" "machine" {
       }
     }
   }
-  # A machine with a dead kernel would let the provider wait for half an hour, and all others with it.
+  # Otherwise a VM with a hung kernel blocks the provider, and all other machines, for half an hour.
   stop_on_destroy = true
   lifecycle {
     ignore_changes = all
@@ -92,7 +92,7 @@ locals {
   vms    = data.proxmox_virtual_environment_vms.all.vms
   nodes  = data.proxmox_virtual_environment_nodes.all
   online = [for i, name in local.nodes.names : name if local.nodes.online[i]]
-  # The list lacks the machines of a node that is down. They are there, and come back with it.
+  # The list omits the VMs of a node that is down. They still exist, and return with the node.
   away = { for name, vm in proxmox_virtual_environment_vm.machine : name => vm if !contains(local.online, vm.node_name) }
   unlisted = [for name, vm in local.away : {
     vm_id     = vm.vm_id

@@ -1,4 +1,4 @@
-# Traefik finds services by their labels, asking a manager.
+# Traefik discovers services by their labels, through a manager's Docker API.
 services:
   traefik:
     image: traefik:v3.6

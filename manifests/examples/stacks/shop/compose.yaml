@@ -19,7 +19,7 @@ services:
     volumes: ["data:/var/lib/postgresql/data"]
     healthcheck: {test: pg_isready -U postgres, interval: 5s}
     deploy:
-      placement: {constraints: [node.labels.skep.pool==managers]} # its data stays on one node
+      placement: {constraints: [node.labels.skep.pool==managers]} # keeps the data on one node
 
 networks:
   public: {external: true}
@@ -28,4 +28,4 @@ volumes:
 configs:
   tables: {file: ./tables.sql}
 secrets:
-  password: {file: ./password.txt} # for a real one: sops encrypt --in-place password.txt
+  password: {file: ./password.txt} # encrypt a real password: sops encrypt --in-place password.txt
