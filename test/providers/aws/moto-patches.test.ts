@@ -35,7 +35,7 @@ describe('the moto patches', () => {
   });
 
   it('each have a row with the same source in the list of untested AWS behavior', () => {
-    const [, section = ''] = textOf('test/env/aws-untested.md').split('## What moto is made to do');
+    const [, section = ''] = textOf('test/env/aws-untested.md').split('## moto patches');
     const rows = [
       ...(section.split('\n## ')[0]?.matchAll(/^\| `(\w+)` \| .*\(\[source\]\(([^)]+)\)\) \| \S.* \|$/gm) ?? []),
     ];
