@@ -37,7 +37,7 @@ describe('the disaster recovery guide', () => {
     const snapshots = await site.snapshots();
     await site.engine.docker('kill', 'w1');
     await site.place.until('prod', 'aware of the loss', ({ status }) =>
-      status.nodes.every(({ name, state }) => name !== 'w1' || state === 'down'),
+      (status.notices ?? []).some(({ kind }) => kind === 'DataNodeLost'),
     );
     await followGuide(site, 'One server is lost');
     await expectRecovered(site, rows);

@@ -93,6 +93,8 @@ describe('a service whose node is lost', () => {
     const resticTar = execFileSync(script, ['restic'], { encoding: 'utf8' }).trim();
     await engine.docker('import', '--change=ENTRYPOINT ["/entry"]', resticTar, RESTIC_IMAGE);
     await importImage(resticTar, RESTIC_IMAGE, ['ENTRYPOINT ["/entry"]']);
+    await engine.docker('cp', resticTar, 'alpha:/image.tar');
+    await hosts.docker('alpha', 'import', '--change=ENTRYPOINT ["/entry"]', '/image.tar', RESTIC_IMAGE);
     for (const server of ['postgres-17', 'mariadb-11'] as const) await importServer({ importImage }, server);
     const store = ['rclone', 'serve', 'restic', '--addr', ':8000', '/data'];
     await engine.docker('run', '-d', '--name', 'store', '--network', 'hosts-1', RESTIC_IMAGE, ...store);

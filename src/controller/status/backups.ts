@@ -3,6 +3,7 @@ import type { Desired } from '../../model/desired.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Member } from '../../model/swarm/swarm-view.ts';
 import { lacksStore, worthABackup } from '../plan/backups/method.ts';
 import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
@@ -50,10 +51,10 @@ export function missingRepositoryNotices({ swarm }: Pick<Observed, 'swarm'>, des
   ];
 }
 
-export const backupNotices = (cluster: string, backups: Backups, nodes: ClusterStatus['nodes']): Notice[] =>
+export const backupNotices = (cluster: string, backups: Backups, swarm: Observed['swarm']): Notice[] =>
   backups.flatMap((backup) => [
     ...stateNotice(cluster, backup),
-    ...lostNodeNotice(cluster, backup, nodes),
+    ...(swarm.ok && swarm.value ? lostNodeNotice(cluster, backup, swarm.value.members) : []),
     ...(backup.warnings ?? []).map(
       ({ reason, message }): Notice => ({
         kind: reason === 'RowsLost' ? 'BackupShrank' : 'BackupWarning',
@@ -95,9 +96,10 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
 }
 
 /** An unreachable node may still be taking writes, so only an operator may decide to restore elsewhere. */
-function lostNodeNotice(cluster: string, backup: Backups[number], nodes: ClusterStatus['nodes']): Notice[] {
+function lostNodeNotice(cluster: string, backup: Backups[number], members: readonly Member[]): Notice[] {
   const { service, state, node, snapshot, restoreTo } = backup;
-  const isUp = nodes.some(({ name, state }) => name === node && state !== 'down');
+  // The swarm decides: the status shows a server that is off and one whose SSH fails both as unknown.
+  const isUp = members.some(({ hostname, state }) => hostname === node && state !== 'down');
   if (node === undefined || isUp || !snapshot || restoreTo === undefined || restoreTo === node) return [];
   if (state === 'AwaitingRestore' || state === 'Running') return [];
   return [

@@ -44,7 +44,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
   const notices = [
     ...noticesOf(observed, desired, record),
     ...missingRepositoryNotices(observed, desired),
-    ...backupNotices(observed.cluster, backups, seen.nodes),
+    ...backupNotices(observed.cluster, backups, observed.swarm),
     ...jobNotices(observed.cluster, jobs),
   ];
   const problems = healthProblemsOf({ ...seen, stacks, backups, jobs, notices, drift: drifted });

@@ -87,7 +87,7 @@ describe('skep backup', () => {
   it('runs exactly as printed in the notice about a much smaller backup', async () => {
     const backups = [aBackup('shop_db', { state: 'Shrank' })];
     const place = await backupPlace({ backups });
-    const [notice] = backupNotices('demo', backups, []);
+    const [notice] = backupNotices('demo', backups, { ok: true, value: null });
     expect(await obey(notice?.cure ?? '', SKEP.backUp('demo', 'shop_db'), place.type)).toBe(0);
     expect(await place.intents()).toMatchObject([{ kind: 'save', service: 'shop_db' }]);
   });

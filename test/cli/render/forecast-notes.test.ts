@@ -23,7 +23,7 @@ const drain = (note: Partial<StepImpact>): ForecastStep => ({
 const promote: ForecastStep = {
   ...member,
   kind: 'promote',
-  why: '3 managers declared, 3 present',
+  why: 'managers: 3 declared, 3 present',
   note: { ...NOTE, takesMs: 1_000 },
 };
 const ESTIMATE: ForecastEstimate = { totalMs: 161_400, withoutToleranceMs: 0, basis: 'seen' };
@@ -71,7 +71,7 @@ describe('the impact of a step', () => {
       '  Forecast, 3 batches:',
       '  1. drains demo-web-x1y2  (web: 2 declared, 3 present)',
       '     → after 30s, takes about 12s, shop interrupted',
-      '  2. promotes demo-web-x1y2  (3 managers declared, 3 present)',
+      '  2. promotes demo-web-x1y2  (managers: 3 declared, 3 present)',
       '     → manager fault tolerance 1 afterwards',
       '  3. drains demo-web-x1y2  (web: 2 declared, 3 present)',
     ]);
@@ -97,7 +97,7 @@ describe('the impact of a step', () => {
   });
 
   it('is summarized by skep explain from the status file', () => {
-    const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: '1 managers declared, 1 present' };
+    const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: 'managers: 1 declared, 1 present' };
     const estimate = { ...ESTIMATE, withoutToleranceMs: 2_000, isCut: false };
     const note = { kind: 'write-record', what: 'update the cluster record', why: OBSERVATION_ONLY_REASON };
     const forecast = [note, step, note, step];

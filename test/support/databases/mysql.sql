@@ -5,7 +5,8 @@ CREATE USER reporter IDENTIFIED BY 'first-password';
 GRANT readers TO reporter;
 GRANT SELECT ON shop.* TO reporter;
 CREATE DATABASE `Läden 2`;
-CREATE TABLE `Läden 2`.`Straße` AS SELECT 'Grüße' AS name;
+-- With an inherited collation, MySQL 9 spells the column differently once a dump has been loaded.
+CREATE TABLE `Läden 2`.`Straße` (name VARCHAR(5) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin) AS SELECT 'Grüße' AS name;
 CREATE DATABASE orders_before_2020;
 
 USE shop;

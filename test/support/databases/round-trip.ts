@@ -57,8 +57,10 @@ function laterChanges({ server, sql }: Database) {
 export async function expectRoundTrip(cluster: DatabaseCluster, server: Server): Promise<void> {
   const { kept, docker } = cluster;
   const service = server.replace(/\W/g, '');
-  const succeed = async (command: string, ...args: string[]): Promise<void> =>
-    expect(await cluster.skep(command, service, ...args)).toEqual({ code: 0, output: expect.any(String) });
+  async function succeed(command: string, ...args: string[]): Promise<void> {
+    const { code, output } = await cluster.skep(command, service, ...args);
+    expect(code, output).toBe(0);
+  }
   await importServer(cluster, server);
   const shop = await createShop(cluster, server, service);
   await kept.until('aware of the service', ({ status }) => status.backups?.some((b) => b.service === service) === true);

@@ -140,7 +140,7 @@ function planDemotion(
     const hold = kept === null ? objection() : labelHold(`demote ${machine.id}`, machine.id, kept);
     if (hold) holds.push(hold);
     else {
-      const why = `${pool.count} managers declared, ${raft.n} present`;
+      const why = `managers: ${pool.count} declared, ${raft.n} present`;
       const { id: node, version, hostname } = member;
       return { steps: [{ kind: 'demote', node, version, hostname, why }], holds: [] };
     }
@@ -180,7 +180,7 @@ export function planPromotions(
     node: member.id,
     version: member.version,
     hostname: member.hostname,
-    why: `${declared} managers declared, ${raft.n} present`,
+    why: `managers: ${declared} declared, ${raft.n} present`,
   }));
 }
 
