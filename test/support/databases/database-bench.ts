@@ -110,7 +110,8 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
     },
     async store(service, command, ...flags) {
       const backup = `restic --no-cache --json --quiet backup --stdin --stdin-filename ${service}.sql --host ${service} --tag cluster=prod`;
-      const summary = JSON.parse(await node.sh(`${command} >/tmp/dump; ${backup} </tmp/dump`, ...flags));
+      const init = '{ restic --no-cache cat config || restic --no-cache init; } >/dev/null 2>&1';
+      const summary = JSON.parse(await node.sh(`${init}; ${command} >/tmp/dump; ${backup} </tmp/dump`, ...flags));
       return { id: summary.snapshot_id, bytes: summary.total_bytes_processed } as Snapshot;
     },
     async legacyBackup({ server, service, way, sources, sh }) {
