@@ -10,6 +10,7 @@ EXCHANGE=${0%/*}
 # Init scripts may import large files.
 MAX_INIT_SECONDS=3600
 MAX_START_SECONDS=300
+MAX_INITIAL_STOP_SECONDS=90
 # Indexes make a database larger than its dump, and the live server may be writing to the same disk.
 MIN_FREE_KB=500000
 
@@ -69,6 +70,20 @@ signal_server() {
   done
 }
 
+# Stops the server that the entrypoint has just started. MariaDB deadlocks if the signal arrives after it has opened its
+# sockets and before it is ready. This server has no data yet, so it is safe to kill it as a last resort.
+stop_initial_server() {
+  local deadline=$(($(date +%s) + MAX_INITIAL_STOP_SECONDS))
+  for _ in $(seq 30); do
+    ! tail -n 3 "$EXCHANGE/server.log" | grep -aqE 'ready (for|to accept) connections' || break
+    sleep 0.3
+  done
+  while find_server; do
+    if [ "$(date +%s)" -lt $deadline ]; then kill "-$STOP_SIGNAL" "$server_pid"; else kill -KILL "$server_pid"; fi
+    sleep 0.3
+  done
+}
+
 run_entrypoint() {
   # shellcheck disable=SC1091 # written by stage-database.sh: sets the arguments to the service's command
   . "$EXCHANGE/command"
@@ -105,7 +120,7 @@ initialize() {
   fi
   cat "/proc/$server_pid/cmdline" >"$EXCHANGE/arguments"
   server_user=$(awk '/^Uid:/ { uid = $2 } /^Gid:/ { print uid ":" $2 }' "/proc/$server_pid/status")
-  signal_server
+  stop_initial_server
   kill "$entrypoint_pid" 2>/dev/null
   must 'find the data directory' print_data_directory >"$EXCHANGE/data-directory"
 }
