@@ -24,6 +24,9 @@ start() {
   export MYSQL_PWD
   printf '%s\n' "CREATE USER IF NOT EXISTS $user@localhost IDENTIFIED BY '$MYSQL_PWD';" \
     "GRANT ALL ON *.* TO $user@localhost WITH GRANT OPTION;" >"$EXCHANGE/init.sql"
+  # Under a dump's LOCK TABLES, MariaDB refuses to fill a table that has a sequence as a default. The twin has no other
+  # clients, so the locks are not needed: without the privilege, these statements fail and the load continues.
+  [ $flavor = mysql ] || echo "REVOKE LOCK TABLES ON *.* FROM $user@localhost;" >>"$EXCHANGE/init.sql"
   start_own_server
   must 'read the initial accounts' export_accounts >"$EXCHANGE/initial-accounts"
   app_user=${MARIADB_USER:-${MYSQL_USER:-$(cat "${MARIADB_USER_FILE:-${MYSQL_USER_FILE:-/dev/null}}")}}
@@ -67,7 +70,11 @@ print_passwords() {
 load_dump() { run "$mysql" --batch --binary-mode --comments --force; }
 
 # skep 0.6 dumped directories such as lost+found, which MariaDB lists as empty databases but cannot create.
-unexpected_errors() { grep -a '^ERROR' | grep -avE "^ERROR (1102|1049) .* '#mysql50#"; }
+# Error 1044 can only be a LOCK TABLES statement, because the account has every other privilege.
+unexpected_errors() {
+  grep -a '^ERROR' | grep -avE "^ERROR (1102|1049) .* '#mysql50#" |
+    if [ "$flavor" = mariadb ]; then grep -avE "^ERROR 1044 .* user '$user'@'localhost' to database"; else cat; fi
+}
 
 # for_each_table PARTS: runs one statement for each of the user's tables, concatenated from the SQL expressions PARTS.
 for_each_table() {
