@@ -108,7 +108,12 @@ describe('backups on AWS', { timeout: 3 * LIMIT_MS }, () => {
     });
     expect(await taskOn(replacement), 'the service must not start on an empty volume').toBe('');
     const isReported = ({ kind }: { readonly kind: string }) => kind === 'DataNodeLost';
-    await place.until(NAME, 'reporting the lost data', ({ status }) => (status.notices ?? []).some(isReported), LIMIT_MS);
+    await place.until(
+      NAME,
+      'reporting the lost data',
+      ({ status }) => (status.notices ?? []).some(isReported),
+      LIMIT_MS,
+    );
 
     await skep('restore', NAME, '--lost-node', lost, '--yes-i-know', NAME);
     expect(await inTask(replacement, 'busybox sha256sum /data/upload')).toBe(checksum);

@@ -79,7 +79,11 @@ describe('the backup commands, with a controller and a real repository', () => {
     await skep(0, 'restore', 'prod', 'shop_web');
     await skep(0, 'wait', 'prod', '--for', 'Deployed');
     const tasks = [...(await tasksOf('shop_web')), ...(await tasksOf('shop_worker'))];
-    expect(await Promise.all(tasks.map((task) => docker('exec', task, 'cat', '/data/a')))).toEqual(['one', 'one', 'one']);
+    expect(await Promise.all(tasks.map((task) => docker('exec', task, 'cat', '/data/a')))).toEqual([
+      'one',
+      'one',
+      'one',
+    ]);
   });
 
   it('list every snapshot, and restore one of a lost swarm with --at', async () => {

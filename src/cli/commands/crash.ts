@@ -12,7 +12,7 @@ import type { ClusterSession } from '../intents/with-cluster.ts';
 export const addCrash: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('crash')
-    .description('Destroy a node of a simulated cluster without a drain, to watch skep replace it.')
+    .description('Destroy a node of a simulated cluster without a drain, to watch the cluster heal.')
     .argument('<name>', 'a cluster with provider simulated')
     .argument('[node]', 'the node to destroy (default: a worker)');
   withPaths(command, 'specs', 'status', 'state').action(
@@ -24,7 +24,7 @@ export const addCrash: AddCommand = ({ program, context, action }) => {
         throw badInput(`${name} has provider ${provider}, and only nodes of simulated clusters can be crashed`);
       const { withCluster } = await import('../intents/with-cluster.ts');
       const destroyed = await withCluster(name, paths, context, (session) => destroy(session, node, context.signal));
-      print(context, printable(`Destroyed ${destroyed}. To watch skep replace it: ${SKEP.status(name)}`));
+      print(context, printable(`Destroyed ${destroyed}. To watch its replacement, run: ${SKEP.status(name)}`));
       return EXIT.asWanted;
     }),
   );
