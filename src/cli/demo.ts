@@ -84,11 +84,11 @@ export async function writeDemo(options: DemoOptions): Promise<readonly string[]
   ];
 }
 
-function suggestions({ provider }: DemoEnvironment): readonly (readonly [title: string, command: string])[] {
+function suggestions(world: DemoEnvironment): readonly (readonly [title: string, command: string])[] {
   const [crash, upgrade] =
-    provider === 'local'
-      ? [ON_SERVER.crashLocalNode('demo', 'web'), SKEP.update('demo', 'local.image', UPGRADED_IMAGE)]
-      : [SKEP.crash('demo'), SKEP.update('demo', 'engine.version', DOCKER_VERSIONS.after)];
+    'reason' in world
+      ? [SKEP.crash('demo'), SKEP.update('demo', 'engine.version', DOCKER_VERSIONS.after)]
+      : [ON_SERVER.crashLocalNode('demo', 'web'), SKEP.update('demo', 'local.image', UPGRADED_IMAGE)];
   return [
     ['Scale a pool', SKEP.scale('demo', 'web', 3)],
     ['Lose a node', crash],

@@ -44,11 +44,17 @@ describe('the demo', () => {
   it('explains on Docker where the node image comes from and what that costs', async () => {
     const { lines, text, documents } = await demoIn(local);
     expect(lines).toEqual([
-      'World: local. Nodes are containers on the local Docker engine, which is reachable and can run them.',
+      'Provider: local. Nodes are containers on the local Docker engine, which is reachable and can run them.',
       'Engine: unix:///run/user/1/docker.sock (docker context rootless).',
       'Node image: docker:28-dind, to be pulled from Docker Hub, about 360 MB.',
       'Cost: about 60 MB of memory a node.',
-      'Wrote clusters/demo.yaml: 1 manager, 2 workers. Change a number in it, or delete it.',
+      'Wrote clusters/demo.yaml: 1 manager, 2 workers and the stack shop.',
+      '',
+      'When the cluster is Ready, try these in a second terminal:',
+      expect.stringMatching(/^ {2}Scale a pool +skep scale /),
+      expect.stringMatching(/^ {2}Lose a node +docker rm /),
+      expect.stringMatching(/^ {2}Roll out an upgrade +skep update /),
+      '',
     ]);
     expect(documents).toMatchObject([
       {
@@ -58,7 +64,7 @@ describe('the demo', () => {
       },
     ]);
     expect(text).toMatchInlineSnapshot(`
-      "# Written because this directory was empty. It is yours: change it and watch.
+      "# skep wrote this example because the directory was empty. Edit it, and skep applies the change.
       apiVersion: skep/v1alpha1
       kind: ClusterSpec
       metadata:
@@ -70,13 +76,18 @@ describe('the demo', () => {
         workers:
           - name: web
             count: 2 # change this number, save, and watch
+        rollout:
+          settle: 5s # the default is 30s
+        stacks:
+          - name: shop
+            compose: [stacks/shop/compose.yaml]
         local:
           image: docker:28-dind
           privileged: false
           capAdd:
             - SYS_ADMIN
             - NET_ADMIN
-      # Delete this file, and skep deletes the cluster half a minute later.
+      # If you delete this file, skep deletes the cluster 30 seconds later.
       "
     `);
   });
@@ -84,7 +95,7 @@ describe('the demo', () => {
   it('explains without Docker that the nodes are simulated, and why', async () => {
     const { lines, documents } = await demoIn({ provider: 'simulated', reason: 'no Docker engine answers' });
     expect(lines.slice(0, 2)).toEqual([
-      'World: simulated. No real resources are created.',
+      'Provider: simulated. No real resources are created.',
       'Why: no Docker engine answers',
     ]);
     expect(documents).toMatchObject([{ name: 'demo', complaints: [], spec: { spec: { provider: 'simulated' } } }]);
@@ -153,6 +164,6 @@ describe('the demo', () => {
       provider: keeping(ok([])),
     });
     expect(await bench.run('run', '--demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('World: local.');
+    expect(bench.stdout.text()).toContain('Provider: local.');
   });
 });

@@ -167,8 +167,8 @@ describe('skep help', () => {
         recover  recover a swarm that lost manager quorum
 
       For pipelines, scripts and advanced use:
-        validate schema simulate wait ls create trust update abort rollout rebalance
-        connect move cloudformation provider agent
+        validate schema simulate crash wait ls create trust update abort rollout
+        rebalance connect move cloudformation provider agent
 
       Run skep help COMMAND for one command, or skep --help for all.
       "

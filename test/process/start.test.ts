@@ -20,7 +20,7 @@ describe('npm start without a reachable Docker engine', () => {
   it('explains why the nodes are simulated, and reconciles a changed count and a deleted spec', async () => {
     const started = startProgram(program, place, ['run', '--demo', '--deletion-grace', '1s'], NO_DOCKER);
     await place.until('demo', 'Ready with 3 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 3);
-    expect(started.log()).toMatch(/World: simulated/);
+    expect(started.log()).toMatch(/Provider: simulated/);
     expect(await readFile(join(place.state, '.gitignore'), 'utf8')).toMatch(/^\*$/m);
     expect(await readFile(join(place.status, '.gitignore'), 'utf8')).toContain('_lease.sqlite');
     expect(started.log()).toMatch(/Why: no Docker engine is reachable/);

@@ -226,7 +226,7 @@ export const GUARDS: readonly Guard[] = [
     'S22',
     'what ssh says of a silent server',
     'cli/recover/lost-servers.test.ts',
-    'nobody goes on without servers that may come back',
+    'recovery is refused while servers may come back',
   ),
   guard(
     'S23',
