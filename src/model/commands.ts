@@ -300,4 +300,4 @@ export const onManager = (text: string): string => text.replaceAll(/skep docker 
 
 /** Tells the user to join a server that already runs containers. skep itself claims only unused servers. */
 export const manualJoinHint = (server: string, cluster: string): string =>
-  `join ${server} to the swarm manually, with the command that this prints: ${withName(REMEDIATION_COMMANDS.showJoinCommand(), cluster)}`;
+  `join ${server} to the swarm manually. To get the join command, run: ${withName(REMEDIATION_COMMANDS.showJoinCommand(), cluster)}`;

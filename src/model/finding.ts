@@ -33,7 +33,10 @@ const LEVELS = ['ok', 'warning', 'trouble'] as const;
 const finding = z.strictObject({
   check: z.enum(CHECKS),
   level: z.enum(LEVELS).describe('warning: works but needs attention, or cannot be determined'),
-  cluster: z.string().nullable().describe('The affected cluster; null: the host, or a swarm that skep does not manage'),
+  cluster: z
+    .string()
+    .nullable()
+    .describe('The affected cluster; if null: the host, or a swarm that skep does not manage'),
   saw: z.string().describe('What was observed, or why it is unknown'),
   cure: z.string().nullable().describe('Remediation; null when the level is ok'),
   effect: z.string().optional().describe('User-visible impact, for findings about a swarm'),

@@ -71,7 +71,7 @@ export interface Hold {
   readonly machine?: string;
   /** True if `skep release` paused the cluster. */
   readonly isReleasing?: true;
-  /** For a held deletion: the part of `release` that keeps the cluster. */
+  /** For a deletion that awaits confirmation: how to cancel it and retain the cluster. */
   readonly toKeep?: string;
   /** The intent that releases the hold; `release` has the command. Omitted if no intent alone releases it. */
   readonly ask?: HoldReleaseIntent;

@@ -213,7 +213,7 @@ describe('a host owned by someone else', () => {
     [
       'with running containers',
       { engine: IN_NONE, containers: 2 },
-      '2 containers run there, and skep only adds unused hosts',
+      '2 containers are running on the host, and skep only adds unused hosts',
     ],
   ])('%s: is left alone, the status gives the reason, and a spare is used instead', (_, host, why) => {
     const { steps, holds } = toldOf({ spec: ALONE, hosts: { w1: host }, members: { w1: null } });

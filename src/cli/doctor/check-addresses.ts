@@ -42,7 +42,7 @@ function checkAddressPools({ cluster, addressPools }: LocalCluster, taken: reado
 }
 
 function noOverlapFinding({ host }: EngineFacts, { cluster }: LocalCluster): Finding {
-  if (host?.routes) return ok('addresses', 'no overlap with networks of this engine and routes of the host', cluster);
+  if (host?.routes) return ok('addresses', "no overlap with this engine's networks or the host's routes", cluster);
   const saw = "no overlap with networks of this engine; the host's routes are not known";
   return warning('addresses', saw, "compare the subnets with the output of ip route on the engine's host", cluster);
 }

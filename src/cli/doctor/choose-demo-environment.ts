@@ -26,7 +26,7 @@ export async function chooseDemoEnvironment(paths: Paths, context: CliContext): 
     if (swarm !== null)
       return {
         provider: 'simulated',
-        reason: `the local Docker engine ${describeMembership(swarm)}, and the demo starts nothing alongside its services. To view that swarm as a cluster spec, without changing it: ${SKEP.adoptShow('USER@SERVER')}`,
+        reason: `the local Docker engine ${describeMembership(swarm)}, so the demo does not start containers on it. To view that swarm as a cluster spec, without changing it: ${SKEP.adoptShow('USER@SERVER')}`,
       };
     const host = checkHost(answer.facts, [wanted]);
     if (firstProblem(host)) return simulated(host);

@@ -27,7 +27,7 @@ export function serviceEnvironment(root: string, warn: (message: string) => void
       if (isOptional && code === 'ENOENT') return '';
       const message = `cannot read ${path} as the user skep (${code})`;
       if (path === SETTINGS_FILE) throw new Error(message);
-      warn(`${message}, so this command runs without its settings`);
+      warn(`${message}, so this command runs without the service's settings`);
       return '';
     }
   }

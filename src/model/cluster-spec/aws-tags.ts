@@ -29,4 +29,6 @@ export const awsTagsSchema = z
     z.string().regex(TAG_VALUE, VALUE_ALLOWED),
   )
   .default({})
-  .describe('Tags for all stacks and their resources, in addition to metadata.labels. A change replaces no machines');
+  .describe(
+    'Tags for all stacks and their resources, in addition to metadata.labels. Changing them does not replace machines',
+  );

@@ -48,7 +48,7 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
   }
   if (engine.nodeId === null) {
     if (claim && !isClaimed)
-      return `${otherOwnerMessage(claim)}; if that skep is permanently gone, run ${ON_SERVER.removeVolume('skep-host')} on ${id}`;
+      return `${otherOwnerMessage(claim)}; if that controller is permanently gone, run ${ON_SERVER.removeVolume('skep-host')} on ${id}`;
     // The engine is locked, or its certificate expired. If the swarm is unreachable too, only the spec is available.
     const isListed = members === null ? place.line.pool !== null : members.some((m) => m.hostname === id);
     const isMute = engine.holdsSwarm === true || (engine.swarm !== 'inactive' && isListed);
@@ -136,7 +136,7 @@ function reasonUnusable(host: ObservedHost, { metadata, spec }: ClusterSpec, wor
     return `it is in a swarm that cannot be identified (${engine.error ?? engine.swarm}): if that swarm is permanently gone, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
   return containers === 0
     ? hostnameMismatchOf(host, words)
-    : `${containers} containers run there, and skep only adds unused hosts: stop them, or ${manualJoinHint(id, metadata.name)}`;
+    : `${containers} containers are running on the host, and skep only adds unused hosts: stop them, or ${manualJoinHint(id, metadata.name)}`;
 }
 
 /** Whether only the claim can determine the host's membership or its pool. */

@@ -14,11 +14,11 @@ const snapshotSchema = () =>
 /** The backup status of one service. */
 export const backupSchema = z.strictObject({
   service: z.string().describe('The Docker service name'),
-  way: z.enum(BACKUP_WAYS).optional().describe('Backup method: how its data is copied; missing: not specified'),
+  way: z.enum(BACKUP_WAYS).optional().describe('Backup method: how its data is copied; if absent: not specified'),
   state: z.enum(BACKUP_STATES).describe('Backup state: see docs/guides/backups.md'),
-  because: z.string().describe('Reason and suggested action; empty: healthy'),
+  because: z.string().describe('Reason and suggested action; if empty: healthy'),
   lastGoodAt: time('When the last good backup started').nullable().describe('Null: there is none'),
-  bytes: z.int().nullable().describe('Size of the last good backup; null: there is none'),
+  bytes: z.int().nullable().describe('Size of the last good backup; if null: there is none'),
   restore: z
     .strictObject({
       at: time('When'),
@@ -26,29 +26,29 @@ export const backupSchema = z.strictObject({
       count: z.int().describe('The count'),
     })
     .optional()
-    .describe('The last restore test; missing: never tested'),
+    .describe('The last restore test; if absent: never tested'),
   restoreTestFailed: z
     .string()
     .optional()
-    .describe('Why the latest restore test failed; missing: it passed, or none ran'),
+    .describe('Why the latest restore test failed; if absent: it passed, or none ran'),
   restorable: z
     .array(z.string())
     .optional()
-    .describe('Start times of the backups available to skep restore, newest first; missing: none'),
-  restored: time('Start time of the most recently restored backup; missing: none').optional(),
-  snapshot: snapshotSchema().optional().describe('The last good backup; missing: none is known'),
+    .describe('Start times of the backups available to skep restore, newest first; if absent: none'),
+  restored: time('Start time of the most recently restored backup; if absent: none').optional(),
+  snapshot: snapshotSchema().optional().describe('The last good backup; if absent: none is known'),
   notRestored: snapshotSchema()
     .optional()
     .describe('The backup of data that the service started without. If present, skep restore uses it by default'),
-  node: z.string().optional().describe('The node that holds the data of the service; missing: unknown'),
+  node: z.string().optional().describe('The node that holds the data of the service; if absent: unknown'),
   restoreTo: z
     .string()
     .optional()
-    .describe('The node that skep restore uses by default; missing: no suitable node is available'),
+    .describe('The node that skep restore uses by default; if absent: no suitable node is available'),
   sharedWith: z
     .array(z.string())
     .optional()
-    .describe('Other services that use the same volumes, and stop during a restore; missing: none'),
+    .describe('Other services that use the same volumes, and stop during a restore; if absent: none'),
   warnings: z
     .array(
       z.strictObject({
@@ -57,7 +57,7 @@ export const backupSchema = z.strictObject({
       }),
     )
     .optional()
-    .describe('Reasons to doubt these backups; missing: none'),
+    .describe('Reasons to doubt these backups; if absent: none'),
 });
 
 /** A backup or restore that an operator requested. */

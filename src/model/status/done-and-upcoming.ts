@@ -9,12 +9,12 @@ export const MAX_RECENT_ACTIONS = 3;
 export const doneSchema = z.strictObject({
   at: time('When'),
   what: z.string().describe('What skep did, e.g. `restarted m2`'),
-  why: z.string().describe('Purpose of the action, or why it failed; empty: `what` is sufficient'),
+  why: z.string().describe('Purpose of the action, or why it failed; if empty: `what` is sufficient'),
   request: z
     .enum(['Move', 'Restore'])
     .optional()
-    .describe('The operator request behind the action; missing: it was automatic'),
-  others: z.int().optional().describe('Number of similar actions directly before; missing: none'),
+    .describe('The operator request behind the action; if absent: it was automatic'),
+  others: z.int().optional().describe('Number of similar actions directly before; if absent: none'),
 });
 
 export const upcomingSchema = z.strictObject({

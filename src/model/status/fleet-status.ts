@@ -19,7 +19,7 @@ export const indexFileSchema = z.strictObject({
       z.strictObject({
         name: z.string().describe("The cluster's name"),
         phase: z.enum(PHASES).describe("As in the cluster's status"),
-        provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; null: unknown"),
+        provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; if null: unknown"),
         simulated: z.boolean().describe('True: the cluster is simulated'),
         declared: z.int().describe('Desired nodes'),
         ready: z.int().describe('Nodes that are ready'),
@@ -32,13 +32,13 @@ export const indexFileSchema = z.strictObject({
             message: z.string().describe('What is affected, and why'),
           })
           .optional()
-          .describe('The worst problem that the phase does not show; missing: none'),
+          .describe('The worst problem that the phase does not show; if absent: none'),
         outdated: z.int().optional().describe('Nodes created from an outdated spec'),
         margin: z
           .int()
           .nullable()
           .optional()
-          .describe('Manager failures that can be tolerated; null: unknown, or the swarm has no leader'),
+          .describe('Manager failures that can be tolerated; if null: unknown, or the swarm has no leader'),
         troubles: z
           .array(
             z.strictObject({
@@ -56,27 +56,31 @@ export const indexFileSchema = z.strictObject({
             }),
           )
           .optional()
-          .describe("Host conditions of the cluster's servers; missing: none"),
+          .describe("Host conditions of the cluster's servers; if absent: none"),
         networkFaults: z
           .array(
             z.strictObject({
               node: z.string().describe('Node name'),
-              kind: z.enum(NETWORK_FAULTS).describe('As in `unreached` in the cluster status'),
+              kind: z
+                .enum(NETWORK_FAULTS)
+                .describe('Network connectivity faults, as in the `unreached` field of the cluster status'),
             }),
           )
           .optional()
-          .describe('Network faults between nodes; missing: none'),
+          .describe('Network faults between nodes; if absent: none'),
         data: z
           .array(
             z.strictObject({
               service: z.string().describe('The Docker service name'),
-              lastGoodAt: time('When the last good backup started; missing: there is none').optional(),
-              restoredAt: time('When the last restore test ran; missing: never').optional(),
+              lastGoodAt: time('When the last good backup started; if absent: there is none').optional(),
+              restoredAt: time('When the last restore test ran; if absent: never').optional(),
             }),
           )
           .optional()
-          .describe('Services with backups; missing: there are none'),
-        deletesAt: time('When skep deletes the cluster unless its spec is restored; missing: not scheduled').optional(),
+          .describe('Services with backups; if absent: there are none'),
+        deletesAt: time(
+          'When skep deletes the cluster unless its spec is restored; if absent: not scheduled',
+        ).optional(),
         staleSince: time('When observations started failing').optional(),
       }),
     )
@@ -89,7 +93,7 @@ export const sourceFileSchema = z.strictObject({
   apiVersion: apiVersion(),
   kind: z.literal('SourceStatus').describe('The file type'),
   directory: z.string().describe('The specs directory'),
-  commit: z.string().nullable().describe('Git commit that is checked out there; null: not a Git checkout'),
+  commit: z.string().nullable().describe('Git commit that is checked out there; if null: not a Git checkout'),
   complete: z.boolean().describe('True: every file parsed in the last scan'),
   vanished: z.boolean().describe('The directory no longer exists'),
   documents: z.int().describe('Number of valid specs'),
@@ -122,7 +126,7 @@ export const sourceFileSchema = z.strictObject({
       z.strictObject({
         name: z.string().describe('The cluster'),
         path: z.string().describe('Last known path of its spec'),
-        commit: z.string().nullable().describe('Git commit that was checked out at that time; null: none'),
+        commit: z.string().nullable().describe('Git commit that was checked out at that time; if null: none'),
         since: time('When the spec went missing; omitted: something else may explain its absence').optional(),
         gone: z.string().optional().describe('Git commit that removed the spec; omitted: none, or unknown'),
       }),

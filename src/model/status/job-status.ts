@@ -7,11 +7,11 @@ export const jobSchema = z.strictObject({
   service: z.string().describe('The Docker service name'),
   schedule: z.string().describe('The schedule, from the service label'),
   state: z.enum(JOB_STATES).describe('State of the last run'),
-  because: z.string().describe('Reason and suggested action; empty: healthy'),
+  because: z.string().describe('Reason and suggested action; if empty: healthy'),
   skipped: z.string().optional().describe('For the state Missed: which runs were skipped, and why'),
   last: z
     .strictObject({ at: time('Scheduled time of the run'), endedAt: time('When the run finished') })
     .nullable()
-    .describe('The last finished run; null: none'),
+    .describe('The last finished run; if null: none'),
   nextAt: time('When the next run starts').nullable().describe('Null: never, or not known'),
 });

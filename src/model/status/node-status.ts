@@ -30,19 +30,19 @@ export const nodeStatusSchema = z.strictObject({
   engine: z.string().nullable().describe('Version of its Docker engine'),
   outdated: z.boolean().describe('Created from an outdated spec'),
   tasks: z.int().describe('Tasks running on the node'),
-  services: z.record(z.string(), z.int()).optional().describe('Running tasks by service; missing: none'),
+  services: z.record(z.string(), z.int()).optional().describe('Running tasks by service; if absent: none'),
   free: z
     .strictObject({
       cpus: z.number().describe('CPUs'),
       memoryMiB: z.int().describe('Memory'),
     })
     .optional()
-    .describe('Unreserved resources; missing: unknown'),
+    .describe('Unreserved resources; if absent: unknown'),
   message: z.string().nullable().describe("The node's problem, or what it is waiting for"),
   signs: z
     .array(z.enum(HOST_CONDITIONS))
     .optional()
-    .describe('Host conditions: see docs/guides/monitoring.md; missing: none'),
+    .describe('Host conditions: see docs/guides/monitoring.md; if absent: none'),
   aside: z.literal(true).optional().describe('An operator drained or paused the node, and skep does not revert that'),
 });
 export type NodeStatus = z.output<typeof nodeStatusSchema>;
@@ -59,9 +59,9 @@ export const poolStatusSchema = z.strictObject({
 
 export const serviceStatusSchema = z.strictObject({
   name: z.string().describe('As in `docker service ls`'),
-  image: z.string().optional().describe('Without its digest; missing: not known'),
+  image: z.string().optional().describe('Without its digest; if absent: not known'),
   running: z.int().describe('Running tasks'),
-  declared: z.int().nullable().describe('Desired tasks; null: one per node'),
+  declared: z.int().nullable().describe('Desired tasks; if null: one per node'),
 });
 
 export const managersStatusSchema = z.strictObject({
@@ -69,5 +69,5 @@ export const managersStatusSchema = z.strictObject({
   reachable: z.int().describe('Reachable Raft members'),
   quorum: z.int().describe('Members that must be reachable: a majority'),
   margin: z.int().describe('Member failures that can be tolerated; below 0 the quorum is lost'),
-  leader: z.string().nullable().describe('Name of the Raft leader; null: none'),
+  leader: z.string().nullable().describe('Name of the Raft leader; if null: none'),
 });

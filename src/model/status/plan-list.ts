@@ -14,7 +14,7 @@ const clusterPlan = z.strictObject({
   name: z.string().describe("The cluster's name"),
   provider: z.enum(PROVIDER_KINDS).describe("The cluster's provider"),
   simulated: z.boolean().describe('The cluster is simulated'),
-  place: z.string().nullable().describe('Location of the spec, as path:line; null: it was removed'),
+  place: z.string().nullable().describe('Location of the spec, as path:line; if null: it was removed'),
   pending: z
     .boolean()
     .describe('True: skep would change something, or the spec requests something that skep cannot do'),
@@ -48,7 +48,7 @@ const clusterPlan = z.strictObject({
   cost: costSchema
     .extend({ change: z.number().describe('Change from the current cost; negative: a saving') })
     .optional()
-    .describe('Machine cost after the plan; missing: unchanged or unknown'),
+    .describe('Machine cost after the plan; if absent: unchanged or unknown'),
   changeSets: z
     .array(z.string())
     .optional()

@@ -29,7 +29,7 @@ const timeline = z.strictObject({
         of: z.enum(['margin', 'pool', 'service']).describe('What is counted'),
         values: z
           .array(z.int().nullable())
-          .describe('Minimum in each time span; null: not yet created, or not observed'),
+          .describe('Minimum in each time span; if null: not yet created, or not observed'),
       }),
     )
     .describe('Managers above the quorum; serving nodes per pool; running tasks per service'),
@@ -46,12 +46,12 @@ const cluster = z.strictObject({
   schedules: z.int().describe('How many schedules were simulated'),
   seed: z.int().describe('Seed of the first schedule; incremented for each further one'),
   convergedIn: z.int().describe('Schedules in which the last version was reached'),
-  converge: spread.nullable().describe('Time from the last spec change until the cluster converged; null: never'),
+  converge: spread.nullable().describe('Time from the last spec change until the cluster converged; if null: never'),
   steps: spread.describe('Steps that took effect'),
   lowestMargin: z
     .int()
     .nullable()
-    .describe('Minimum of voting managers minus the Raft quorum, since first Ready; null: never Ready'),
+    .describe('Minimum of voting managers minus the Raft quorum, since first Ready; if null: never Ready'),
   services: z
     .array(
       z.strictObject({

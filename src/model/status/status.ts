@@ -47,11 +47,11 @@ export const holdSchema = z.strictObject({
   change: z
     .string()
     .optional()
-    .describe('The value for skep confirm NAME --change; missing: the hold is not for a change'),
+    .describe('The value for skep confirm NAME --change; if absent: the hold is not for a change'),
   ask: z
     .enum(HOLD_RELEASE_INTENTS)
     .optional()
-    .describe('Which request of an operator releases the hold; missing: none'),
+    .describe('Which request of an operator releases the hold; if absent: none'),
   beginsDeletion: z
     .literal(true)
     .optional()
@@ -59,7 +59,10 @@ export const holdSchema = z.strictObject({
   isWished: z.literal(true).optional().describe('Present only if an operator requested the hold, e.g. with skep abort'),
   isReleasing: z.literal(true).optional().describe('Present only if skep release paused the cluster'),
   machine: z.string().optional().describe('For LocalDataHeld: the machine that has the data'),
-  toKeep: z.string().optional().describe('For a held deletion: the part of `release` that keeps the cluster'),
+  toKeep: z
+    .string()
+    .optional()
+    .describe('For a deletion that awaits confirmation: how to cancel it and retain the cluster'),
 });
 
 const drift = z.strictObject({
@@ -113,7 +116,7 @@ const notice = z.strictObject({
 const unreached = z.strictObject({
   kind: z.enum(NETWORK_FAULTS).describe('Fault type: see docs/guides/networks.md'),
   nodes: z.array(z.string()).describe('Nodes that are affected by the fault, or that cause it'),
-  service: z.string().nullable().describe('The affected service; null: not specific to one'),
+  service: z.string().nullable().describe('The affected service; if null: not specific to one'),
   what: z.string().describe('What was observed'),
   answer: z.string().describe('What skep does about it, or what the operator can do'),
   since: time('When the fault started'),
@@ -126,31 +129,31 @@ const stack = z.strictObject({
   notices: z
     .array(z.string())
     .optional()
-    .describe("Where Swarm's behavior differs from the files, and docker's warnings; missing: none"),
-  rolledBack: z.array(z.string()).optional().describe('Services whose last update Docker rolled back; missing: none'),
+    .describe("Where Swarm's behavior differs from the files, and docker's warnings; if absent: none"),
+  rolledBack: z.array(z.string()).optional().describe('Services whose last update Docker rolled back; if absent: none'),
   running: z.int().describe('Running tasks of its services'),
   declared: z.int().describe('Desired tasks'),
-  hash: z.string().nullable().describe("Hash of the stack's current files; null: they cannot be read"),
-  commit: z.string().nullable().describe('Git commit that was deployed; null: not known'),
+  hash: z.string().nullable().describe("Hash of the stack's current files; if null: they cannot be read"),
+  commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
   since: time('When the state last changed'),
-  change: z.string().optional().describe('The value for skep confirm NAME --change; missing: nothing to confirm'),
+  change: z.string().optional().describe('The value for skep confirm NAME --change; if absent: nothing to confirm'),
   waitsFor: z
     .enum(['Cluster', 'Stacks'])
     .optional()
-    .describe('The dependency that delays the deployment: the cluster, or the stacks in `after`; missing: none'),
+    .describe('The dependency that delays the deployment: the cluster, or the stacks in `after`; if absent: none'),
 });
 
 const move = z.strictObject({
   service: z.string().describe('The Docker service name'),
-  with: z.array(z.string()).optional().describe('Services that share its volumes and move with it; missing: none'),
-  from: z.string().describe('Source node; empty: unknown'),
+  with: z.array(z.string()).optional().describe('Services that share its volumes and move with it; if absent: none'),
+  from: z.string().describe('Source node; if empty: unknown'),
   to: z.string().describe('Destination node'),
   askedAt: time('When the move was requested'),
   state: z
     .enum(['Copying', 'Away', 'Moved', 'NotMoved'])
     .describe('Copying: the service is still running. Away: it is stopped. Moved: its data is on the destination'),
   because: z.string().describe('Progress, or why the service was not moved'),
-  awaySeconds: z.int().optional().describe('Downtime; missing: none, or not yet known'),
+  awaySeconds: z.int().optional().describe('Downtime; if absent: none, or not yet known'),
 });
 
 const plannedStep = z.strictObject({
@@ -167,7 +170,7 @@ export const forecastStep = plannedStep.extend({
     .int()
     .nullable()
     .optional()
-    .describe("Manager fault tolerance after the step's batch; null: there is no swarm"),
+    .describe("Manager fault tolerance after the step's batch; if null: there is no swarm"),
   blinks: z
     .array(z.string())
     .optional()
@@ -199,17 +202,17 @@ const clusterStatus = z.strictObject({
     .strictObject({
       path: z.string().describe('Relative to the specs directory'),
       line: z.int().describe('The line on which the spec starts'),
-      commit: z.string().nullable().describe('Git commit; null: not a Git checkout'),
+      commit: z.string().nullable().describe('Git commit; if null: not a Git checkout'),
     })
     .nullable()
     .describe('Current or last known location of the spec'),
-  provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; null: unknown"),
+  provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; if null: unknown"),
   simulated: z.literal(true).optional().describe('Present only if the cluster is simulated'),
   phase: z.enum(PHASES).describe('State of the cluster, in one word'),
   because: z
     .string()
     .describe('What skep is doing or waiting for, since when, how to resolve it, and the time of the next check'),
-  summary: z.string().optional().describe('`because` without its timestamps; missing: it has none'),
+  summary: z.string().optional().describe('`because` without its timestamps; if absent: it has none'),
   released: z
     .literal(true)
     .optional()
@@ -220,10 +223,10 @@ const clusterStatus = z.strictObject({
   notices: z.array(notice).optional().describe('Potential problems; absent if there are none'),
   complaints: z.array(z.string()).describe('Validation errors in the spec file, as path:line:column: message'),
   pools: z.array(poolStatusSchema).describe('Nodes counted by pool'),
-  managers: managersStatusSchema.nullable().describe('Raft state; null: unknown'),
+  managers: managersStatusSchema.nullable().describe('Raft state; if null: unknown'),
   nodes: z.array(nodeStatusSchema).describe('Every machine with its swarm node'),
-  deletesAt: time('When skep deletes the cluster unless its spec is restored; missing: not scheduled').optional(),
-  cost: costSchema.optional().describe('Cost of the machines; missing: unknown'),
+  deletesAt: time('When skep deletes the cluster unless its spec is restored; if absent: not scheduled').optional(),
+  cost: costSchema.optional().describe('Cost of the machines; if absent: unknown'),
   staleSince: time('When observations started failing: nodes and counts are the last observed ones').optional(),
   endpoints: z.array(z.string()).describe('Addresses of published ports, e.g. 127.0.0.1:8080 -> 8080 (web)'),
   swarm: z
@@ -242,7 +245,7 @@ const clusterStatus = z.strictObject({
       }),
     )
     .describe('Unmanaged resources that appear to belong to the cluster: skep does not change them'),
-  services: z.array(serviceStatusSchema).optional().describe('All services of the swarm; missing: there are none'),
+  services: z.array(serviceStatusSchema).optional().describe('All services of the swarm; if absent: there are none'),
   servicesBelowStrength: z
     .array(
       z.strictObject({
@@ -260,18 +263,18 @@ const clusterStatus = z.strictObject({
       }),
     )
     .describe('Tasks that should be running but are not; the first 20'),
-  stacks: z.array(stack).optional().describe('Compose stacks that skep manages; missing: there are none'),
-  jobs: z.array(jobSchema).optional().describe('Scheduled jobs; missing: there are none'),
-  backups: z.array(backupSchema).optional().describe('Services with data; missing: the spec does not enable backups'),
+  stacks: z.array(stack).optional().describe('Compose stacks that skep manages; if absent: there are none'),
+  jobs: z.array(jobSchema).optional().describe('Scheduled jobs; if absent: there are none'),
+  backups: z.array(backupSchema).optional().describe('Services with data; if absent: the spec does not enable backups'),
   backupRequests: z
     .array(backupRequestSchema)
     .optional()
-    .describe('Requested backups and restores that are queued, running, or ended within a day; missing: none'),
-  move: move.optional().describe('The service move in progress, or one from the last day; missing: none'),
+    .describe('Requested backups and restores that are queued, running, or ended within a day; if absent: none'),
+  move: move.optional().describe('The service move in progress, or one from the last day; if absent: none'),
   unreached: z
     .array(unreached)
     .optional()
-    .describe('Connectivity faults on the swarm networks; missing: none, or unknown'),
+    .describe('Connectivity faults on the swarm networks; if absent: none, or unknown'),
   plan: z
     .strictObject({
       digest: z.string().describe('Identical plans have the same digest'),
@@ -290,13 +293,16 @@ const clusterStatus = z.strictObject({
   change: z
     .strictObject({
       at: time('When it was accepted'),
-      commit: z.string().nullable().describe('Git commit; null: not a Git checkout, or the file was edited manually'),
+      commit: z
+        .string()
+        .nullable()
+        .describe('Git commit; if null: not a Git checkout, or the file was edited manually'),
       author: z.string().optional().describe('The commit author'),
       subject: z.string().optional().describe('The commit subject'),
       lines: z.array(z.string()).max(MAX_CHANGED_LINES).describe('Changed fields, one per line; no secrets'),
     })
     .optional()
-    .describe('Changes in the latest spec version; missing: none yet, or unknown'),
+    .describe('Changes in the latest spec version; if absent: none yet, or unknown'),
   history: z
     .array(
       z.strictObject({
@@ -312,11 +318,11 @@ const clusterStatus = z.strictObject({
     .array(doneSchema)
     .max(MAX_RECENT_ACTIONS)
     .optional()
-    .describe('Recent actions, latest first; missing: none yet'),
-  upcoming: z.array(upcomingSchema).optional().describe('Scheduled events, soonest first; missing: none'),
+    .describe('Recent actions, latest first; if absent: none yet'),
+  upcoming: z.array(upcomingSchema).optional().describe('Scheduled events, soonest first; if absent: none'),
   nextLookAt: time('When')
     .nullable()
-    .describe('When skep next observes the cluster without an event; null: at the next resync'),
+    .describe('When skep next observes the cluster without an event; if null: at the next resync'),
   lastProblem: z.string().nullable().describe('Error of the last failed step or observation'),
   lastFailure: z
     .strictObject({
@@ -324,10 +330,10 @@ const clusterStatus = z.strictObject({
       step: z
         .strictObject({ kind: plannedStep.shape.kind, target: stepTarget })
         .optional()
-        .describe('The step that failed; missing: an observation failed'),
+        .describe('The step that failed; if absent: an observation failed'),
     })
     .optional()
-    .describe('`lastProblem` in machine-readable form; missing: none'),
+    .describe('`lastProblem` in machine-readable form; if absent: none'),
   observation: z
     .unknown()
     .describe(

@@ -44,7 +44,7 @@ describe('the demo environment of npm start', () => {
     [
       'the engine is in an active swarm',
       anExam({ answers: true, facts: anEngine({ swarm: { nodes: 5 } }) }),
-      'is part of a swarm of 5 nodes, and the demo starts nothing alongside its services',
+      'is part of a swarm of 5 nodes, so the demo does not start containers on it',
     ],
   ])('is simulated when %s, without starting a test node', async (_, exam, reason) => {
     expect(await chosen(exam)).toEqual({ provider: 'simulated', reason: expect.stringContaining(reason) });

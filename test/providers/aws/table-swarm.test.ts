@@ -111,7 +111,9 @@ describe('the table-backed swarm provider', () => {
       expect((await Promise.all(all)).map(kindOf)).toEqual(['ok', 'ok', 'ok']);
       await agent;
       expect(kindOf(await swarm.promote(ref(3), ONE, NODE, signal))).toBe('conflict');
-      await expect(async () => swarm.promote(ref(), ONE, NODE, signal)).rejects.toThrow('without a lease term');
+      await expect(async () => swarm.promote(ref(), ONE, NODE, signal)).rejects.toThrow(
+        'without holding the leader lease',
+      );
     });
   });
 
@@ -208,7 +210,7 @@ describe('the table-backed swarm provider', () => {
       expect((await look()).tookMs).toBeGreaterThanOrEqual(lookMs);
     });
 
-    it('are not started without a lease term, so no report is fresh', async () => {
+    it('are not started without holding the leader lease, so no report is fresh', async () => {
       await report(ONE, 7);
       const seen = must(await open().looks.reports(ref(), [ONE], signal));
       expect(seen).toMatchObject([{ isFresh: false }]);

@@ -102,7 +102,7 @@ function checkQuorum({ members: all }: SwarmView): readonly SwarmFinding[] {
         effect:
           n === 2
             ? `If either manager fails, ${standStill}`
-            : 'The extra manager is one more that can fail, and adds no fault tolerance.',
+            : 'The extra manager adds a point of failure, but no fault tolerance.',
         cures: [...more, ...less],
       },
     ];

@@ -186,6 +186,6 @@ export function inheritedDrift(one: StackSituation, note: StackRecord | undefine
 /** Reverting such an image could downgrade a database. */
 export const inheritedDriftHold = ({ what, change }: InheritedDrift): StackPlan => ({
   state: 'Held',
-  because: `changed before skep verified images: ${what}; reverting could be a downgrade; write the running image into the file, or run ${SKEP.confirm('NAME', change)} to revert it`,
+  because: `changed before skep verified images: ${what}; reverting could be a downgrade; set the running image in the compose file, or run ${SKEP.confirm('NAME', change)} to revert it`,
   change,
 });

@@ -32,7 +32,7 @@ export interface TableSwarmOptions {
 
 /** Returns the caller's fencing term. Throws if there is none. */
 export function termOf({ cluster, term }: SwarmRef): number {
-  if (term === undefined) throw new Error(`cannot write to ${cluster} without a lease term`);
+  if (term === undefined) throw new Error(`cannot write to ${cluster} without holding the leader lease`);
   return term;
 }
 
