@@ -86,7 +86,7 @@ function startupText({ engine, detail }: Machine, member: string | undefined, sw
 }
 
 const REFUSES_MANAGERS =
-  'Docker 28 and later needs a setting to join older managers: see "Between engine versions" in docs/guides/rollouts.md';
+  'Docker 28 and later needs a setting to join older managers: see "Mixed Docker versions" in docs/guides/rollouts.md';
 /**
  * Whether this incompatibility may explain a failed join. The engine does not report it: it retries for 20 s, longer
  * than skep's request timeout, and then discards the reason (observed with 28.5 and 20.10).

@@ -167,7 +167,7 @@ describe('the symptom of a machine', () => {
     [
       'has a hint when its engine may reject older managers',
       () => symptom(engineOf(managedBy('20.10.24'), W1, { version: '28.0.0' })),
-      'the node never joined (inactive; Docker 28 and later needs a setting to join older managers: see "Between engine versions" in docs/guides/rollouts.md)',
+      'the node never joined (inactive; Docker 28 and later needs a setting to join older managers: see "Mixed Docker versions" in docs/guides/rollouts.md)',
     ],
     [
       'has no hint when its engine is as old as the managers',
