@@ -95,16 +95,20 @@ describe('backups on AWS', { timeout: 3 * LIMIT_MS }, () => {
   it('restore the files of a terminated instance on its replacement', async () => {
     await place.until(NAME, 'healthy in its stack', ({ status }) => status.stacks?.[0]?.state === 'Healthy', LIMIT_MS);
     const [lost = ''] = await instancesIn('web');
-    await eventually('the service runs', LIMIT_MS, () => taskOn(lost));
+    await eventually('the service runs', LIMIT_MS, async () => (await taskOn(lost)) || null);
     await inTask(lost, 'busybox head -c 2000000 /dev/urandom >/data/upload');
     const checksum = await inTask(lost, 'busybox sha256sum /data/upload');
     await skep('backup', NAME, 'shop_files');
 
     await account.aws('ec2', 'terminate-instances', '--instance-ids', lost);
+    // With ReplaceUnhealthy suspended, the group still lists the instance, so skep cannot know that its disk is gone.
+    await place.until(NAME, 'holding the replacement', ({ status }) => status.holds.length > 0, LIMIT_MS);
+    const [manager = ''] = await instancesIn('managers');
+    await account.engine.inNode(manager, 'node', 'update', '--label-add', 'skep.data=discard', lost);
     const replacement = await eventually('a replacement serves', LIMIT_MS, async () => {
       const id = (await instancesIn('web')).find((one) => one !== lost);
       const { nodes = [] } = (await place.statusOf(NAME))?.status ?? {};
-      return nodes.find(({ name, state }) => name === id && state === 'ready')?.name ?? '';
+      return nodes.find(({ name, state }) => name === id && state === 'ready')?.name ?? null;
     });
     expect(await taskOn(replacement), 'the service must not start on an empty volume').toBe('');
     const isReported = ({ kind }: { readonly kind: string }) => kind === 'DataNodeLost';
