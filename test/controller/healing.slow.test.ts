@@ -88,7 +88,7 @@ describe('a dead manager', () => {
     await keeper.acts.freeze(keeper.cluster, id);
     await keeper.keep(10 * MINUTE);
     const steps = stepsOf(keeper).slice(before);
-    const order = ['make 1 machine', `demote ${id}`, 'promote', `remove machine ${id}`, `remove swarm node ${id}`];
+    const order = ['create 1 machine', `demote ${id}`, 'promote', `remove machine ${id}`, `remove swarm node ${id}`];
     const found = order.map((start) => steps.findIndex((s) => s.startsWith(start)));
     expect(
       found.every((i) => i >= 0),

@@ -88,7 +88,7 @@ const REFUSED = `services:
     deploy:
       placement:
         constraints:
-          - node role == worker # node role is not a property
+          - node role == worker # node role is not a valid property name
   memory:
     image: web
     deploy:
@@ -156,7 +156,7 @@ secrets:
   large:
     file: ./large # Docker requires less than 500
   none:
-    file: ./none # there is no file
+    file: ./none # does not exist
 `.replace('  conf with: {file: ./one}\n', '  named:\n    name: a b # has an invalid name\n    file: ./one\n');
 
 describe('a compose file that Docker would reject partway through a deployment', () => {

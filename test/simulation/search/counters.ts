@@ -17,7 +17,7 @@ const WAITING_GUARDS: Readonly<Record<string, RegExp>> = {
   'startupTimeout is not over': /replaced unless it joins/,
   'started too often': /started \d+ times/,
   'managers are started first': /is started after the managers/,
-  'a drain is not over': / drains: /,
+  'a drain is not over': /\bdraining \S+: /,
   'a member is not down yet': /does not report .* as down yet|is not down yet/,
   'the swarm does not know all its members': /does not list all its nodes/,
   'the grace time of a deletion must end': /will be deleted at|its spec file is missing/,
