@@ -114,12 +114,16 @@ function touchedBy({ look: { doing }, desired }: StackSituation): readonly strin
   return doing.services ?? desired.services.map(({ name }) => name);
 }
 
+/** Whether `skep adopt` found that deploying these files over these services restarts no task, and the operator agreed. */
+function isVerifiedTakeover({ desired, seen, at: { record, now } }: StackSituation): boolean {
+  const digest = takeoverDigest(desired.hash, seen);
+  return record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0));
+}
+
 /** Holds the takeover of a stack that was deployed outside skep. Null once an operator has confirmed it. */
 function takeover(one: StackSituation): StackPlan | null {
   const { name } = one.look;
-  const { record, now } = one.at;
-  const digest = takeoverDigest(one.desired.hash, one.seen);
-  if (record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0))) return null;
+  if (isVerifiedTakeover(one)) return null;
   const gone = leftoversOf(one).map((service) => service.name);
   const removes = gone.length > 0 ? ` and removes ${gone.join(', ')}, which the compose files do not declare` : '';
   const restarts = restartsOf(one);
@@ -146,9 +150,11 @@ export function deploy(
   if (left?.isHeld) return { state: 'Held', because: left.because, change: left.change };
   const homes = homesOf(one, names);
   if (homes.because !== null) return { state: 'Held', because: homes.because };
+  // A deployment that replaces no task cannot move one away from its data. A new registry login replaces tasks.
+  const keepsTasks = isVerifiedTakeover(one) && !one.declared.registryAuth;
   const pins = pinsOf(
     one,
-    names.filter((name) => !homes.at.has(name) && !onlyGrows(name, one, before)),
+    names.filter((name) => !keepsTasks && !homes.at.has(name) && !onlyGrows(name, one, before)),
   );
   // An operator who agreed to leave data behind is not asked a second time.
   const unpinned = left ? null : obstacleHold(one, pins, before?.agreed);
