@@ -22,7 +22,7 @@ fi
 stop() {
   trap '' TERM
   kill -TERM 0
-  for _ in 1 2 3 4 5 6 7 8 9 10; do
+  for _ in $(seq 40); do
     grep -qsx restic /proc/[0-9]*/comm || break
     sleep 0.2
   done
