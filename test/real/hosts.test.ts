@@ -260,12 +260,12 @@ describe("an existing swarm on the user's servers", () => {
     await drop('-I');
     const { code, text } = await examine();
     const lost = 'overlay network packets between echo and the other servers are dropped: UDP 4789 is blocked';
-    expect([code, text]).toEqual([1, expect.stringContaining(lost)]);
+    expect([code, text.replace(/\s+/g, ' ')]).toEqual([1, expect.stringContaining(lost)]);
     const others = /-s (\S+) -p udp/.exec(text)?.[1]?.split(',') ?? [];
     expect([...others].sort()).toEqual(NAMES.slice(0, -1).map(hosts.addressOf));
     await obey(text, ON_SERVER.openPort(4789, 'udp', others), (line) => hosts.on('echo', 'sh', '-c', line));
     const after = await examine();
-    expect([after.code, after.text]).toEqual([
+    expect([after.code, after.text.replace(/\s+/g, ' ')]).toEqual([
       0,
       expect.stringContaining('connectivity verified on 10 paths between servers'),
     ]);
