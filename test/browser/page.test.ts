@@ -52,7 +52,10 @@ async function open(path: string, options: Parameters<Browser['newContext']>[0] 
   const context: BrowserContext = await browser.newContext({ timezoneId: 'Europe/Paris', ...options });
   context.setDefaultTimeout(HANGS_MS);
   const page = await context.newPage();
-  page.on('console', (message) => void (message.type() === 'error' && complaints.push(message.text())));
+  page.on('console', (message) => {
+    // Chromium drops its connections when a test engine next to it creates a network interface.
+    if (message.type() === 'error' && !message.text().includes('ERR_NETWORK_CHANGED')) complaints.push(message.text());
+  });
   page.on('pageerror', (error) => void complaints.push(String(error)));
   await page.goto(`${url}?token=${token}`);
   if (path !== '') await page.goto(url + path);
@@ -110,7 +113,7 @@ it('the page shows the progress and changes of a rollout, and counts its nodes a
   await page.getByText(/^ *\d of 5 nodes updated/).waitFor();
   await page.getByText('engine.config.debug: changed', { exact: true }).waitFor();
   await page.getByText('5 of 5 nodes ready').waitFor();
-  await page.getByRole('link', { name: 'History' }).click();
+  await page.getByRole('link', { name: 'History', exact: true }).click();
   await page.getByText('engine.config.debug: changed').first().waitFor();
   expect(complaints).toEqual([]);
 });

@@ -123,7 +123,7 @@ describe('raft membership', () => {
     expect((await keeper.provider.swarm.promote(ref, swarm.through, node, signal)).ok).toBe(true);
     await keeper.acts.removeMachine(keeper.cluster, id);
     await keeper.keep();
-    expect(stepsOf(keeper)).toContain(`remove swarm node ${id} (forced)`);
+    expect(keeper.events.map(({ data }) => data?.what).join('\n')).toContain(`remove swarm node ${id} (forced)`);
     await expectWhole(keeper, 1, 1);
   });
 

@@ -72,7 +72,7 @@ describe('drift of a service on a real engine', () => {
     await c.commit(wish([{ name: 'table', compose: ['stacks/table.yaml'] }]));
     // The autoscaled service starts with a replica that no node can take.
     const live = rows.find(({ commands }) => commands[0]?.includes('--replicas 0'));
-    await c.until('the services exist', ({ status }) => /runs 0 of 1/.test(status.stacks?.[0]?.because ?? ''), 240_000);
+    await c.until('the services exist', ({ status }) => /has 0 of 1/.test(status.stacks?.[0]?.because ?? ''), 240_000);
     await shell([`docker service scale --detach ${live?.name}=0`]);
     await untilStack('Healthy');
     await c.controller.stop();

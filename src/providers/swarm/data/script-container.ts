@@ -25,7 +25,7 @@ const SCRIPT_DIRECTORY = '/skep';
 const CLEANUP_TIMEOUT_MS = 30_000;
 
 /** How long a script gets to remove its repository lock before it is killed. */
-const STOP_SECONDS = 3;
+const STOP_SECONDS = 10;
 
 /** A running container whose standard input is still open. */
 export interface WaitingScript {
