@@ -47,7 +47,11 @@ final_copy() {
   mkfifo "$TMPDIR/gate" && : >"$TMPDIR/no-exclusions" || exit
   copy --exclude-file "$TMPDIR/gate" &
   restic=$!
+  # While restic waits for the pipe, it cannot exit, and stopping this container would take seconds.
+  # shellcheck disable=SC2094
+  trap 'mv "$TMPDIR/no-exclusions" "$TMPDIR/gate" 5<>"$TMPDIR/gate"; exit 143' TERM
   await_release
+  trap - TERM
   for_each "$SKEP_SOURCES" invalidate
   # In the background, because restic may have failed. If it reads the file again, it finds a regular one.
   # shellcheck disable=SC2094
