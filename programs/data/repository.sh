@@ -129,10 +129,11 @@ reject_snapshot() {
 # Prints restic's summary. If it fails, no snapshot that looks complete remains.
 create_snapshot() {
   local code
+  # tee outlives SIGTERM: restic reports that signal on standard error, and a broken pipe would kill it before it unlocks.
   {
     restic_write backup --no-scan --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER" "$@" 2>&1 >"$TMPDIR/summary"
     echo $? >"$TMPDIR/code"
-  } | tee "$TMPDIR/backup-errors" >&2
+  } | (trap '' TERM && exec tee "$TMPDIR/backup-errors") >&2
   code=$(cat "$TMPDIR/code")
   snapshot_id=$(sed -n 's/.*"snapshot_id":"\([0-9a-f]*\)".*/\1/p' "$TMPDIR/summary")
   if [ "$code" = $INCOMPLETE ] && only_vanished_files "$TMPDIR/backup-errors"; then code=0; fi
