@@ -14,6 +14,7 @@ import { describeStep } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
+import { isAlive, readController } from '../../report/status-files.ts';
 import { plural } from '../../report/words.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
@@ -152,11 +153,23 @@ async function adoptWithProvider(
   await writeStacks(path, stacks.stacks);
   await saveSpec({ path, shown: displayPath, before: existing?.file.text ?? null, after: text, name });
   await confirmTakeovers(name, stacks, paths, context);
-  print(context, `Adopted ${name}. A running controller will manage it: ${SKEP.status(name)}`);
+  print(context, `Adopted ${name}.`);
   printNextSteps(name, stacks, context);
-  print(context, `To run the controller on the swarm's managers, with failover: ${SKEP.install(name)}`);
+  print(context, controllerOffer(name, isAlive(await readController(paths.status), context.clock.now())));
   return EXIT.success;
 }
+
+/** `skep install` refuses while a controller on this computer manages the cluster. */
+const controllerOffer = (name: string, isControllerRunning: boolean): readonly string[] =>
+  isControllerRunning
+    ? [
+        `The controller on this computer now manages it: ${SKEP.status(name)}`,
+        `To run the controller on the swarm's managers instead, with failover, stop it and run: ${SKEP.install(name)}`,
+      ]
+    : [
+        `Next, install the controller on the swarm's managers: ${SKEP.install(name)}`,
+        `To run the controller on this computer instead: ${SKEP.run()}`,
+      ];
 
 /** Planner facts for a cluster that no controller has managed yet. */
 function initialPlanFacts(owner: string, { clock, version }: CliContext): PlanFacts {

@@ -15,7 +15,7 @@ import { aHostsSpec, hostsSeen } from '../../support/hosts/hosts-world.ts';
 import { obey } from '../../support/obey.ts';
 import { createBench } from '../support/cli-context.ts';
 import { anEngine, anExam } from '../support/host-exam.ts';
-import { put } from '../support/status-builder.ts';
+import { put, putController } from '../support/status-builder.ts';
 
 const HOSTS = ['m1', 'w1', 'w2'];
 const ADOPT = ['adopt', 'ops@m1', '--name', 'demo'];
@@ -137,7 +137,24 @@ describe('skep adopt', () => {
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect(changes).toEqual(['label node-m1', 'label node-w1', 'label node-w2', 'record 1']);
     expect(readFileSync(file, 'utf8')).toContain('provider: hosts');
-    expect(bench.stderr.text()).toContain('No controller is running here, so nothing happens yet. Start one: skep run');
+  });
+
+  it('offers skep install as the next step', async () => {
+    const { bench } = await aSwarmOfPeople();
+    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(bench.stdout.text().trimEnd().split('\n').slice(-3)).toEqual([
+      'Adopted demo.',
+      "Next, install the controller on the swarm's managers: skep install demo",
+      'To run the controller on this computer instead: skep run',
+    ]);
+    expect(bench.stderr.text()).not.toContain('skep run');
+  });
+
+  it('says that a running controller must be stopped before skep install', async () => {
+    const { bench } = await aSwarmOfPeople();
+    await putController(bench.dir);
+    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(bench.stdout.text()).toContain('stop it and run: skep install demo');
   });
 
   it('accepts the spec that it showed earlier, and refuses a different one', async () => {

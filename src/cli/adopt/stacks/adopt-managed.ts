@@ -7,6 +7,7 @@ import type { CliContext } from '../../context.ts';
 import { findClusterSpec } from '../../edit/find-spec.ts';
 import { saveSpec } from '../../edit/save-spec.ts';
 import { badInput, EXIT } from '../../exit.ts';
+import { warnIfNoController } from '../../wait/wait-for.ts';
 import { writeStacks } from './place-stacks.ts';
 import {
   confirmTakeovers,
@@ -49,6 +50,7 @@ export async function adoptStacksOfManagedCluster(
   await writeStacks(file.path, discovered.stacks);
   await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: discovered.text, name });
   await confirmTakeovers(name, discovered, paths, context);
+  await warnIfNoController(paths.status, context);
   printNextSteps(name, discovered, context);
   return EXIT.success;
 }

@@ -9,8 +9,7 @@ import { nameList } from '../../../report/words.ts';
 import { print, printStderr } from '../../command.ts';
 import type { CliContext } from '../../context.ts';
 import { appendTo } from '../../edit/change-spec.ts';
-import { submitIntent } from '../../intents/submit-intent.ts';
-import { warnIfNoController } from '../../wait/wait-for.ts';
+import { queueIntent } from '../../intents/submit-intent.ts';
 import { findStacks } from './find-stacks.ts';
 import { fetchLiveSwarm } from './live-swarm.ts';
 import { declarationOf, describeFiles, type PlacedStack, placeStack } from './place-stacks.ts';
@@ -98,10 +97,10 @@ export async function confirmTakeovers(
   context: CliContext,
 ): Promise<void> {
   const takeovers = stacks.flatMap(({ takeover }) => takeover ?? []);
-  if (takeovers.length === 0) return warnIfNoController(paths.status, context);
+  if (takeovers.length === 0) return;
   const reason = `take over ${namesOf(withoutRestart(stacks))}`;
   const until = context.clock.now() + CONFIRMATION_TTL_MS;
-  await submitIntent(name, { kind: 'confirm-change', reason, until, takeovers }, paths, context);
+  await queueIntent(name, { kind: 'confirm-change', reason, until, takeovers }, paths, context);
 }
 
 /** Prints the operator's next steps after the files were written. */
