@@ -46,6 +46,7 @@ export async function install(
   const { cluster, spec, located } = opened;
   const work = await mkdtemp(join(tmpdir(), 'skep-install-'));
   try {
+    printStderr(context, `Checking the servers of ${cluster}`);
     const plan = await planInstall(opened, options, work, paths, context);
     for (const reason of plan.skipped) printStderr(context, printable(`Skipping ${reason}`));
     if (options.git)

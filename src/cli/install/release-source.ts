@@ -60,7 +60,9 @@ export async function findRelease(request: ReleaseRequest, root = OWN_ROOT): Pro
   const advice = `Pass --archive skep-VERSION-${target}.tgz. To build it, run npm run release in a clone of skep on Linux.`;
   const stage = join(root, 'build/stage-release.mjs');
   if (!existsSync(stage)) throw badInput(`The managers need ${target}, but this skep is for ${OWN_TARGET}. ${advice}`);
-  request.onProgress(`Downloading Node.js and SQLite for ${target} with npm`);
+  request.onProgress(
+    `Downloading Node.js and SQLite for ${target} with npm. This takes about a minute, without further output.`,
+  );
   await run(process.execPath, [stage, target, directory], { signal }).catch((error) => {
     signal.throwIfAborted();
     throw new CliError(`Cannot assemble a release for ${target}: ${detailOf(error)}\n${advice}`);

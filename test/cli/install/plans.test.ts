@@ -96,6 +96,16 @@ describe('an installation', () => {
     const archives = [`${dir}/skep-linux-arm64.tgz`];
     await expect(findRelease({ ...request, archives }, dir)).rejects.toThrow('is not a release');
   });
+
+  it('announces the download and its duration before it starts', async () => {
+    const { dir, context } = await createBench();
+    await put(dir, 'build/stage-release.mjs', "console.error('npm is offline'); process.exitCode = 1;");
+    const progress: string[] = [];
+    const onProgress = (text: string) => void progress.push(text);
+    const request = { target: 'linux-arm64', archives: [], work: dir, onProgress, signal: context.signal };
+    await expect(findRelease(request, dir)).rejects.toThrow('npm is offline');
+    expect(progress).toEqual([expect.stringMatching(/^Downloading Node.js and SQLite .* about a minute/)]);
+  });
 });
 
 describe('spec.controller', () => {
