@@ -33,7 +33,8 @@ export async function tryEngineCall<T>(
  * errors.
  */
 export function toProblem(error: unknown, subject: string): Problem {
-  if (error instanceof RequestTimeoutError) return { kind: 'unreachable', what: subject, detail: error.message };
+  if (error instanceof RequestTimeoutError)
+    return { kind: 'unreachable', what: subject, detail: error.message, isTimeout: true };
   if (error instanceof EngineError) return problemFromResponse(error, subject);
   if (error instanceof NotReached)
     return { kind: 'unreachable', what: subject, detail: oneLine(error.message), silence: error.unreachableCause };

@@ -16,7 +16,8 @@ export type Problem =
   | { readonly kind: 'no-capacity'; readonly what: string }
   /**
    * No response, or a timeout. The request may still have taken effect. `silence`: the SSH diagnosis, if skep connects
-   * over SSH. `isAnswer`: there was a response, but it was an error.
+   * over SSH. `isAnswer`: there was a response, but it was an error. `isTimeout`: a Docker API request timed out, which
+   * does not show that the daemon is down.
    */
   | {
       readonly kind: 'unreachable';
@@ -24,6 +25,7 @@ export type Problem =
       readonly detail: string;
       readonly silence?: UnreachableCause;
       readonly isAnswer?: true;
+      readonly isTimeout?: true;
     }
   /** The swarm reported that it has no leader: the quorum is lost or an election is in progress. */
   | { readonly kind: 'no-leader'; readonly detail: string }
@@ -64,6 +66,9 @@ export function retryFor(problem: Problem): Retry {
       return { when: 'backoff' };
   }
 }
+
+export const isTimeout = (problem: Problem | null): boolean =>
+  problem?.kind === 'unreachable' && problem.isTimeout === true;
 
 /** The remote side's message, for sentences that already name the remote side. */
 export const detailOf = (problem: Problem): string => ('detail' in problem ? problem.detail : describeProblem(problem));

@@ -136,7 +136,9 @@ it('a local cluster without an engine shows a remediation, also in skep explain'
   await keeper.pass();
   expect(keeper.status().status.because).toContain('to check Docker on this host: skep doctor');
   const explained = explainText(keeper.status(), { now: keeper.clock.now(), alive: true }, 200, noPaint).join('\n');
-  expect(explained).toContain('What you can do:\n  * start Docker; to see what is missing on this host: skep doctor');
+  expect(explained).toContain(
+    'What you can do:\n  * check whether Docker is stopped or overloaded on this host: skep doctor',
+  );
 });
 
 it('the status reports the cost of the machines, even when a later observation fails', async () => {

@@ -149,7 +149,7 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
     remediations.push(`release the swarm unchanged: ${SKEP.release(name)}`);
   const hasObservationFailed = status.conditions.some(({ reason }) => reason === 'LookFailed');
   if (hasObservationFailed && status.provider !== null && TRAITS[status.provider].usesLocalEngine)
-    remediations.push(`start Docker; to see what is missing on this host: ${SKEP.doctor()}`);
+    remediations.push(`check whether Docker is stopped or overloaded on this host: ${SKEP.doctor()}`);
   if (!alive) remediations.push(`start the controller: ${SKEP.run()}`);
   if (status.phase === 'Ready') {
     if (!isSimulated(status.provider)) remediations.push(`run docker commands: ${SKEP.docker(name, 'node ls')}`);

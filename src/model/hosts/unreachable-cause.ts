@@ -1,4 +1,4 @@
-import { SKEP } from '../commands.ts';
+import { ON_SERVER, SKEP } from '../commands.ts';
 
 /** Why a server is unreachable, according to SSH. Only `no-answer` is consistent with a server that is off. */
 export interface UnreachableCause {
@@ -24,6 +24,8 @@ export interface UnreachableCause {
     | 'unclear';
   /** The bastion from the spec, if SSH got no further than that. */
   readonly through?: string;
+  /** For `docker-silent`: Docker's socket exists and the request timed out, so the daemon may only be slow. */
+  readonly isTimeout?: true;
 }
 
 /**
@@ -109,6 +111,19 @@ const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages
   },
 };
 
+export const describeDockerTimeout = (names: string): string =>
+  `Docker on ${names} did not respond in time, possibly because the server is overloaded`;
+
+const TIMEOUT_MESSAGES: CauseMessages = {
+  evidence: 'nothing',
+  describe: ({ names }) => describeDockerTimeout(names),
+  remediate: ({ names }) =>
+    `wait for skep to retry; if this persists, check the CPU, memory and disk load on ${names}, and run there: ${ON_SERVER.showEngineLog()}`,
+};
+
+const messagesOf = ({ kind, isTimeout }: UnreachableCause): CauseMessages =>
+  isTimeout ? TIMEOUT_MESSAGES : MESSAGES_BY_CAUSE[kind];
+
 /** An unreachable server, as observed. */
 export interface UnreachableServer {
   readonly id: string;
@@ -120,7 +135,7 @@ export interface UnreachableServer {
 const UNCLEAR: UnreachableCause = { kind: 'unclear' };
 
 export const outageEvidenceOf = ({ silence = UNCLEAR }: Pick<UnreachableServer, 'silence'>): OutageEvidence =>
-  MESSAGES_BY_CAUSE[silence.kind].evidence;
+  messagesOf(silence).evidence;
 
 /**
  * Describes unreachable servers, grouped by cause. Specific SSH failures come before servers that may simply be off.
@@ -132,15 +147,16 @@ export function describeUnreachableServers(
 ): { readonly why: string; readonly cure: string } {
   const groups = new Map<string, UnreachableServer[]>();
   for (const server of servers) {
-    const { kind, through = '' } = server.silence ?? UNCLEAR;
-    groups.set(`${kind} ${through}`, [...(groups.get(`${kind} ${through}`) ?? []), server]);
+    const { kind, through = '', isTimeout = false } = server.silence ?? UNCLEAR;
+    const key = `${kind} ${through} ${isTimeout}`;
+    groups.set(key, [...(groups.get(key) ?? []), server]);
   }
   const descriptions = [...groups.values()].map((group) => {
     const [{ silence = UNCLEAR, detail }] = group as [UnreachableServer];
     const ids = group.map(({ id }) => id);
     const bastion = silence.through ?? 'the bastion in your ssh configuration';
     const subject = { names: ids.join(', '), args: ids.join(' '), bastion, cluster };
-    const { evidence, describe, remediate } = MESSAGES_BY_CAUSE[silence.kind];
+    const { evidence, describe, remediate } = messagesOf(silence);
     return { proof: evidence, why: `${describe(subject)}${detail ? ` (${detail})` : ''}`, cure: remediate(subject) };
   });
   const ordered = [

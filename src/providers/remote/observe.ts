@@ -23,6 +23,7 @@ import type { Images } from './care/images.ts';
 import type { Networks } from './care/networks.ts';
 import type { Restarts } from './care/restarts.ts';
 import type { Connections } from './connections.ts';
+import { diagnoseHost } from './diagnose-host.ts';
 import type { Staleness } from './engine/staleness.ts';
 import type { SwarmStates } from './engine/swarm-state.ts';
 import type { Inventory } from './inventory.ts';
@@ -86,8 +87,6 @@ export function createObserve(options: ObserveOptions) {
     restarts,
     refusals,
     lostHosts,
-    isOff,
-    lack,
     managed,
     clock,
   } = options;
@@ -114,18 +113,8 @@ export function createObserve(options: ObserveOptions) {
     const view = await tryEngineCall(id, signal, () => readViewOrLeaderless(readView, engine, clock, signal));
     if (!view.ok) {
       if (timeoutMs !== undefined) return { ...unreachable, detail: detailOf(view.problem) };
-      const missing = await lack(sshTargetOf(sshMachine), signal);
-      if (missing?.engine === 'bare') return { ...unreachable, detail: missing.message, isBare: true };
-      const off = await tryEngineCall(id, signal, () => isOff(sshTargetOf(sshMachine), signal));
-      if (off.ok && off.value) return { ...unreachable, detail: 'skep stopped its engine', isOff: true };
-      // The greeting arrived, so the SSH connection works.
-      if (off.ok) return { ...unreachable, detail: detailOf(view.problem), silence: { kind: 'docker-silent' } };
-      // The engine request may time out before ssh reports the cause.
-      const diagnosis = [view.problem, off.problem].find(
-        (problem) => problem.kind === 'unreachable' && problem.silence,
-      );
-      const silence = diagnosis?.kind === 'unreachable' ? diagnosis.silence : undefined;
-      return { ...unreachable, detail: detailOf(diagnosis ?? view.problem), ...(silence && { silence }) };
+      const target = sshTargetOf(sshMachine);
+      return { ...unreachable, ...(await diagnoseHost(id, target, view.problem, options, signal)) };
     }
     const { Name = null, Swarm, ContainersRunning = 0 } = (info as Info | null) ?? {};
     return {

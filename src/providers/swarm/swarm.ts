@@ -6,7 +6,7 @@ import type { Engine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
-import { describeProblem, type Problem } from '../../model/problem.ts';
+import { describeProblem, isTimeout, type Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Swarm } from '../provider.ts';
@@ -182,7 +182,8 @@ function noManagerProblem(cluster: ClusterName, members: readonly Machine[], pro
   if (noLeader) return noLeader;
   const subject = `the swarm of ${cluster}`;
   const first = problems[0];
-  if (first) return { kind: 'unreachable', what: subject, detail: describeProblem(first) };
+  const timeout = problems.every(isTimeout) && { isTimeout: true as const };
+  if (first) return { kind: 'unreachable', what: subject, detail: describeProblem(first), ...timeout };
   const locked = members.filter(({ engine }) => engine?.swarm === 'locked').map(({ id }) => id);
   if (locked.length > 0) return { kind: 'unreachable', what: subject, detail: `${locked.join(', ')}: locked` };
   return { kind: 'unreachable', what: subject, detail: 'no reachable machine is a manager' };

@@ -25,6 +25,7 @@ describe('toProblem', () => {
     expect(toProblem(new RequestTimeoutError(3_000), 'it')).toMatchObject({
       kind: 'unreachable',
       detail: 'no response within 3 s',
+      isTimeout: true,
     });
     const refused = Object.assign(new Error('connect ENOENT /x'), { code: 'ENOENT' });
     expect(toProblem(refused, 'it').kind).toBe('unreachable');

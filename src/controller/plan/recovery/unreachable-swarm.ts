@@ -2,6 +2,7 @@ import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { REMEDIATION_COMMANDS, type RecoverOptions, SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import {
+  describeDockerTimeout,
   describeUnreachableServers,
   outageEvidenceOf,
   type UnreachableServer,
@@ -10,6 +11,7 @@ import { MANAGERS, type MachineId } from '../../../model/ids.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { EngineView, Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';
+import { isTimeout } from '../../../model/problem.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import { isOverdue, restartWait } from '../healing/symptoms.ts';
@@ -135,7 +137,7 @@ export function planUnreachableSwarm(
   const leaderlessSince = mayElect ? unreachableSince : null;
   const hasElectionTimedOut = leaderlessSince !== null && now - leaderlessSince >= ELECTION_TIMEOUT_MS;
   if (isBeingCreated || (mayElect && !hasElectionTimedOut)) {
-    const description = isBeingCreated ? detail : 'the managers are electing a leader';
+    const description = isBeingCreated ? detail : describeElectionWait(situation, reachable, total, detail);
     return waitingFor({ what: description, recheckMs: RECHECK_MS });
   }
   if (unreachable.length > 0 && reachable.length + unreachable.length > total / 2) {
@@ -174,6 +176,17 @@ export function planUnreachableSwarm(
     why: reason,
     release: quorumLossRemedy(record, reachable, managers),
   });
+}
+
+/** A sole manager has no election to wait for, so its failed request is reported as what it is. */
+function describeElectionWait(
+  { swarmProblem }: Situation,
+  reachable: readonly MachineId[],
+  managerCount: number,
+  detail: string,
+): string {
+  if (managerCount > 1) return 'the managers are electing a leader';
+  return isTimeout(swarmProblem) ? describeDockerTimeout(reachable.join(', ')) : detail;
 }
 
 /**

@@ -171,6 +171,18 @@ it('managers that can elect a leader are reported as doing so', () => {
   expect(waits).toMatchObject([{ what: 'the managers are electing a leader' }]);
 });
 
+it.each<[Problem, string]>([
+  [
+    { kind: 'unreachable', what: 'the swarm', detail: 'no response within 3 s', isTimeout: true },
+    'Docker on demo-managers-0001 did not respond in time, possibly because the server is overloaded',
+  ],
+  [{ kind: 'unreachable', what: 'the swarm', detail: 'socket hang up' }, 'the swarm is unreachable: socket hang up'],
+])('a sole manager is not reported as electing a leader: %j', (problem, what) => {
+  const at = aSituation({ managers: 1 }, { managers: 1 });
+  const { waits, holds } = planCluster(at.declared, seen(at, { swarm: { ok: false, problem } }), FACTS);
+  expect([waits, holds]).toMatchObject([[{ what }], []]);
+});
+
 it('managers whose containers were paused are held with a single command that resumes them', () => {
   const base = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 1 } });
   const [m1, m2] = base.machines.map(({ id }) => id);
