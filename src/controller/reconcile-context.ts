@@ -75,6 +75,8 @@ export interface Reconciliation extends ReconcileDeps {
   readonly claimIntent?: (id: string) => boolean;
   /** Problems of the controller itself, for the status. */
   readonly notices?: StatusFile['status']['notices'];
+  /** The roles of the installed copies, for the status. */
+  readonly controllers?: StatusFile['status']['controllers'];
   /** Called when the intent is on the record, or when its cluster does not exist. */
   readonly intentDone: (id: string) => Promise<void>;
   /** Passes the record to the loop as it was read, before any write. Omitted if the loop does not need it. */

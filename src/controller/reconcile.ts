@@ -75,6 +75,7 @@ export async function reconcile(
     desired,
     controller,
     controllerNotices: context.notices,
+    controllers: context.controllers,
     lastOutageAt,
   };
   // A rollout that is settling or draining has a forecast but no batch. A forecast costs many plans, so compute it once

@@ -8,6 +8,7 @@ import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { describeInvalidSpec, summaryOf } from '../model/status/summary.ts';
 import { activityBranches } from './activity.ts';
 import { type Branch, branch } from './branch.ts';
+import { controllerBranches } from './controller-branch.ts';
 import { headlineOf } from './headline.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
 import { poolBranches } from './pool-branches.ts';
@@ -42,6 +43,7 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
     ...failureBranches(status),
     ...rolloutBranch(status),
     ...staleBranch(status),
+    ...controllerBranches(status),
     ...poolBranches(status),
     ...stackBranches(status),
     ...jobBranches(status, (timestamp) => ago(timestamp, now)),

@@ -65,7 +65,7 @@ function nodeBranch(group: readonly NodeStatus[], tone: Tone): Branch {
   if (!first) return branch('', '');
   const style = styleOfNode(first);
   const state = first.state === 'leader' ? 'ready' : first.state;
-  const names = nameList(group.map((node) => (node.state === 'leader' ? `${node.name} (leader)` : node.name)));
+  const names = nameList(group.map((node) => (node.state === 'leader' ? `${node.name} (Raft leader)` : node.name)));
   const bar = style.stage === null ? '' : `${progressBar(style.stage)} `;
   const outdated = first.outdated ? ', outdated' : '';
   const message = first.message ? [branch('', first.message)] : [];

@@ -190,10 +190,10 @@ describe('skep status', () => {
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
       "demo  Ready  3 of 3 nodes ready  (simulated)
       everything is as declared.
-      NODE                POOL      ZONE  ROLE     STATE   ADDRESS     ENGINE  TASKS  MESSAGE
-      demo-managers-m1m1  managers  a     manager  leader  172.30.0.9  28.5.2  1
-      demo-web-a1a1       web       a     worker   ready   172.30.0.9  28.5.2  1
-      demo-web-b2b2       web       a     worker   ready   172.30.0.9  28.5.2  1
+      NODE                POOL      ZONE  ROLE     STATE        ADDRESS     ENGINE  TASKS  MESSAGE
+      demo-managers-m1m1  managers  a     manager  Raft leader  172.30.0.9  28.5.2  1
+      demo-web-a1a1       web       a     worker   ready        172.30.0.9  28.5.2  1
+      demo-web-b2b2       web       a     worker   ready        172.30.0.9  28.5.2  1
       "
     `);
   });

@@ -21,7 +21,7 @@ function wideTable({ metadata, status }: StatusFile, width: number): string[] {
     node.pool,
     node.zone ?? '-',
     node.role,
-    node.outdated ? `${node.state}, outdated` : node.state,
+    `${node.state === 'leader' ? 'Raft leader' : node.state}${node.outdated ? ', outdated' : ''}`,
     node.address ?? '-',
     node.engine ?? '-',
     String(node.tasks),

@@ -1,5 +1,6 @@
 import { describeError, type EventSink } from '../../base/events.ts';
 import type { RunOptions } from '../../cli/context.ts';
+import { controllerRoles } from '../../controller/installed/controller-roles.ts';
 import type { Duty } from '../../controller/installed/copy-options.ts';
 import { commitOf, declaredFor, limitedPlanner, ownClusterOnly } from '../../controller/installed/duty-limits.ts';
 import { dutyNotices, type Notice } from '../../controller/installed/duty-notices.ts';
@@ -137,6 +138,7 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
               notices: await notices(),
               declared: async (read) => declaredFor(duty, await context.declared(read), read),
               noteFound(found) {
+              controllers: controllerRoles(duty, config.machine),
                 if (found) duty.noteRecord(found);
                 context.noteFound?.(found);
               },

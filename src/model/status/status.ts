@@ -378,6 +378,17 @@ const clusterStatus = z.strictObject({
     })
     .nullable()
     .describe('The controller that wrote this'),
+  controllers: z
+    .array(
+      z.strictObject({
+        node: z.string().describe('The manager on which it is installed'),
+        role: z
+          .enum(['leader', 'standby', 'observer', 'unavailable'])
+          .describe('Unrelated to the Raft leader. observer: reports while none leads. unavailable: cannot take over'),
+      }),
+    )
+    .optional()
+    .describe("The controllers on the swarm's managers; if absent: skep is not installed there"),
 });
 
 export const statusFileSchema = z.strictObject({

@@ -104,7 +104,7 @@ describe('the status tree', () => {
       │  ├─ ◐ ▰▰▱▱ 1 node joining: edge-web-c3c3
       │  └─ ✓ 2 nodes ready: edge-web-d4d4, edge-web-a1a1
       └─ managers  1 of 1 ready, quorum 1, fault tolerance 0
-         └─ ✓ 1 node ready: edge-managers-m1m1 (leader)
+         └─ ✓ 1 node ready: edge-managers-m1m1 (Raft leader)
       ✓ demo  Ready  3 of 3 nodes ready  (simulated)"
     `);
   });
@@ -130,7 +130,7 @@ describe('the status tree', () => {
       │  ├─ ◐ ▰▰▱▱ 1 node joining: edge-web-c3c3
       │  └─ ✓ 2 nodes ready: edge-web-d4d4, edge-web-a1a1
       └─ managers  1 of 1 ready, quorum 1, fault tolerance 0
-         └─ ✓ 1 node ready: edge-managers-m1m1 (leader)"
+         └─ ✓ 1 node ready: edge-managers-m1m1 (Raft leader)"
     `);
   });
 
