@@ -24,6 +24,7 @@ import { createLogins, loginsFingerprint } from '../controller/stacks/registry/r
 import { createStacks } from '../controller/stacks/stacks.ts';
 import type { StatusStore } from '../controller/store/status-files.ts';
 import type { ClusterName, ProviderKind } from '../model/ids.ts';
+import type { ObserverAlert } from '../model/status/fleet-status.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { Metrics } from '../web/metrics.ts';
 import type { OpenState } from './open-state.ts';
@@ -79,6 +80,8 @@ interface PartsDeps extends Omit<ManageClustersDeps, 'state' | 'log' | 'lease' |
   readonly fileLedger?: FileLedger | undefined;
   /** Default: true. */
   readonly sendsHeartbeats?: boolean;
+  /** Set for an installed leader. See `notify`. */
+  readonly observerAlerts?: () => readonly ObserverAlert[];
 }
 
 interface ControllerParts {
@@ -106,6 +109,7 @@ export async function withControllerParts<T>(
     fileLedger,
     isInstalled = false,
     sendsHeartbeats = true,
+    observerAlerts,
     ...deps
   }: PartsDeps,
   use: (parts: ControllerParts) => Promise<T>,
@@ -168,7 +172,7 @@ export async function withControllerParts<T>(
       const { notifyFile: file, fleet = {} } = options;
       const maxGapMs = options.resyncMs + MAX_RECONCILE_DELAY_MS;
       await Promise.all([
-        notify({ file, isOptional: isInstalled, fleet, statuses, clock, random, sink }, leading),
+        notify({ file, isOptional: isInstalled, fleet, statuses, observerAlerts, clock, random, sink }, leading),
         sendsHeartbeats && sendHeartbeats({ file, reconciledAt: () => reconciledAt, maxGapMs, clock, sink }, leading),
       ]);
     },

@@ -6,12 +6,19 @@ import { decodeText } from '../base/text-file.ts';
 import { createNudge } from '../controller/loop/nudge.ts';
 import type { StatusStore } from '../controller/store/status-files.ts';
 import type { FleetName } from '../model/fleet-name.ts';
-import type { IndexFile } from '../model/status/fleet-status.ts';
+import type { IndexFile, ObserverAlert } from '../model/status/fleet-status.ts';
 import { fitsReceiver } from './body.ts';
 import { helloMessage, messageOf } from './message.ts';
 import { parseReceivers, type Receiver } from './receivers.ts';
 import { send } from './send.ts';
-import { afterDelivery, alertChangesOf, isDeletion, type TrackedAlert, updateAlerts } from './troubles.ts';
+import {
+  afterDelivery,
+  alertChangesOf,
+  isDeletion,
+  type TrackedAlert,
+  updateAlerts,
+  withSentAlert,
+} from './troubles.ts';
 
 interface NotifyDeps {
   /** The notify file. It is reread on every poll, so a new URL needs no restart. */
@@ -20,6 +27,8 @@ interface NotifyDeps {
   readonly isOptional?: boolean;
   readonly fleet?: FleetName;
   readonly statuses: Pick<StatusStore, 'readIndex' | 'readSentAlerts' | 'writeSentAlerts' | 'onChange'>;
+  /** Alerts that observers sent, which this controller must resolve. Called on every poll. */
+  readonly observerAlerts?: (() => readonly ObserverAlert[]) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly sink: EventSink;
@@ -54,11 +63,13 @@ const MAX_BACKOFF_MS = 900_000;
  * after a failed delivery, the message is rebuilt from the current state.
  */
 export async function notify(
-  { file, isOptional = false, fleet = {}, statuses, clock, random, sink }: NotifyDeps,
+  { file, isOptional = false, fleet = {}, statuses, observerAlerts, clock, random, sink }: NotifyDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const sentAlerts = { ...(await statuses.readSentAlerts())?.receivers };
   const states = new Map<string, ReceiverState>();
+  /** An observer that cannot reach the leader keeps offering its alerts, which must be resolved only once. */
+  const adopted = new Set<string>();
   let lastErrors = '';
   let lastText = '';
   let written: Promise<unknown> = Promise.resolve();
@@ -109,8 +120,21 @@ export async function notify(
     return state;
   }
 
+  async function adoptObserverAlerts({ id }: Receiver, state: ReceiverState): Promise<void> {
+    const before = adopted.size;
+    for (const { receiver, ...alert } of observerAlerts?.() ?? []) {
+      const key = `${receiver} ${alert.cluster} ${alert.reason} ${alert.toldAt}`;
+      if (receiver !== id || adopted.has(key)) continue;
+      adopted.add(key);
+      state.troubles = withSentAlert(state.troubles, alert, clock.monotonic());
+      state.isNew = false;
+    }
+    if (adopted.size > before) await persistSentAlerts();
+  }
+
   async function notifyReceiver(receiver: Receiver, rows: IndexFile['clusters']): Promise<void> {
     const state = states.get(receiver.id) ?? initState(receiver);
+    await adoptObserverAlerts(receiver, state);
     const [now, monotonic] = [clock.now(), clock.monotonic()];
     state.troubles = updateAlerts(state.troubles, rows, monotonic);
     const changes = state.isNew ? { firing: [], resolved: [] } : alertChangesOf(state.troubles, { now, monotonic });

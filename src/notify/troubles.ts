@@ -60,6 +60,17 @@ export function updateAlerts(
   return [...retained, ...active.values()];
 }
 
+/** Tracks an alert that another controller sent, so that it is resolved like any other, and not repeated. */
+export function withSentAlert(
+  alerts: readonly TrackedAlert[],
+  sent: SentAlert,
+  monotonic: number,
+): readonly TrackedAlert[] {
+  const known = alerts.find(({ cluster, reason }) => cluster === sent.cluster && reason === sent.reason);
+  if (known === undefined) return [...alerts, { ...sent, stands: true, since: monotonic }];
+  return alerts.map((alert) => (alert === known ? { ...alert, toldAt: alert.toldAt ?? sent.toldAt } : alert));
+}
+
 /**
  * Returns what to report now, or null. A persistent problem is reported once, and again after a day. Problems that were
  * reported together are resolved together, so one outage ends with one message, regardless of other alerts. If only a

@@ -5,11 +5,11 @@ import type { Duty } from '../../controller/installed/copy-options.ts';
 import { commitOf, declaredFor, limitedPlanner, ownClusterOnly } from '../../controller/installed/duty-limits.ts';
 import { dutyNotices, type Notice } from '../../controller/installed/duty-notices.ts';
 import { createKeyFence, createRevocationCheck, type RevokeKeys } from '../../controller/installed/key-fence.ts';
+import type { ObserverAlerts } from '../../controller/installed/observer-alerts.ts';
 import { runGrantedTerm } from '../../controller/loop/controller.ts';
 import { createSource } from '../../controller/loop/source.ts';
 import { PLANNER } from '../../controller/reconcile.ts';
 import type { FileSetStore } from '../../controller/store/file-sets.ts';
-import type { StatusStore } from '../../controller/store/status-files.ts';
 import { fileSetId } from '../../model/installed/file-set.ts';
 import { SWARM_LEASE_PLACE } from '../../model/installed/layout.ts';
 import { readReceivers } from '../../notify/receivers.ts';
@@ -36,7 +36,7 @@ export interface DutyDeps extends RunDeps, Installation {
   readonly options: RunOptions;
   readonly id: string;
   readonly files: FileSetStore;
-  readonly statuses: StatusStore;
+  readonly alerts: ObserverAlerts;
   readonly tunnels: Tunnels;
   readonly sink: EventSink;
   readonly metrics: Metrics | null;
@@ -108,6 +108,8 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
     providers: { [provider.kind]: provider },
     isInstalled: true,
     sendsHeartbeats: !isObserver,
+    statuses: deps.alerts.statusesFor(isObserver),
+    ...(!isObserver && { observerAlerts: deps.alerts.pending }),
   };
   try {
     await withControllerParts(options, { ...shared, metrics: isObserver ? null : deps.metrics }, (parts) => {
@@ -136,9 +138,9 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
               ...context,
               writer: duty.writer(),
               notices: await notices(),
+              controllers: controllerRoles(duty, config.machine),
               declared: async (read) => declaredFor(duty, await context.declared(read), read),
               noteFound(found) {
-              controllers: controllerRoles(duty, config.machine),
                 if (found) duty.noteRecord(found);
                 context.noteFound?.(found);
               },

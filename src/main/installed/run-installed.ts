@@ -5,6 +5,7 @@ import type { RunOptions } from '../../cli/context.ts';
 import { badInput } from '../../cli/exit.ts';
 import { assertSqliteLoads } from '../../cli/files/need-sqlite.ts';
 import { createInstalledCopy, type InstalledCopy } from '../../controller/installed/copy.ts';
+import { openObserverAlerts } from '../../controller/installed/observer-alerts.ts';
 import { openFileSets } from '../../controller/store/file-sets.ts';
 import { createHistory } from '../../controller/store/history.ts';
 import { readEvents } from '../../controller/store/read-history.ts';
@@ -62,6 +63,7 @@ export async function runInstalled(
   const hostTexts = createDirectoryStore(join(paths.state, 'hosts'));
   const hostStore = createHostStore(hostTexts, createSshMachines(SPEC_INVENTORY_MESSAGES));
   const id = copyId(config.machine, deps.pid, random.id(4));
+  const alerts = await openObserverAlerts(join(paths.state, 'observer-alerts.json'), statuses);
   const copy = createInstalledCopy({
     ...config,
     id,
@@ -69,11 +71,11 @@ export async function runInstalled(
     swarm: createLocalSwarm(engine, config, hostStore),
     others,
     files,
-    replica: createStateReplica(paths, history),
+    replica: alerts.extend(createStateReplica(paths, history)),
     isSole: createFileFlag(join(paths.state, 'sole-manager')),
     async work(duty) {
       const { runDuty } = await import('./run-duty.ts');
-      await runDuty(duty, { ...deps, options, id, files, statuses, tunnels, sink, metrics });
+      await runDuty(duty, { ...deps, options, id, files, alerts, tunnels, sink, metrics });
     },
     onReport: reportWriter(join(paths.status, COPY_REPORT_FILE), deps),
     clock,

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { SKEP } from '../commands.ts';
 import { intentSchema } from '../record.ts';
+import type { ObserverAlert } from '../status/fleet-status.ts';
 import type { CopyReport } from './copy-report.ts';
 import {
   type FileSet,
@@ -46,6 +47,8 @@ export interface ReplicationBatch {
   readonly events: readonly ReplicatedEvent[];
   /** The caller's next `afterEvent`. */
   readonly lastEvent: number;
+  /** The alerts that this copy sent as an observer, until a leader has taken them over. Omitted if there are none. */
+  readonly observerAlerts?: readonly ObserverAlert[];
 }
 
 /** The requests that a copy serves. Copies of adjacent versions use it during upgrades, so only add optional fields. */

@@ -189,6 +189,12 @@ export interface SentAlert {
   readonly deletesAt?: string;
 }
 
+/** An alert that an observer sent, and that the leader must resolve. */
+export interface ObserverAlert extends SentAlert {
+  /** The receiver's ID. */
+  readonly receiver: string;
+}
+
 /** `_told.json`: the alerts already sent, by receiver ID, so that the next controller does not repeat them. */
 export interface SentAlertsFile {
   readonly kind: 'ToldTroubles';
