@@ -6,7 +6,8 @@
 echo "now=$(date +%s)"
 [ -e $PREFIX/complete ] || exit 0
 echo installed=yes
-! systemctl --quiet is-active $UNIT || echo active=yes
+# Only root can ask systemd on a server without D-Bus. A running copy listens on its socket (flag 00010000).
+! grep -q " 00010000 .* $DATA/copy.sock\$" /proc/net/unix || echo active=yes
 for file in $FILES; do
   [ ! -r "$DATA/status/$file" ] || echo "$file=$(base64 <"$DATA/status/$file" | tr -d '\n')"
 done
