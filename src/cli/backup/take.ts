@@ -44,7 +44,7 @@ export async function takeBackup(
     );
     printStderr(context, `${id} is stopped. Reading its swarm state.`);
     const state = await session.provider.infrastructure.readSwarmState(session.ref, id, signal);
-    if (!state.ok) throw new CliError(`${id}: ${describeProblem(state.problem)}`);
+    if (!state.ok) throw new CliError(`Backup failed: ${describeProblem(state.problem)}`);
     const metadata = {
       cluster: session.name,
       swarmId: swarm.id,

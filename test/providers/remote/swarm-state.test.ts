@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
@@ -24,26 +24,38 @@ function aBackup(): Readable {
   return Readable.from([execFileSync('tar', ['-cf', '-', '-C', dir, 'swarm'])]);
 }
 
+const signal = new AbortController().signal;
+const ref = { cluster: 'demo' as ClusterName, spec: aHostsSpec(), path: 'demo.yaml' };
+
+function swarmStatesOn(host: ReturnType<typeof shellHost>) {
+  async function run(_target: unknown, script: string, _limitMs: number, _signal: AbortSignal, input?: Readable) {
+    const { status, out, err } = host.run(script, {}, input ? await buffer(input) : null);
+    if (status !== 0) throw new Error(err);
+    return out;
+  }
+  const read = async (...args: Parameters<typeof run>) => Readable.from([await run(...args)]);
+  const machines = createSshMachines(SPEC_INVENTORY_MESSAGES);
+  if (ref.spec.spec.hosts) machines.declare(ref.cluster, ref.spec.spec.hosts);
+  return createSwarmStates(machines, { run, read } as unknown as Tunnels, noFailpoint);
+}
+
 it('restoring a backup keeps swarm state that was set aside, which may be the last copy', async () => {
   const host = shellHost({
     systemctl: 'case "$*" in *LoadState*) echo loaded ;; *ActiveState*) echo inactive ;; esac',
   });
   host.write('var/lib/docker/swarm/docker-state.json.aside', 'the last');
-  const tunnels = {
-    async run(_way: unknown, script: string, _limitMs: number, _signal: AbortSignal, input?: Readable) {
-      const { status, out, err } = host.run(script, {}, input ? await buffer(input) : null);
-      if (status !== 0) throw new Error(err);
-      return out;
-    },
-  } as unknown as Tunnels;
-  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
-  const cluster = 'demo' as ClusterName;
-  const spec = aHostsSpec();
-  if (spec.spec.hosts) places.declare(cluster, spec.spec.hosts);
-  const { writeSwarmState } = createSwarmStates(places, tunnels, noFailpoint);
-  const ref = { cluster, spec, path: 'demo.yaml' };
-  const signal = new AbortController().signal;
+  const { writeSwarmState } = swarmStatesOn(host);
   expect(await writeSwarmState(ref, 'm1' as MachineId, aBackup(), signal)).toEqual({ ok: true, value: undefined });
   expect(host.has('var/lib/docker/swarm/docker-state.json')).toBe(true);
   expect(host.run('cat /var/lib/docker/swarm.until-*/docker-state.json.aside').out).toBe('the last');
+});
+
+it('a backup waits for an engine that is still stopping, and reads what the engine wrote last', async () => {
+  const host = shellHost({
+    systemctl: 'case "$*" in *LoadState*) echo loaded ;; *ActiveState*) cat /run/state ;; esac',
+    sleep: 'echo inactive >/run/state; echo "written at shutdown" >/var/lib/docker/swarm/docker-state.json',
+  });
+  host.write('run/state', 'deactivating\n');
+  const state = await swarmStatesOn(host).readSwarmState(ref, 'm1' as MachineId, signal);
+  expect(state.ok && (await text(state.value))).toContain('written at shutdown');
 });

@@ -24,6 +24,11 @@ const KEY = '$root/swarm/certificates/swarm-node.key';
 /** A running engine writes to the swarm state, which would invalidate what skep read. */
 const REQUIRE_STOPPED = `! runs || no "its engine is running, and must be stopped first"`;
 
+/** A host counts as stopped as soon as its engine no longer responds, but the engine then still stops its containers. */
+const AWAIT_STOP = `${SCRIPT_PREAMBLE}
+while [ "$(systemctl show -p ActiveState --value docker.service)" = deactivating ]; do sleep 1; done
+`;
+
 const READ = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
 [ -e "$root/swarm" ] || no "$root/swarm does not exist"
 tar -cf - -C "$root" swarm || no "its swarm state could not be read"
@@ -131,7 +136,10 @@ export function createSwarmStates(sshMachines: SshMachines, tunnels: Tunnels, fa
     },
     mayStop: ({ cluster }, machine, signal) => run(cluster, machine, SCRIPT_PREAMBLE, FILE_TIMEOUT_MS, signal),
     readSwarmState: ({ cluster }, machine, signal) =>
-      withTarget(cluster, machine, signal, (target) => tunnels.read(target, READ, FILE_TIMEOUT_MS, signal)),
+      withTarget(cluster, machine, signal, async (target) => {
+        await tunnels.run(target, AWAIT_STOP, START_STOP_TIMEOUT_MS, signal);
+        return tunnels.read(target, READ, FILE_TIMEOUT_MS, signal);
+      }),
     async writeSwarmState({ cluster }, machine, state, signal) {
       const sent = await withTarget(cluster, machine, signal, (target) =>
         tunnels.run(target, RECEIVE, COPY_TIMEOUT_MS, signal, state),
