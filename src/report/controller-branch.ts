@@ -12,5 +12,5 @@ export function controllerBranches({ controllers }: ClusterStatus): Branch[] {
   const [leader, unavailable] = [withRole('leader'), withRole('unavailable')];
   const parts = [leader ?? 'no leader', withRole('observer'), withRole('standby') ?? 'no standby', unavailable];
   const tone = leader === null ? 'bad' : unavailable === null ? 'good' : 'warn';
-  return [branch('', 'skep controller', parts.filter((part) => part !== null).join('; '), tone)];
+  return [branch('', 'controllers', parts.filter((part) => part !== null).join('; '), tone)];
 }

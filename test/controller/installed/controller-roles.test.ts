@@ -27,10 +27,10 @@ describe('the status of an installed cluster', () => {
       { mode: () => mode, peers: () => peers, copies: () => ['m1', 'm2', 'm3'] },
       'm1',
     );
-    expect(linesOf({ controllers })).toContain(`├─ skep controller  ${line}`);
+    expect(linesOf({ controllers })).toContain(`├─ controllers  ${line}`);
   });
 
   it('is the only kind of status with that line', () => {
-    expect(linesOf({}).join()).not.toContain('skep controller');
+    expect(linesOf({}).join()).not.toContain('controllers');
   });
 });
