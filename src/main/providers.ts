@@ -16,7 +16,8 @@ export async function buildProvider(kind: ProviderKind, deps: ProviderDeps, log?
   switch (kind) {
     case 'simulated': {
       const { createSimulatedProvider } = await import('../providers/simulated/provider.ts');
-      return createSimulatedProvider({ owner, clock, random, failpoint, worlds: join(deps.state, 'worlds') });
+      const worlds = join(deps.state, 'worlds');
+      return createSimulatedProvider({ owner, clock, random, failpoint, worlds, hasActiveServices: true });
     }
     case 'aws': {
       const { createAwsProvider } = await import('../providers/aws/provider.ts');

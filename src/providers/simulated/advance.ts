@@ -1,3 +1,4 @@
+import { nextRestartTime, settleCrashLoops } from './crash-loops.ts';
 import { settleDataJobs } from './data-work.ts';
 import {
   reclaimSpotMachines,
@@ -23,6 +24,7 @@ export function advance(world: World, now: number): void {
     settle(world);
   }
   world.at = Math.max(world.at, now);
+  settleCrashLoops(world);
 }
 
 /** Applies all consequences of a change made at `world.at`. Call after every change. */
@@ -41,10 +43,15 @@ export function settle(world: World): void {
     }
   }
   removeEmptySwarms(world);
+  settleCrashLoops(world);
   for (const swarm of world.swarms) settleTasks(world, swarm);
   settleNetworkFaults(world);
   settleDataJobs(world);
 }
+
+/** Wall time in ms up to which observers see no change. Infinity if the world is at rest. */
+export const nextChangeTime = (world: World): number =>
+  Math.min(nextEventTime(world) ?? Infinity, nextRestartTime(world));
 
 /** Wall time of the next scheduled event in ms, or null if there is none. */
 export function nextEventTime(world: World): number | null {

@@ -1,5 +1,6 @@
 import type { DataAction, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
 import type { Snapshot } from '../../model/data/snapshot.ts';
+import { sha256 } from '../../model/hash.ts';
 import { addLocalResource, removeLocalResource } from './local-resources.ts';
 import type { World, WorldHelper, WorldMachine } from './world.ts';
 
@@ -10,12 +11,24 @@ import type { World, WorldHelper, WorldMachine } from './world.ts';
 
 const JOB_DURATION_MS = 3_000;
 const DEFAULT_BACKUP_BYTES = 1_000_000;
+/** Invented figures for active services. The data grows with the square root of its age, to about 330 MB in a day. */
+const ACTIVE_DATA = { initialBytes: 40e6, bytesAfterOneSecond: 1e6, copiedBytesPerMs: 20_000, bytesPerItem: 410 };
+
+/** The size of a backup that starts at `at`. Null if the service's data does not change. */
+function activeBytesOf({ swarms }: World, service: string, at: number): number | null {
+  const since = swarms.flatMap(({ services }) => services).find(({ name }) => name === service)?.stack?.activeSince;
+  if (since === undefined) return null;
+  const ageSeconds = Math.max(0, at - since) / 1_000;
+  return Math.round(ACTIVE_DATA.initialBytes + ACTIVE_DATA.bytesAfterOneSecond * Math.sqrt(ageSeconds));
+}
 
 export function startDataJob(world: World, machine: WorldMachine, work: DataWork): WorldHelper {
   const busyVolume = volumesRequiredIdle(work.act).find((volume) => usersOf(world, machine, volume).length > 0);
   const result =
     busyVolume === undefined ? null : ({ problem: `a container still uses ${busyVolume}`, isInUse: true } as const);
-  return { ...work, begunAt: world.at, endsAt: world.at + JOB_DURATION_MS, result };
+  const bytes = work.act.kind === 'backup' ? activeBytesOf(world, work.service, world.at) : null;
+  const durationMs = bytes === null ? JOB_DURATION_MS : Math.round(bytes / ACTIVE_DATA.copiedBytesPerMs);
+  return { ...work, begunAt: world.at, endsAt: world.at + durationMs, result };
 }
 
 function volumesRequiredIdle(action: DataAction): readonly string[] {
@@ -51,22 +64,31 @@ export function settleDataJobs(world: World): void {
 function finish(world: World, machine: WorldMachine, { id, service, act, begunAt }: WorldHelper): DataResult {
   const snapshots = world.copies ?? [];
   const backups = () => snapshotsIn(world).filter((snapshot) => snapshot.service === service);
+  const activeBytes = activeBytesOf(world, service, begunAt);
   switch (act.kind) {
     case 'copy':
       world.copies = [...snapshots, { id, service, at: begunAt, bytes: DEFAULT_BACKUP_BYTES, volumes: act.sources }];
       return { problem: null, copied: { id, bytes: DEFAULT_BACKUP_BYTES } };
     case 'backup': {
       const live = world.swarms.flatMap(({ services }) => services).find(({ name }) => name === service);
-      const content = { bytes: world.dumpBytes ?? DEFAULT_BACKUP_BYTES, volumes: act.sources ?? live?.localData ?? [] };
-      world.copies = [...snapshots, { id, service, at: begunAt, way: act.way, marks: act.marks ?? [], ...content }];
-      const made = backups().find((snapshot) => snapshot.id === id);
+      const bytes = world.dumpBytes ?? activeBytes ?? DEFAULT_BACKUP_BYTES;
+      // An ID like restic's for users, and the job's ID for the traces of simulations.
+      const snapshotId = activeBytes === null ? id : sha256(`${world.salt} ${id}`);
+      const content = { bytes, volumes: act.sources ?? live?.localData ?? [] };
+      world.copies = [
+        ...snapshots,
+        { id: snapshotId, service, at: begunAt, way: act.way, marks: act.marks ?? [], ...content },
+      ];
+      const made = backups().find((snapshot) => snapshot.id === snapshotId);
       return { problem: null, ...(made && { made }), backups: backups() };
     }
     case 'forget':
       world.copies = snapshots.filter((snapshot) => !act.backups.includes(snapshot.id));
       return { problem: null, backups: backups() };
-    case 'prove':
-      return { problem: null, proof: { of: act.way === 'files' ? 'files' : 'rows', count: 1 } };
+    case 'prove': {
+      const count = activeBytes === null ? 1 : Math.round(activeBytes / ACTIVE_DATA.bytesPerItem);
+      return { problem: null, proof: { of: act.way === 'files' ? 'files' : 'rows', count } };
+    }
     case 'stage': {
       const copy = snapshots.find((snapshot) => snapshot.id === act.backup);
       if (!copy) return { problem: 'the repository has no such snapshot' };

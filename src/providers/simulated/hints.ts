@@ -1,6 +1,6 @@
 import { type Clock, SLEEP_CANCELLED } from '../../base/clock.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import { nextEventTime } from './advance.ts';
+import { nextChangeTime } from './advance.ts';
 import type { World } from './world.ts';
 import type { Cause, WorldStore } from './world-store.ts';
 
@@ -20,8 +20,8 @@ export function followHints(
     timers.get(cluster)?.abort(SLEEP_CANCELLED);
     timers.delete(cluster);
     const world = tryReadWorld(worlds, cluster);
-    const due = world?.owner === owner ? nextEventTime(world) : null;
-    if (due === null) return;
+    const due = world?.owner === owner ? nextChangeTime(world) : Infinity;
+    if (due === Infinity) return;
     const timer = new AbortController();
     timers.set(cluster, timer);
     clock.sleep(Math.max(1, due - clock.now()), timer.signal).then(

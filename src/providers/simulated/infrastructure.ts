@@ -22,6 +22,8 @@ export interface SimulatedOptions {
   readonly owner: string;
   readonly worlds: WorldStore;
   readonly random: Random;
+  /** See `SimulatedProviderOptions`. */
+  readonly hasActiveServices?: boolean;
 }
 
 export function createInfrastructure({ owner, worlds, random }: SimulatedOptions): Omit<Infrastructure, 'hints'> {

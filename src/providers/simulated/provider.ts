@@ -24,6 +24,11 @@ export interface SimulatedProviderOptions {
   readonly random?: Random;
   readonly failpoint?: Failpoint;
   readonly faults?: Faults;
+  /**
+   * Deployed services keep changing: failing tasks restart, and backups grow. Off by default, because a run in virtual
+   * time needs a world that comes to rest.
+   */
+  readonly hasActiveServices?: boolean;
 }
 
 /**
@@ -31,12 +36,19 @@ export interface SimulatedProviderOptions {
  * state, so providers that share a directory see the same worlds, even across processes.
  */
 export function createSimulatedProvider(options: SimulatedProviderOptions): Provider {
-  const { owner, clock, random = systemRandom, failpoint = noFailpoint, faults = noFaults } = options;
+  const {
+    owner,
+    clock,
+    random = systemRandom,
+    failpoint = noFailpoint,
+    faults = noFaults,
+    hasActiveServices = false,
+  } = options;
   const worlds =
     typeof options.worlds === 'string'
       ? createWorldStore({ at: options.worlds, clock, random, failpoint })
       : options.worlds;
-  const simulatedOptions: SimulatedOptions = { owner, worlds, random };
+  const simulatedOptions: SimulatedOptions = { owner, worlds, random, hasActiveServices };
   const guard = createFaultInjector(faults, clock);
   return {
     kind: 'simulated',

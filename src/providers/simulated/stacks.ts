@@ -22,7 +22,7 @@ import type { Cause } from './world-store.ts';
 /** Run time of a task that exits on its own. */
 const TASK_RUN_TIME_MS = 5_000;
 
-export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
+export function createStacks({ owner, worlds, hasActiveServices = false }: SimulatedOptions): Stacks {
   const onSwarm = (
     cluster: ClusterName,
     cause: Cause,
@@ -43,7 +43,7 @@ export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
   return {
     deploy: (cluster, services, signal) =>
       onSwarm(cluster, 'deploy', signal, (swarm, world) => {
-        for (const service of services) upsertService(world, swarm, service);
+        for (const service of services) upsertService(world, swarm, service, hasActiveServices);
       }),
     unpin: (cluster, versions, signal) =>
       onSwarm(cluster, 'unpin-services', signal, (swarm) => {
@@ -64,7 +64,7 @@ export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
 }
 
 /** Like `docker stack deploy`: a service whose mode changes is recreated, and `forceUpdate` is preserved. */
-function upsertService(world: World, swarm: WorldSwarm, request: StackService): void {
+function upsertService(world: World, swarm: WorldSwarm, request: StackService, isActive: boolean): void {
   const { rollsBack, failure, forceRestart, pinsFirst, ...rest } = request;
   const existing = swarm.services.find(({ name, mode }) => name === request.name && mode === request.mode);
   const program = sha256(canonicalJson([request.labels[LABEL.deployed] ?? null])).slice(0, 16);
@@ -77,6 +77,7 @@ function upsertService(world: World, swarm: WorldSwarm, request: StackService): 
     ...(isJob(request) && { jobMs: TASK_RUN_TIME_MS }),
     stack: {
       program,
+      ...(isActive && { activeSince: existing?.stack?.activeSince ?? world.at }),
       ...(failure !== null && { failure }),
       ...(request.restart === 'none' && !isJob(request) && { endsAfterMs: TASK_RUN_TIME_MS }),
     },

@@ -2,6 +2,7 @@ import { failingTaskOf, toTaskFailure } from '../../model/service/failure.ts';
 import type { TaskDetail, UpdateState } from '../../model/service/inspection.ts';
 import type { TaskFailure } from '../../model/service/task-failure.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
+import { attemptsOf } from './crash-loops.ts';
 import { memberOf } from './reach.ts';
 import { NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
@@ -18,10 +19,11 @@ export function updateStateOf({ update, paused, stack }: WorldService): UpdateSt
   return update ? 'updating' : null;
 }
 
-/** A world stores a crash loop as one task that stays `starting`. Here it is a failed task. */
+/** A world stores a crash loop as one task that stays `starting`. Here each attempt is a failed task. */
 export function taskDetailsOf(swarm: WorldSwarm, service: WorldService): readonly TaskDetail[] {
   const tasks = swarm.tasks
     .filter((task) => task.service === service.id)
+    .flatMap(attemptsOf)
     .map((task) => toTaskDetail(swarm, service, task));
   const { rolledBack } = service.stack ?? {};
   const [first] = tasks;

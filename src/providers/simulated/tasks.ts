@@ -1,4 +1,5 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import { startCrashLoop } from './crash-loops.ts';
 import { recordTaskExit, writeData } from './local-resources.ts';
 import { hasAddress } from './network/faults.ts';
 import { machineOfNode, memberOf } from './reach.ts';
@@ -73,8 +74,10 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
   if (task.state === 'running' && !isDesired(task)) task.changesAt ??= world.at + TASK_STOP_MS;
   if (task.changesAt === null || task.changesAt > world.at) return;
   task.changesAt = null;
-  if (task.state === 'starting' && task.broken) task.detail = 'task: non-zero exit (1)';
-  else if (task.state === 'starting') {
+  if (task.state === 'starting' && task.broken) {
+    task.detail = 'task: non-zero exit (1)';
+    startCrashLoop(service, task, world.at);
+  } else if (task.state === 'starting') {
     Object.assign(task, { state: 'running', startedAt: world.at });
     writeData(machineOfNode(world, task.node), service, world.at);
     const runTimeMs = isJob(service) ? service.jobMs : service.stack?.endsAfterMs;

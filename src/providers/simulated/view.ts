@@ -9,6 +9,7 @@ import {
   type SwarmView,
   type TaskView,
 } from '../../model/swarm/swarm-view.ts';
+import { currentIdOf } from './crash-loops.ts';
 import { isEngineUp, seesLeader, swarmOf } from './reach.ts';
 import { viewStackFacts } from './stack-view.ts';
 import { failureOf } from './task-details.ts';
@@ -174,7 +175,8 @@ const isCurrent = ({ state, node, desired }: WorldTask): boolean =>
   state !== 'complete' && (desired !== 'shutdown' || (node !== null && state !== 'shutdown' && state !== 'failed'));
 
 function viewTask(swarm: WorldSwarm, task: WorldTask): TaskView {
-  const { id, service, node, desired, state, detail } = task;
+  const { service, node, desired, state, detail } = task;
+  const id = currentIdOf(task);
   const taskService = swarm.services.find((other) => other.id === service);
   const restarts = taskService && taskService.restartMaxAttempts > 0 ? task.restarts : 0;
   const spared = taskService?.paused && !matchesServiceSpec(task, taskService) ? { spared: true as const } : {};

@@ -43,6 +43,8 @@ export const NON_ZERO_EXIT = 'task: non-zero exit (1)';
 interface WorldStackService {
   /** Identifies the task spec. Changing it replaces the tasks. */
   program: string;
+  /** When the service was first deployed. Set only with `hasActiveServices`. */
+  activeSince?: number;
   /** Tasks exit successfully after this many ms. If undefined, they keep running. */
   endsAfterMs?: number;
   /** The service before the last deployment, for rollback. If undefined, a failed update pauses. */
@@ -78,6 +80,8 @@ export interface WorldTask {
   image?: string;
   /** Number of restarts of this replica before this task. */
   restarts: number;
+  /** Set if the task keeps failing and restarting. `since` is its first failure, and `limit` is `max_attempts`. */
+  crashLoop?: { since: number; restarts: number; limit?: number };
 }
 
 /** Whether a new task of the service would have the same spec, apart from constraints. */

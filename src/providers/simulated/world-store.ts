@@ -3,7 +3,7 @@ import { type Failpoint, noFailpoint } from '../../base/failpoint.ts';
 import { type Random, systemRandom } from '../../base/random.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { StepKind } from '../../model/step.ts';
-import { advance, nextEventTime, settle } from './advance.ts';
+import { advance, nextChangeTime, settle } from './advance.ts';
 import { readService, readTask } from './workload.ts';
 import { isEmptyWorld, type World } from './world.ts';
 import { createWorldMemory } from './world-backend.ts';
@@ -96,7 +96,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
 
   function cacheWorld(cluster: ClusterName, text: string, world: World): void {
     cache.delete(cluster);
-    cache.set(cluster, { text, world, until: nextEventTime(world) ?? Number.POSITIVE_INFINITY });
+    cache.set(cluster, { text, world, until: nextChangeTime(world) });
     const [oldest] = cache.keys();
     if (at !== 'memory' && cache.size > MAX_CACHED_WORLDS && oldest) cache.delete(oldest);
   }

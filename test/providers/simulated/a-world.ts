@@ -15,11 +15,11 @@ import { aMachineRequest, aRef } from '../../support/planner/builders.ts';
 export const signal = new AbortController().signal;
 
 /** A simulated provider in virtual time, and what tests of it do again and again. */
-export function aWorld({ faults }: { faults?: Faults } = {}) {
+export function aWorld(options: { faults?: Faults; hasActiveServices?: boolean } = {}) {
   const clock = createFakeClock();
   const random = seededRandom(1);
   const worlds = createWorldStore({ at: 'memory', clock, random });
-  const provider = createSimulatedProvider({ owner: 'me', clock, random, worlds, ...(faults ? { faults } : {}) });
+  const provider = createSimulatedProvider({ owner: 'me', clock, random, worlds, ...options });
   const ref = aRef({ managers: 3 });
   const cluster: ClusterName = ref.cluster;
   return { clock, worlds, provider, ref, cluster, acts: createActions(worlds), ...seenThrough(provider, ref) };
