@@ -67,6 +67,17 @@ describe("a cluster's page", () => {
     expect(await listed('?q=s55')).toEqual(['s55']);
   });
 
+  it('omits the registry of an image, and the commit column of stacks that are not in git', async () => {
+    const bench = await createServiceBench({
+      web: { image: 'r.example:5000/acme/web:1' },
+      api: { image: 'acme/api:1' },
+    });
+    const html = await bench.html('/');
+    expect(html).toContain('title="r.example:5000/acme/web:1">acme/web:1<');
+    expect(html).toContain('>acme/api:1<');
+    expect(textOf(html)).toContain('Status Stack Tasks Services Since');
+  });
+
   it('shows deployments with their commit, author, result and duration', async () => {
     const commit = { commit: 'c0ffee0123456789', author: 'Ada', subject: 'Raise the limit' };
     const times = { startedAt: isoTime(NOW - 600_000), endedAt: isoTime(NOW - 525_000) };

@@ -80,14 +80,25 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
 const taskCountOf = ({ running, desired, health }: ServiceRow): string =>
   desired === null || health === 'Job' ? String(running) : `${running}/${desired}`;
 
-const Image = ({ row: { image, declaredImage } }: { readonly row: ServiceRow }) => (
-  <>
-    <span class="image">{image ?? declaredImage}</span>
-    {image && declaredImage && !isSameImage(image, declaredImage) && (
-      <span class="image warn">declared: {declaredImage}</span>
-    )}
-  </>
-);
+/** As in Docker, the first path component is a registry if it contains a dot or a port. */
+const withoutRegistry = (image: string): string => image.replace(/^[^/]*[.:][^/]*\//, '');
+
+/** Omits the registry, which most rows share, unless two images have to be compared. */
+const Image = ({ row: { image, declaredImage } }: { readonly row: ServiceRow }) => {
+  if (image && declaredImage && !isSameImage(image, declaredImage))
+    return (
+      <>
+        <span class="image">{image}</span>
+        <span class="image warn">declared: {declaredImage}</span>
+      </>
+    );
+  const full = image ?? declaredImage ?? '';
+  return (
+    <span class="image" title={full}>
+      {withoutRegistry(full)}
+    </span>
+  );
+};
 
 function matchesFilter({ name, stack, health, image }: ServiceRow, { nodes }: ClusterStatus, filter: string): boolean {
   if (filter === '') return true;
@@ -124,7 +135,11 @@ export const Stacks = ({ file: { metadata, status }, now }: { readonly file: Sta
           },
           { title: 'Tasks', kind: 'number', cell: ({ running, declared }) => `${running}/${declared}` },
           { title: 'Services', kind: 'wide number', cell: ({ services }) => services?.length },
-          { title: 'Commit', kind: 'wide', cell: ({ commit }) => commit && <code>{commit.slice(0, 8)}</code> },
+          stacks.some(({ commit }) => commit) && {
+            title: 'Commit',
+            kind: 'wide',
+            cell: ({ commit }) => commit && <code>{commit.slice(0, 8)}</code>,
+          },
           { title: 'Since', kind: 'wide number', cell: ({ since }) => <Relative at={since} now={now} /> },
         ]}
         noteOf={({ state, because }) => state !== 'Healthy' && <Sentence text={capitalizeSentence(because)} />}
