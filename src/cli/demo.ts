@@ -2,6 +2,14 @@ import { join } from 'node:path';
 import { ON_SERVER, SKEP } from '../model/commands.ts';
 import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
+import {
+  DATABASE_SERVICE,
+  type DemoStack,
+  FAILING_SERVICE,
+  FAILING_STACK,
+  LOCAL_STACKS,
+  SIMULATED_STACKS,
+} from './demo-stacks.ts';
 import { createFile, replaceFile } from './edit/replace-file.ts';
 import { readSpecDirectory } from './files/spec-files.ts';
 import type { ExistingClusters } from './live/existing-clusters.ts';
@@ -32,19 +40,13 @@ export interface DemoOptions {
   readonly program?: string;
 }
 
-const COMPOSE_PATH = 'stacks/shop/compose.yaml';
-const COMPOSE = `services:
-  web:
-    image: nginx:alpine
-    deploy:
-      replicas: 4 # change this number, save, and watch
-      endpoint_mode: dnsrr # also works where the kernel has no IPVS
-`;
 const DOCKER_VERSIONS = { before: '28.5.2', after: '29.7.2' };
+/** A simulated cluster contacts no repository and reads no credentials. */
+const BACKUPS = { to: 's3:https://s3.example.com/demo', env: 'backup.env' };
 const UPGRADED_IMAGE = 'docker:29-dind';
 
 /**
- * Writes `demo.yaml` and its stack if the directory has no spec file and it is certain that no cluster exists. Returns
+ * Writes `demo.yaml` and its stacks if the directory has no spec file and it is certain that no cluster exists. Returns
  * the introductory lines to print: which provider was chosen, why, and what to try.
  */
 export async function writeDemo(options: DemoOptions): Promise<readonly string[]> {
@@ -68,17 +70,23 @@ export async function writeDemo(options: DemoOptions): Promise<readonly string[]
     ];
   }
   const environment = await probe();
+  const isSimulated = 'reason' in environment;
+  const stacks = isSimulated ? SIMULATED_STACKS : LOCAL_STACKS;
   // An earlier demo may have left a compose file that the user has edited.
-  await createFile(join(specsDir, COMPOSE_PATH), COMPOSE).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EEXIST') throw error;
-  });
-  await replaceFile(join(specsDir, 'demo.yaml'), await demoText(environment));
+  for (const { path, compose } of stacks)
+    await createFile(join(specsDir, path), compose).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EEXIST') throw error;
+    });
+  await replaceFile(join(specsDir, 'demo.yaml'), await demoText(environment, stacks));
   const file = printable(`${displayPath}/demo.yaml`);
   return [
     ...describeEnvironment(environment).map(printable),
-    `Wrote ${file}: 1 manager, 2 workers and the stack shop.`,
+    `Wrote ${file}: 1 manager, 2 workers and the ${stacks.length > 1 ? 'stacks' : 'stack'} ${stacks.map(({ name }) => name).join(' and ')}.`,
+    ...(isSimulated
+      ? [printable(`${FAILING_SERVICE} fails on purpose. To fix it, edit ${displayPath}/${FAILING_STACK.path}.`)]
+      : []),
     '',
-    'When the cluster is Ready, try these in a second terminal:',
+    'When the nodes are ready, try these in a second terminal:',
     ...suggestions(environment).map(([title, command]) => `  ${title.padEnd(21)}${command.replace(/^skep/, program)}`),
     '',
   ];
@@ -89,7 +97,13 @@ function suggestions(environment: DemoEnvironment): readonly (readonly [title: s
     'reason' in environment
       ? [SKEP.crash('demo'), SKEP.update('demo', 'engine.version', DOCKER_VERSIONS.after)]
       : [ON_SERVER.crashLocalNode('demo', 'web'), SKEP.update('demo', 'local.image', UPGRADED_IMAGE)];
+  const forServices = [
+    ['List the services', SKEP.ps('demo')],
+    ['Diagnose a failure', SKEP.explain('demo', FAILING_SERVICE)],
+    ['Back up a database', SKEP.backUp('demo', DATABASE_SERVICE)],
+  ] as const;
   return [
+    ...('reason' in environment ? forServices : []),
     ['Scale a pool', SKEP.scale('demo', 'web', 3)],
     ['Lose a node', crash],
     ['Roll out an upgrade', upgrade],
@@ -118,7 +132,7 @@ function describeEnvironment(environment: DemoEnvironment): readonly string[] {
   ];
 }
 
-async function demoText(environment: DemoEnvironment): Promise<string> {
+async function demoText(environment: DemoEnvironment, stacks: readonly DemoStack[]): Promise<string> {
   const { stringify } = await import('yaml');
   const provider =
     'reason' in environment
@@ -126,9 +140,11 @@ async function demoText(environment: DemoEnvironment): Promise<string> {
       : 'local # containers on the local Docker engine';
   const fields =
     'reason' in environment
-      ? { engine: { version: DOCKER_VERSIONS.before } }
+      ? { backups: BACKUPS, engine: { version: DOCKER_VERSIONS.before } }
       : { local: { image: environment.image, ...environment.local } };
   const extraYaml = stringify(fields, { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
+  const stackYaml = ({ name, path, timeout }: DemoStack): string =>
+    `    - name: ${name}\n      compose: [${path}]\n${timeout ? `      timeout: ${timeout}\n` : ''}`;
   return `# skep wrote this example because the directory was empty. Edit it, and skep applies the change.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
@@ -144,8 +160,6 @@ spec:
   rollout:
     settle: 5s # the default is 30s
   stacks:
-    - name: shop
-      compose: [${COMPOSE_PATH}]
-${extraYaml}# If you delete this file, skep deletes the cluster 30 seconds later.
+${stacks.map(stackYaml).join('')}${extraYaml}# If you delete this file, skep deletes the cluster 30 seconds later.
 `;
 }

@@ -46,7 +46,9 @@ export async function persistIntents(
     if (!swapped.ok) return swapped;
   }
   await removeFromInbox();
-  for (const { kind, by, reason } of newIntents)
-    reconciliation.sink.emit('SKP306', { cluster, what: `${kind} by ${by}${reason ? `: ${reason}` : ''}` });
+  for (const { kind, service, by, reason } of newIntents) {
+    const request = kind === 'save' ? `backup of ${service}` : kind;
+    reconciliation.sink.emit('SKP306', { cluster, what: `${request} by ${by}${reason ? `: ${reason}` : ''}` });
+  }
   return { ok: true, value: newIntents.length > 0 ? next : record };
 }

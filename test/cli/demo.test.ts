@@ -50,7 +50,7 @@ describe('the demo', () => {
       'Cost: about 60 MB of memory a node.',
       'Wrote clusters/demo.yaml: 1 manager, 2 workers and the stack shop.',
       '',
-      'When the cluster is Ready, try these in a second terminal:',
+      'When the nodes are ready, try these in a second terminal:',
       expect.stringMatching(/^ {2}Scale a pool +skep scale /),
       expect.stringMatching(/^ {2}Lose a node +docker rm /),
       expect.stringMatching(/^ {2}Roll out an upgrade +skep update /),

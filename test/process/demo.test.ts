@@ -1,3 +1,5 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
@@ -5,8 +7,9 @@ import { createPlace, type Place } from '../support/kept-cluster/controller-proc
 import { openTerminal, type RunningCommand, type Terminal } from '../support/kept-cluster/terminal.ts';
 import { obey } from '../support/obey.ts';
 
+const stateOf = ({ stacks }: StatusFile['status'], stack: string) => stacks?.find(({ name }) => name === stack)?.state;
 const isDeployed = ({ status }: StatusFile): boolean =>
-  status.phase === 'Ready' && status.stacks?.[0]?.state === 'Healthy';
+  status.phase === 'Ready' && stateOf(status, 'shop') === 'Healthy';
 const namesOf = (file: StatusFile | null): string[] => file?.status.nodes.map(({ name }) => name) ?? [];
 
 describe('the suggestions of the simulated demo', () => {
@@ -22,6 +25,18 @@ describe('the suggestions of the simulated demo', () => {
   afterAll(async () => {
     await demo?.end();
     await place?.remove();
+  });
+
+  it('list the services and diagnose the failing one, whose restarts are counted', async () => {
+    await place.until('demo', 'counting restarts', ({ status }) => status.taskHistory?.restarts.length === 1);
+    expect(await obey(demo.said(), SKEP.ps('demo'), type)).toMatch(/Down +billing_api|billing_api +.*Down/);
+    expect(await obey(demo.said(), SKEP.explain('demo', 'billing_api'), type)).toContain('password');
+  });
+
+  it('back up the database', async () => {
+    await obey(demo.said(), SKEP.backUp('demo', 'shop_db'), type);
+    await place.until('demo', 'backed up', ({ status }) => status.backupHistory?.[0]?.service === 'shop_db');
+    expect(await type('skep events demo')).toContain('backup of shop_db by ');
   });
 
   it('scale a pool', async () => {
@@ -43,9 +58,17 @@ describe('the suggestions of the simulated demo', () => {
 
   it('upgrade every node, without a hold or an outage on the way', async () => {
     await obey(demo.said(), SKEP.update('demo', 'engine.version', '29.7.2'), type);
-    await type('skep wait demo --for Deployed');
+    await type('skep wait demo');
     const { status } = (await place.statusOf('demo')) as StatusFile;
     expect(status.nodes.map(({ engine }) => engine)).toEqual(Array(4).fill('29.7.2'));
-    expect(demo.said()).not.toMatch(/Held|service down/);
+    expect(demo.said()).not.toMatch(/Held|shop_web is down/);
+  });
+
+  it('fix the failing service', async () => {
+    const path = 'stacks/billing/compose.yaml';
+    expect(demo.said()).toContain(path);
+    const text = await readFile(join(place.specs, path), 'utf8');
+    await writeFile(join(place.specs, path), text.replace(/(?<=# Delete the next line.*\n).*\n/, ''));
+    await type('skep wait demo --for Deployed');
   });
 });

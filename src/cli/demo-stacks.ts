@@ -1,0 +1,58 @@
+/** The stacks of the demo cluster. */
+
+export interface DemoStack {
+  readonly name: string;
+  /** Relative to the specs directory. */
+  readonly path: string;
+  readonly compose: string;
+  /** Replaces the default deployment timeout. */
+  readonly timeout?: string;
+}
+
+const WEB = `services:
+  web:
+    image: nginx:alpine
+    deploy:
+      replicas: 4 # change this number, save, and watch
+      endpoint_mode: dnsrr # also works where the kernel has no IPVS
+`;
+
+const SHOP: DemoStack = { name: 'shop', path: 'stacks/shop/compose.yaml', compose: WEB };
+
+export const LOCAL_STACKS: readonly DemoStack[] = [SHOP];
+
+export const DATABASE_SERVICE = 'shop_db';
+export const FAILING_SERVICE = 'billing_api';
+
+/** It has a stack of its own, so that changes to `shop` still deploy successfully. */
+export const FAILING_STACK: DemoStack = {
+  name: 'billing',
+  path: 'stacks/billing/compose.yaml',
+  timeout: '20s',
+  compose: `services:
+  api:
+    image: registry.example.com/billing/api:2.4.0
+    deploy:
+      replicas: 2
+      # Delete the next line to fix the service. Other failures: out-of-memory, unhealthy, no-image, port-in-use
+      labels: {skep.simulated: fails}
+`,
+};
+
+/** Simulated nodes pull no images and need no backup repository, so this demo can show more. */
+export const SIMULATED_STACKS: readonly DemoStack[] = [
+  {
+    ...SHOP,
+    compose: `${WEB}  db:
+    image: postgres:17
+    volumes: [db:/var/lib/postgresql/data]
+    deploy:
+      labels:
+        skep.backup.every: 5m
+        skep.data: discard # lets the demo replace this node. For real data, use home
+volumes:
+  db:
+`,
+  },
+  FAILING_STACK,
+];
