@@ -175,6 +175,8 @@ const jobBranches = ({ jobs = [] }: ClusterStatus, formatTime: (timestamp: numbe
     );
   });
 
+const SINGULAR = { rows: 'row', files: 'file' } as const;
+
 /** Backup problems and services without backups are shown as notices instead. */
 const backupBranches = ({ backups = [] }: ClusterStatus, formatTime: (timestamp: number) => string): Branch[] =>
   backups.flatMap(({ service, state, because, lastGoodAt, bytes, restore, restoreTestFailed }) => {
@@ -182,9 +184,9 @@ const backupBranches = ({ backups = [] }: ClusterStatus, formatTime: (timestamp:
     const { sign, tone } = styleOfBackup(state === 'Good' && restoreTestFailed !== undefined ? 'Unproved' : state);
     const last = lastGoodAt === null ? [] : [`${formatTime(Date.parse(lastGoodAt))}, ${formatByteSize(bytes ?? 0)}`];
     const reason = state === 'Old' || state === 'Shrank' || state === 'Unproved' ? '' : because;
-    const restoreTest = restore
-      ? [`last good restore ${formatTime(Date.parse(restore.at))}, ${restore.count.toLocaleString('en')} ${restore.of}`]
-      : [];
+    const counted =
+      restore && `${restore.count.toLocaleString('en')} ${restore.count === 1 ? SINGULAR[restore.of] : restore.of}`;
+    const restoreTest = restore ? [`last good restore ${formatTime(Date.parse(restore.at))}, ${counted}`] : [];
     return branch(
       sign,
       `backup ${service}`,
