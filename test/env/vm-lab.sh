@@ -185,6 +185,8 @@ create_network() {
     ip -n "$lab" addr add "$subnet.1/24" dev br0
     ip -n "$lab" link set br0 up
     in_lab sysctl -qw net.ipv4.ip_forward=0
+    # With br_netfilter, the bridge fragments packets that exceed a port's MTU. A switch drops them.
+    in_lab sysctl -qew net.bridge.bridge-nf-call-iptables=0
   fi
   {
     for n in {1..9}; do printf 'Host vm%s\n  HostName %s\n' "$n" "$subnet.1$n"; done

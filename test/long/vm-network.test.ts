@@ -249,7 +249,7 @@ describe('skep on real kernels', () => {
       `iptables -D INPUT -p esp -j DROP; iptables -D INPUT -s ${peers} -p esp -j ACCEPT`,
     );
     const [{ output }] = await Promise.all([doctor(), reported('EncryptedLost vm2')]);
-    const printed = /iptables -I INPUT -s (\S+) -p esp/.exec(output)?.[1]?.split(',') ?? [];
+    const printed = /on vm2: iptables -I INPUT -s (\S+) -p esp/.exec(output)?.[1]?.split(',') ?? [];
     expect([...printed].sort()).toEqual(peers);
     await obey(output, ON_SERVER.allowEsp(printed), on('vm2'));
     await untilHealthy();
