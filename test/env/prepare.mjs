@@ -11,8 +11,6 @@ const STAND_INS = ['moto', 'dynamodb-local', 'ministack', 'microburst', 'schemat
 const IMAGES = [
   ...['bookworm', 'forky'].map((suite) => ['node-image', '--tar', suite]),
   ['instance-image'],
-  ['cloud-image'],
-  ['cloud-image', '--bare'],
   ['host-packages'],
   ['manager-image'],
   ...['postgres-17', 'mysql-8.4'].map((server) => ['database-image', server]),

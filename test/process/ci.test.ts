@@ -207,52 +207,55 @@ describe('deploy.sh', () => {
   });
 });
 
-describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
-  const lines = LINES[where];
+describe.each(process.env.SKEP_TEST_LONG ? (['github', 'gitlab'] as const) : (['github'] as const))(
+  'the pipeline for %s',
+  (where) => {
+    const lines = LINES[where];
 
-  it('validates, plans and waits for a new spec and for a change to it', async () => {
-    expect(await run(lines.validate)).toMatchObject({ code: 0, stdout: '1 cluster spec in 1 file: valid.\n' });
+    it('validates, plans and waits for a new spec and for a change to it', async () => {
+      expect(await run(lines.validate)).toMatchObject({ code: 0, stdout: '1 cluster spec in 1 file: valid.\n' });
 
-    await mkdir(path('status'));
-    const made = await run(lines.plan);
-    expect(made).toMatchObject({ code: 0, stderr: '' });
-    expect(made.stdout).toMatch(/^### skep plan: \d+ to create, 0 to change, 0 to remove\n/);
-    expect(await readFile(path('skep-plan.md'), 'utf8')).toBe(made.stdout);
+      await mkdir(path('status'));
+      const made = await run(lines.plan);
+      expect(made).toMatchObject({ code: 0, stderr: '' });
+      expect(made.stdout).toMatch(/^### skep plan: \d+ to create, 0 to change, 0 to remove\n/);
+      expect(await readFile(path('skep-plan.md'), 'utf8')).toBe(made.stdout);
 
-    expect((await converge()).code).toBe(0);
-    expect(await run(lines.wait)).toMatchObject({ code: 0 });
-    expect((await run(lines.plan)).stdout).toMatch(/^### skep plan: no changes\n/);
+      expect((await converge()).code).toBe(0);
+      expect(await run(lines.wait)).toMatchObject({ code: 0 });
+      expect((await run(lines.plan)).stdout).toMatch(/^### skep plan: no changes\n/);
 
-    await edit((text) =>
-      text.replace(/(workers:[\s\S]*?count: )(\d+)/, (_, before, count) => `${before}${Number(count) + 1}`),
-    );
-    const grown = await run(lines.plan);
-    expect(grown.code).toBe(0);
-    expect(grown.stdout).toMatch(/^### skep plan: 1 to create/);
-    const late = await run(lines.wait, { TIMEOUT: '1s' });
-    expect(late.code).toBe(1);
-    expect(late.stderr).toContain('has not seen this version');
+      await edit((text) =>
+        text.replace(/(workers:[\s\S]*?count: )(\d+)/, (_, before, count) => `${before}${Number(count) + 1}`),
+      );
+      const grown = await run(lines.plan);
+      expect(grown.code).toBe(0);
+      expect(grown.stdout).toMatch(/^### skep plan: 1 to create/);
+      const late = await run(lines.wait, { TIMEOUT: '1s' });
+      expect(late.code).toBe(1);
+      expect(late.stderr).toContain('has not seen this version');
 
-    await rename(path('clusters/simulated.yaml'), path('kept.yaml'));
-    const gone = await run(lines.plan);
-    expect(gone.code).toBe(0);
-    expect(gone.stdout).toContain('spec removed');
-  });
+      await rename(path('clusters/simulated.yaml'), path('kept.yaml'));
+      const gone = await run(lines.plan);
+      expect(gone.code).toBe(0);
+      expect(gone.stdout).toContain('spec removed');
+    });
 
-  it('fails on an invalid file, with the line and column', async () => {
-    await edit((text) => text.replace('count:', 'cuont:'));
-    const { code, stdout } = await run(lines.validate);
-    expect(code).toBe(2);
-    expect(stdout).toMatch(/^clusters\/simulated\.yaml:\d+:\d+: unknown key "cuont"/m);
-    await mkdir(path('status'));
-    const env = { GITHUB_STEP_SUMMARY: path('summary') };
-    expect((await run(lines.plan, env)).code).toBe(2);
-    // The comment and the summary say so; else they would go on showing the plan before.
-    for (const file of ['skep-plan.md', 'summary'])
-      expect(await readFile(path(file), 'utf8')).toMatch(/could not be read[\s\S]*unknown key "cuont"/);
-    expect((await run(lines.wait)).code).toBe(2);
-  });
-});
+    it('fails on an invalid file, with the line and column', async () => {
+      await edit((text) => text.replace('count:', 'cuont:'));
+      const { code, stdout } = await run(lines.validate);
+      expect(code).toBe(2);
+      expect(stdout).toMatch(/^clusters\/simulated\.yaml:\d+:\d+: unknown key "cuont"/m);
+      await mkdir(path('status'));
+      const env = { GITHUB_STEP_SUMMARY: path('summary') };
+      expect((await run(lines.plan, env)).code).toBe(2);
+      // The comment and the summary say so; else they would go on showing the plan before.
+      for (const file of ['skep-plan.md', 'summary'])
+        expect(await readFile(path(file), 'utf8')).toMatch(/could not be read[\s\S]*unknown key "cuont"/);
+      expect((await run(lines.wait)).code).toBe(2);
+    });
+  },
+);
 
 describe('on GitHub', () => {
   const github = { GITHUB_ACTIONS: 'true' };

@@ -29,7 +29,7 @@ it('the docker plugin reports a missing docker command', () => {
 
 it('the docker plugin gives a machine a private key that only root can read, and leaves other directories readable', () => {
   const folder = aFolder();
-  // An engine that only copies. test/real/cloud.test.ts has a real one.
+  // An engine that only copies. test/long/cloud-crashes.test.ts has a real one.
   const copy = `[ "$1" != cp ] || cp -Rp "$2" "${folder}/machine"`;
   const none = '[ "$1" != container ] || { echo No such container >&2; exit 1; }';
   mkdirSync(join(folder, 'bin'));

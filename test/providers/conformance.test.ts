@@ -12,14 +12,14 @@ interface Suites {
 const PASSED_IN: Readonly<Record<ProviderKind, Suites>> = {
   // Its infrastructure names machines by itself, which that suite does not know: test/real/aws.test.ts.
   aws: { infrastructure: null, swarm: 'agent/conformance.slow', records: 'stores/records' },
-  // Its machines live and die in test/real/cloud.test.ts. The rest is the code of hosts.
-  cloud: { infrastructure: null, swarm: 'real/conformance-local', records: 'real/conformance-hosts' },
+  // Its machines live and die in test/long/cloud-crashes.test.ts. The rest is the code of hosts.
+  cloud: { infrastructure: null, swarm: 'long/conformance-local', records: 'real/conformance-hosts' },
   // Hosts are neither made nor ended: test/real/hosts.test.ts. Their swarm is asked as that of local nodes is, by the same code.
-  hosts: { infrastructure: null, swarm: 'real/conformance-local', records: 'real/conformance-hosts' },
+  hosts: { infrastructure: null, swarm: 'long/conformance-local', records: 'real/conformance-hosts' },
   local: {
-    infrastructure: 'real/conformance-local',
-    swarm: 'real/conformance-local',
-    records: 'real/conformance-local',
+    infrastructure: 'long/conformance-local',
+    swarm: 'long/conformance-local',
+    records: 'long/conformance-local',
   },
   simulated: {
     infrastructure: 'providers/simulated/conformance',

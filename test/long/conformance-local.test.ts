@@ -37,10 +37,7 @@ const CASES: readonly Case[] = [
   },
 ];
 
-/** `npm run test:long -- conformance` asks both, which takes minutes. CI asks the newest; most other suites run on the oldest. */
-const LONG = process.env.SKEP_TEST_LONG === '1';
-
-for (const each of LONG ? CASES : CASES.slice(-1)) {
+for (const each of CASES) {
   let started: Promise<RealEngine | null> = Promise.resolve(null);
   let networks = 0;
   const makeSubject = async (): Promise<Subject> => {
