@@ -1,6 +1,5 @@
-import { sha256 } from '../../model/hash.ts';
 import { isDesired, isJob } from './scheduler.ts';
-import { RESTART_DELAY_MS, TASK_START_MS } from './times.ts';
+import { CRASH_LOOP_PERIOD_MS } from './times.ts';
 import type { WorldService, WorldTask } from './workload.ts';
 import type { World, WorldSwarm } from './world.ts';
 
@@ -8,10 +7,6 @@ import type { World, WorldSwarm } from './world.ts';
  * A crash loop is stored as one task and a count of its restarts. The count is computed from the time instead of being
  * scheduled as events, so that reading a world does not get slower with the age of the loop.
  */
-
-const PERIOD_MS = RESTART_DELAY_MS + TASK_START_MS;
-/** Docker's default `task-history-limit`. */
-const TASK_HISTORY_LIMIT = 5;
 
 /** Call when a task fails to start. Starts a loop if the service's restart policy asks for one. */
 export function startCrashLoop(service: WorldService, task: WorldTask, at: number): void {
@@ -23,7 +18,7 @@ export function startCrashLoop(service: WorldService, task: WorldTask, at: numbe
 /** Brings the restart counts up to `world.at`. */
 export function settleCrashLoops(world: World): void {
   for (const loop of world.swarms.flatMap(runningLoopsIn)) {
-    const restarts = Math.floor((world.at - loop.since) / PERIOD_MS);
+    const restarts = Math.floor((world.at - loop.since) / CRASH_LOOP_PERIOD_MS);
     loop.restarts = Math.min(restarts, loop.limit ?? restarts);
   }
 }
@@ -32,7 +27,7 @@ export function settleCrashLoops(world: World): void {
 export const nextRestartTime = (world: World): number =>
   world.swarms
     .flatMap(runningLoopsIn)
-    .reduce((next, { since, restarts }) => Math.min(next, since + (restarts + 1) * PERIOD_MS), Infinity);
+    .reduce((next, { since, restarts }) => Math.min(next, since + (restarts + 1) * CRASH_LOOP_PERIOD_MS), Infinity);
 
 const runningLoopsIn = ({ leader, tasks }: WorldSwarm) =>
   leader === null
@@ -40,20 +35,3 @@ const runningLoopsIn = ({ leader, tasks }: WorldSwarm) =>
     : tasks.flatMap((task) =>
         task.crashLoop && isDesired(task) && task.crashLoop.restarts !== task.crashLoop.limit ? [task.crashLoop] : [],
       );
-
-/** Docker creates a new task for each restart. */
-const idOfAttempt = (id: string, restart: number): string =>
-  restart === 0 ? id : sha256(`${id} ${restart}`).slice(0, id.length);
-
-export const currentIdOf = ({ id, crashLoop }: WorldTask): string => idOfAttempt(id, crashLoop?.restarts ?? 0);
-
-/** The tasks that Docker would list for a stored task, oldest first. */
-export function attemptsOf(task: WorldTask): readonly WorldTask[] {
-  if (!task.crashLoop) return [task];
-  const { since, restarts } = task.crashLoop;
-  const count = Math.min(restarts + 1, TASK_HISTORY_LIMIT);
-  return Array.from({ length: count }, (_, index) => {
-    const restart = restarts - count + 1 + index;
-    return { ...task, id: idOfAttempt(task.id, restart), notBefore: since + restart * PERIOD_MS - TASK_START_MS };
-  });
-}

@@ -2,8 +2,8 @@ import { failingTaskOf, toTaskFailure } from '../../model/service/failure.ts';
 import type { TaskDetail, UpdateState } from '../../model/service/inspection.ts';
 import type { TaskFailure } from '../../model/service/task-failure.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
-import { attemptsOf } from './crash-loops.ts';
 import { memberOf } from './reach.ts';
+import { attemptsOf } from './task-attempts.ts';
 import { NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
 

@@ -54,8 +54,10 @@ export const HEAL_MANAGER_MS = 45_000;
 /** From placing a task until it runs. Measured: all tasks run again 0.3–0.9 s after a drain. */
 export const TASK_START_MS = 300;
 /** From a task's failure until its replacement is created: Docker's default `restart_policy.delay`. */
-export const RESTART_DELAY_MS = 5_000;
+const RESTART_DELAY_MS = 5_000;
 /** Time for a cooperative task to stop. Not measured. */
 export const TASK_STOP_MS = 200;
 /** From an update's last task until the update completes: SwarmKit's default `Monitor`. */
 export const MONITOR_MS = 5_000;
+/** From one start of a failing task to the next. */
+export const CRASH_LOOP_PERIOD_MS = RESTART_DELAY_MS + TASK_START_MS;

@@ -9,9 +9,9 @@ import {
   type SwarmView,
   type TaskView,
 } from '../../model/swarm/swarm-view.ts';
-import { currentIdOf } from './crash-loops.ts';
 import { isEngineUp, seesLeader, swarmOf } from './reach.ts';
 import { viewStackFacts } from './stack-view.ts';
+import { currentIdOf } from './task-attempts.ts';
 import { failureOf } from './task-details.ts';
 import { matchesServiceSpec, type WorldService, type WorldTask } from './workload.ts';
 import {
