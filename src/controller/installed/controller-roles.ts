@@ -8,7 +8,8 @@ export function controllerRoles(duty: Pick<Duty, 'mode' | 'peers' | 'copies'>, m
   const others = duty.peers().flatMap(({ machine: node, report }): Controllers => {
     if (report === null && !duty.copies().includes(node)) return [];
     // A peer's last report may predate this duty, so it can still claim to lead or observe.
-    return [{ node, role: report === null || report.role === 'excluded' ? 'unavailable' : 'standby' }];
+    const canTakeOver = report !== null && report.role !== 'excluded' && report.problem === null;
+    return [{ node, role: canTakeOver ? 'standby' : 'unavailable' }];
   });
   return [{ node: machine, role: duty.mode() === 'observe' ? 'observer' : 'leader' }, ...others];
 }

@@ -22,12 +22,23 @@ describe('the status of an installed cluster', () => {
     ['manage', { unregistered: null }, 'leader: m1; no standby'],
     ['observe', { m2: null, m3: null }, 'no leader; observer: m1; no standby; unavailable: m2, m3'],
   ])("shows the controllers' roles (%s, %j)", (mode, reports, line) => {
-    const peers = Object.entries(reports).map(([machine, role]) => ({ machine, report: role && { role } }) as Peer);
+    const peers = Object.entries(reports).map(
+      ([machine, role]) => ({ machine, report: role && { role, problem: null } }) as Peer,
+    );
     const controllers = controllerRoles(
       { mode: () => mode, peers: () => peers, copies: () => ['m1', 'm2', 'm3'] },
       'm1',
     );
     expect(linesOf({ controllers })).toContain(`├─ controllers  ${line}`);
+  });
+
+  it('does not list a copy as a standby while it reports that it cannot lead', () => {
+    const peer = { machine: 'm2', report: { role: 'standby', problem: 'it lacks the current files' } } as Peer;
+    const controllers = controllerRoles(
+      { mode: () => 'manage', peers: () => [peer], copies: () => ['m1', 'm2'] },
+      'm1',
+    );
+    expect(controllers).toContainEqual({ node: 'm2', role: 'unavailable' });
   });
 
   it('is the only kind of status with that line', () => {
