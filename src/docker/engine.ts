@@ -5,6 +5,7 @@ import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import type { Clock } from '../base/clock.ts';
 import { withTimeout } from '../base/limit.ts';
+import { EngineError } from './engine-error.ts';
 
 /**
  * The supported API versions. The highest is that of Docker 29.0: with a lower one, Docker 29 erases a service's
@@ -40,15 +41,6 @@ export interface Engine {
   /** A raw stream in both directions (exec, attach). */
   hijack(call: EngineCall, signal: AbortSignal): Promise<Duplex>;
   close(): void;
-}
-
-/** An error response from the engine. */
-export class EngineError extends Error {
-  readonly status: number;
-  constructor(status: number, message: string) {
-    super(message);
-    this.status = status;
-  }
 }
 
 export interface EngineOptions {

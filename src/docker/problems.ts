@@ -2,7 +2,7 @@ import { RequestTimeoutError } from '../base/limit.ts';
 import { fail, ok, type Result } from '../base/result.ts';
 import { DISABLE_LIVE_RESTORE } from '../model/commands.ts';
 import type { Problem } from '../model/problem.ts';
-import { EngineError } from './engine.ts';
+import { EngineError } from './engine-error.ts';
 import { NotReached } from './not-reached.ts';
 
 /** Maximum characters of Docker's message to retain, enough for one line. */

@@ -33,10 +33,9 @@ export const addExec: AddCommand = ({ program, context, action }) => {
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, args: readonly string[], flags: Flags) => {
       if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, task, 'sh')}`);
-      const [{ openNodes }, { findTask }, { runDockerOnNode }] = await Promise.all([
+      const [{ openNodes }, { logInEarly }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
-        import('../tasks/find-task.ts'),
-        import('../tasks/docker-on-node.ts'),
+        import('../tasks/log-in-early.ts'),
       ]);
       const { isStdinTTY, stdout } = context;
       const hasNoModeFlags = !flags.interactive && !flags.tty && !flags.detach;
@@ -45,7 +44,13 @@ export const addExec: AddCommand = ({ program, context, action }) => {
       const execFlags = [...defaultFlags, ...dockerFlags(command, skepFlags)];
       const connection = await openNodes(name, pathsOf(flags, context), context);
       try {
-        const { machine, container } = await findTask({ task, node: flags.node }, connection, context);
+        const selector = { task, node: flags.node };
+        await logInEarly(selector, connection, context.signal);
+        const [{ findTask }, { runDockerOnNode }] = await Promise.all([
+          import('../tasks/find-task.ts'),
+          import('../tasks/docker-on-node.ts'),
+        ]);
+        const { machine, container } = await findTask(selector, connection, context);
         const replicas = connection.file.status.services?.find((service) => service.name === task)?.running ?? 0;
         if (replicas > 1 && context.stderr.isTTY) printStderr(context, `Using task ${container} on ${machine}.`);
         return await runDockerOnNode(connection, machine, ['exec', ...execFlags, container, ...args], context);

@@ -4,6 +4,7 @@ import type { Problem } from '../../model/problem.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { CliContext } from '../context.ts';
 import type { OpenCluster } from '../swarm/open-cluster.ts';
+import { likelyNodes } from './likely-nodes.ts';
 import {
   listContainers,
   nodesFor,
@@ -34,12 +35,12 @@ export async function findTask(
   }
 
   const nodes = nodesFor(selector, connection.file);
-  // A node that is down may still run a task that has been replaced elsewhere.
-  const isLikely = ({ state, services }: NodeStatus): boolean =>
-    state !== 'down' && (services?.[serviceOf(selector)] ?? 0) > 0;
-  const likely = await hedge(clock, nodes.filter(isLikely), HEDGE_DELAY_MS, search, signal);
+  const candidates = likelyNodes(nodes, serviceOf(selector));
+  const likely = await hedge(clock, candidates, HEDGE_DELAY_MS, search, signal);
   if (likely.ok) return likely.value;
-  const others = await Promise.all(nodes.filter((node) => !isLikely(node)).map((node) => search(node, signal)));
+  const others = await Promise.all(
+    nodes.filter((node) => !candidates.includes(node)).map((node) => search(node, signal)),
+  );
   for (const other of others) if (other.ok) return other.value;
   throw taskNotFound(selector, 'running', connection.file, unreachable);
 }

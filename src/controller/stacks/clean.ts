@@ -1,5 +1,6 @@
 import { ignoreStatus } from '../../docker/containers.ts';
-import { type Engine, EngineError, segment } from '../../docker/engine.ts';
+import { type Engine, segment } from '../../docker/engine.ts';
+import { EngineError } from '../../docker/engine-error.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 
 interface NamedResource {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { type Engine, type EngineCall, EngineError } from '../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { claim, readClaim } from '../../../src/providers/hosts/claims.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';

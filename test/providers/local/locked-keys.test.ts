@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { ok } from '../../../src/base/result.ts';
-import { EngineError } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import { tarOf } from '../../../src/docker/tar.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { DEFAULT_SWARM_SECURITY } from '../../../src/model/swarm/swarm-security.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
-import { EngineError } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { LabelledVolume } from '../../../src/docker/label-volume.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { LABEL } from '../../../src/model/swarm/labels.ts';

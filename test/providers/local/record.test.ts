@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { seededRandom } from '../../../src/base/random.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { LabelledVolume } from '../../../src/docker/label-volume.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { describeProblem } from '../../../src/model/problem.ts';

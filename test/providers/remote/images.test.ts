@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Engine, EngineError } from '../../../src/docker/engine.ts';
+import type { Engine } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { ClusterRef } from '../../../src/providers/provider.ts';
 import { createImages } from '../../../src/providers/remote/care/images.ts';

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { type Engine, EngineError } from '../../../src/docker/engine.ts';
+import type { Engine } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
 import type { ApiService, ApiTask } from '../../../src/providers/swarm/api.ts';

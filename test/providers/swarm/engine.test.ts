@@ -7,7 +7,8 @@ import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { RequestTimeoutError } from '../../../src/base/limit.ts';
-import { createEngine, type Engine, EngineError } from '../../../src/docker/engine.ts';
+import { createEngine, type Engine } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 
 const signal = new AbortController().signal;
 

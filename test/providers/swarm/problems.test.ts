@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RequestTimeoutError } from '../../../src/base/limit.ts';
-import { EngineError } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import { oneLine, toProblem, tryEngineCall } from '../../../src/docker/problems.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 

@@ -1,7 +1,8 @@
 import { PassThrough, Readable } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { type Engine, type EngineCall, EngineError } from '../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
-import { EngineError } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { MachineId, NodeId } from '../../../src/model/ids.ts';
 import { createServiceUpdates } from '../../../src/providers/swarm/service-updates.ts';
 import { signal } from '../../conformance/subject.ts';

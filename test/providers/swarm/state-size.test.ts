@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { EngineError } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ApiNode } from '../../../src/providers/swarm/api.ts';
 import { stateSizeOf } from '../../../src/providers/swarm/state-size.ts';
 import { signal } from '../../conformance/subject.ts';

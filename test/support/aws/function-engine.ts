@@ -4,7 +4,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Duplex, PassThrough } from 'node:stream';
-import { type Engine, type EngineCall, EngineError } from '../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 
 interface FunctionEngine extends Engine {
   /** The containers that are there. */

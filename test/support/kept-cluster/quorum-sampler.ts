@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EngineError } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
 import { majority } from '../../../src/model/swarm/quorum.ts';
 import type { SwarmApi } from '../engine/swarm-api.ts';
 

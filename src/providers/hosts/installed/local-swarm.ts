@@ -1,5 +1,6 @@
 import { fail, ok } from '../../../base/result.ts';
-import { type Engine, EngineError } from '../../../docker/engine.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import { EngineError } from '../../../docker/engine-error.ts';
 import { isInNoSwarm, toProblem, tryEngineCall } from '../../../docker/problems.ts';
 import { LEASE_CONFIG_NAME } from '../../../model/installed/layout.ts';
 import { type SharedState, sharedStateSchema } from '../../../model/installed/shared-state.ts';

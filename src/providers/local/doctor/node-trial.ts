@@ -1,7 +1,8 @@
 import { describeError } from '../../../base/events.ts';
 import type { Random } from '../../../base/random.ts';
 import { removeContainer, runContainer } from '../../../docker/containers.ts';
-import { type Engine, EngineError } from '../../../docker/engine.ts';
+import type { Engine } from '../../../docker/engine.ts';
+import { EngineError } from '../../../docker/engine-error.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { NodeTestResult } from '../../../model/hosts/host-facts.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';

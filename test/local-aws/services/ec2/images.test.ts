@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../../src/base/clock.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
+import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { createAddresses } from '../../../../src/local-aws/services/ec2/addresses.ts';
 import { createImages, INSTANCE_IMAGE } from '../../../../src/local-aws/services/ec2/images.ts';
 

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Clock } from '../../../../src/base/clock.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
+import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { networkHandlers } from '../../../../src/local-aws/services/ec2/networks.ts';
 import type { StackResource } from '../../../../src/local-aws/template/stack.ts';
 

@@ -1,7 +1,8 @@
 import { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../../src/base/clock.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
+import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { createInstances } from '../../../../src/local-aws/services/ec2/instances.ts';
 
 /** Minutes at which a container started and ended. Without an end it runs. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../../src/base/clock.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
+import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { createAttachments } from '../../../../src/local-aws/services/ec2/attachments.ts';
 import { createAttachVolume, volumeHandlers } from '../../../../src/local-aws/services/ec2/volumes.ts';
 import type { HandlerOperation } from '../../../../src/local-aws/template/handler.ts';

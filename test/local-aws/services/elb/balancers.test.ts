@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
+import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { type BalancerContext, configOf } from '../../../../src/local-aws/services/elb/balancer-config.ts';
 import {
   candidateHostPorts,

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { type Clock, systemClock } from '../../../../src/base/clock.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
+import { EngineError } from '../../../../src/docker/engine-error.ts';
 import type { Member } from '../../../../src/local-aws/services/elb/balancer-config.ts';
 import { openBalancers } from '../../../../src/local-aws/services/elb/balancers.ts';
 import type { StackResource } from '../../../../src/local-aws/template/stack.ts';

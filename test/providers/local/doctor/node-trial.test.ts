@@ -3,7 +3,8 @@ import { RequestTimeoutError } from '../../../../src/base/limit.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
 import { checkTestNode } from '../../../../src/cli/doctor/check-node.ts';
 import { demoLocalCluster } from '../../../../src/cli/doctor/examine.ts';
-import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
+import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { tryNode } from '../../../../src/providers/local/doctor/node-trial.ts';
 import { createFakeClock } from '../../../support/fake-clock.ts';
 
