@@ -140,6 +140,18 @@ describe('a rollout on servers with published ports', () => {
     });
   });
 
+  it('is not complete until the ports of the last server answer, or an operator accepts the failure', async () => {
+    const { runFor, submit } = await aSwarmWithPorts(filtered(8081));
+    submit({ kind: 'reboot', machines: ['w1'] as MachineId[] });
+    for (let seconds = 5; seconds <= 120; seconds += 5) expect((await runFor(5 / 60)).phase).not.toBe('Ready');
+    expect(await runFor(6)).toMatchObject({
+      drained: [],
+      holds: [expect.stringContaining('port 8081 (edge) answered before and does not answer on w1')],
+    });
+    submit({ kind: 'rollout' });
+    expect(await runFor(1)).toMatchObject({ phase: 'Ready', holds: [] });
+  });
+
   it('ignores a port that was closed before', async () => {
     const { reboot, runFor, plant } = await aSwarmWithPorts();
     await plant('w1', filtered(8080));

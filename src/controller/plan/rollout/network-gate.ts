@@ -8,7 +8,7 @@ import { confirmedFaults, isOutage, isPathFault, remedyForFault } from '../netwo
 import { type LiveSituation, SLOW_RECHECK_MS } from '../situation.ts';
 import { nodesToProbe } from './expected-ports.ts';
 import { forcedRolloutIntent } from './pace.ts';
-import { portsBlockingNextNode } from './port-gate.ts';
+import { portsBlockingRollout } from './port-gate.ts';
 
 /** After this long, the wait for a fault to clear becomes a hold that needs an operator. */
 export const NETWORK_WAIT_TIMEOUT_MS = 60_000;
@@ -51,11 +51,11 @@ export function withPriorOutages(rollout: Rollout, { infrastructure, now }: Live
 }
 
 /**
- * Why the network does not let the rollout touch its next node, or null.
+ * Why the network does not let the rollout touch its next node or complete, or null.
  * @param rollout the state after this reconciliation
  */
-export function networkBlockingNextNode(situation: LiveSituation, rollout: Rollout): Wait | Hold | null {
-  const ports = portsBlockingNextNode(situation);
+export function networkBlockingRollout(situation: LiveSituation, rollout: Rollout): Wait | Hold | null {
+  const ports = portsBlockingRollout(situation);
   if (ports || situation.swarm.members.length < 2) return ports;
   return forcedRolloutBlocker(situation, rollout) ?? pendingProbeWait(situation, rollout);
 }
@@ -67,11 +67,11 @@ function forcedRolloutBlocker(situation: LiveSituation, rollout: Rollout): Wait 
   const fault = newOutages(situation, rollout).find((candidate) => isFaultConfirmed(candidate, now));
   if (!fault) return null;
   if (now - fault.since < NETWORK_WAIT_TIMEOUT_MS)
-    return { what: `the next node follows once the network check passes: ${fault.saw}`, recheckMs: SLOW_RECHECK_MS };
+    return { what: `the rollout continues once the network check passes: ${fault.saw}`, recheckMs: SLOW_RECHECK_MS };
   const nameOf = (node: string): string => swarm.members.find(({ id }) => id === node)?.hostname ?? node;
   return {
     reason: 'CanaryFailed',
-    what: 'continue with the next node',
+    what: 'continue the rollout',
     why: fault.saw,
     release: `${remedyForFault(fault, nameOf)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
     ask: 'rollout',
@@ -91,6 +91,6 @@ function pendingProbeWait(situation: LiveSituation, rollout: Rollout): Wait | nu
     return { what: `probing the network of ${formatList(unprobed)}`, recheckMs: SLOW_RECHECK_MS };
   const suspected = newOutages(situation, rollout).find((fault) => !fault.isUnheard && !isFaultConfirmed(fault, now));
   return suspected
-    ? { what: `checking a possible network fault before the next node: ${suspected.saw}`, recheckMs: SLOW_RECHECK_MS }
+    ? { what: `checking a possible network fault: ${suspected.saw}`, recheckMs: SLOW_RECHECK_MS }
     : null;
 }

@@ -187,7 +187,7 @@ export interface GateInput {
   readonly isCanaryNewest: boolean;
   /** True if an operator requested this node, so it does not wait for a maintenance window. */
   readonly isAsked?: boolean;
-  /** See `networkBlockingNextNode`. */
+  /** See `networkBlockingRollout`. */
   readonly network?: Wait | Hold | null;
 }
 

@@ -13,8 +13,8 @@ const FAULT_TIMEOUT_MS = 60_000;
 /** Any other port gets longer: an application may be slow to listen, and full probes are up to two minutes apart. */
 const UNEXPLAINED_TIMEOUT_MS = 300_000;
 
-/** Why the rollout may not touch its next node, or null if every port that answered before answers again. */
-export function portsBlockingNextNode(situation: LiveSituation): Wait | Hold | null {
+/** Why the rollout may not touch its next node or complete, or null if every port that answered before answers again. */
+export function portsBlockingRollout(situation: LiveSituation): Wait | Hold | null {
   const { infrastructure, swarm, record, facts } = situation;
   const { network } = infrastructure;
   const hasPorts = swarm.services.some(
@@ -27,7 +27,7 @@ export function portsBlockingNextNode(situation: LiveSituation): Wait | Hold | n
   if (unprobed.length > 0 && !facts.isForecast)
     return { what: `probing the published ports of ${formatList(unprobed)}`, recheckMs: SLOW_RECHECK_MS };
   const missing = record.rollout?.state === 'fresh' ? [] : missingPorts(record.rollout?.ports ?? [], situation);
-  return waitOrHold(missing, 'continue with the next node', 'the next node follows once all ports answer', situation);
+  return waitOrHold(missing, 'continue the rollout', 'the rollout continues once all ports answer', situation);
 }
 
 /**

@@ -11,7 +11,7 @@ import { withExpectedPorts } from './expected-ports.ts';
 import { planHoldBack } from './hold-back.ts';
 import { isCanaryNewest, isReplacementInProgress, sparesIn } from './in-progress.ts';
 import { planManagerRollout } from './managers-turn.ts';
-import { networkBlockingNextNode, withPriorOutages } from './network-gate.ts';
+import { networkBlockingRollout, withPriorOutages } from './network-gate.ts';
 import {
   forcedRolloutIntent,
   type Gate,
@@ -90,14 +90,18 @@ export function planRollout(
   const health = rolloutHealthOf(pools, situation);
   const isSpecChanged = record.specHash !== desired.specHash;
   const exemptions = { isSpecChanged, forcedAt: forcedRolloutIntent(record)?.at ?? null };
-  const rollout = isOutdated
-    ? withExpectedPorts(
-        withPriorOutages(nextRollout(record.rollout, health, { isSpecChanged, now }), situation),
-        situation,
-        exemptions,
-      )
-    : null;
-  const checks = { health, network: rollout && networkBlockingNextNode(situation, rollout) };
+  const hasTouchedNodes = record.rollout !== null && record.rollout.state !== 'fresh';
+  const current =
+    isOutdated || hasTouchedNodes
+      ? withExpectedPorts(
+          withPriorOutages(nextRollout(record.rollout, health, { isSpecChanged, now }), situation),
+          situation,
+          exemptions,
+        )
+      : null;
+  const checks = { health, network: current && networkBlockingRollout(situation, current) };
+  // The last node gets the same network checks as the others, and the rollout is complete only once they pass.
+  const finalCheck = isOutdated ? null : checks.network;
   const next = nextPoolOf(pools);
   const gate = next && mayShrink ? gateFor(situation, next, pools, checks) : CLOSED_GATE;
   const windowHold = maintenanceWindowHold(situation, 'remove healthy nodes');
@@ -139,9 +143,16 @@ export function planRollout(
       ...(hasDeferredRemovals && windowHold ? [windowHold] : []),
       ...upgrades.holds,
       ...restarts.holds,
+      ...(finalCheck && 'reason' in finalCheck ? [finalCheck] : []),
     ],
-    waits: [...(gate.open || !gate.wait ? [] : [gate.wait]), ...undeclared.waits, ...upgrades.waits, ...restarts.waits],
-    rollout,
+    waits: [
+      ...(gate.open || !gate.wait ? [] : [gate.wait]),
+      ...undeclared.waits,
+      ...upgrades.waits,
+      ...restarts.waits,
+      ...(finalCheck && 'recheckMs' in finalCheck ? [finalCheck] : []),
+    ],
+    rollout: isOutdated || finalCheck ? current : null,
     ...(restarts.notes && { restarts: restarts.notes }),
   };
 }
