@@ -150,6 +150,10 @@ export const noFindings = (reason: SkippedCheck['reason'], detail?: string): Net
   unknown: skipAll(NETWORK_CHECKS, reason, detail),
 });
 
+/** Whether paths failed on a server that was too busy for that to prove a fault. */
+export const hasBusyTimeouts = ({ unknown = [] }: NetworkFindings): boolean =>
+  unknown.some(({ check, reason }) => check === 'ways' && reason === 'busy');
+
 export interface PathProbeResult {
   readonly to: NodeId;
   readonly network: string;
@@ -209,6 +213,10 @@ export const NETWORK_NOTICES = [
 export const isNetworkNotice = (kind: NetworkFault['kind']): kind is (typeof NETWORK_NOTICES)[number] =>
   NETWORK_NOTICES.some((notice) => notice === kind);
 
+/** Whether packets are being dropped between servers. Entries that appear lost may then only be a symptom of that. */
+export const isPathFault = ({ kind }: NetworkFault): boolean =>
+  kind === 'PacketsLost' || kind === 'EncryptedLost' || kind === 'ConnectionsLost';
+
 export const NETWORK_FAULTS = [
   /** Packet loss between servers. */
   'PacketsLost',
@@ -253,6 +261,8 @@ export interface NetworkFault {
   readonly carries?: number;
   /** For `PacketsLost`: true if DNS records are also missing, so the gossip ports may be blocked too. */
   readonly isGossipLost?: true;
+  /** For `PacketsLost`: the UDP port for VXLAN traffic. Default: 4789. */
+  readonly dataPort?: number;
   /** For `NameLost`: true if no server on the service's networks resolves any of its tasks. */
   readonly isLostToAll?: true;
   /** The published TCP ports that the fault affects on `servers`. */

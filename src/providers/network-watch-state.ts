@@ -141,6 +141,12 @@ export function skipsAfter(
   );
 }
 
+/** Whether a server was too busy for a check, but not yet often enough for a notice. */
+export const hasUnconfirmedSkip = ({ skips }: WatchState): boolean =>
+  [...skips.values()].some(
+    ({ checks, probeCount }) => probeCount < MAX_MISSED_PROBES && checks.some(({ reason }) => reason === 'busy'),
+  );
+
 /** Counts a probe without a result from this machine. Returns true if skep should stop waiting for it. */
 export function recordMissedProbe({ missedProbes }: WatchState, id: MachineId): boolean {
   const count = (missedProbes.get(id) ?? 0) + 1;

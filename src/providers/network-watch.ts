@@ -3,7 +3,8 @@ import { type Clock, SLEEP_CANCELLED } from '../base/clock.ts';
 import { mapLimit } from '../base/concurrency.ts';
 import type { Hints } from '../base/hints.ts';
 import type { ClusterName, MachineId, NodeId } from '../model/ids.ts';
-import { canDetect, diagnoseNetwork } from '../model/network/diagnose.ts';
+import { canDetect } from '../model/network/can-detect.ts';
+import { diagnoseNetwork } from '../model/network/diagnose.ts';
 import { lowNetworks } from '../model/network/low-networks.ts';
 import { probeRequestFor, suspectServers } from '../model/network/probe-requests.ts';
 import { hasChanged, quickRequestOf } from '../model/network/quick-probe.ts';
@@ -21,6 +22,7 @@ import {
   byNode,
   drainedAfter,
   forgetChanged,
+  hasUnconfirmedSkip,
   initialState,
   isRetrying,
   isTransient,
@@ -147,7 +149,7 @@ export function createNetworkWatch({
       skips: skipsAfter(state, readyMembers, results),
     });
     const isPartial = state.drained.size > 0 || machines.some(({ id, engine }) => engine !== null && !probed.has(id));
-    const pauseMs = nextProbeDelay(state.faults, cpuMs, now, isPartial);
+    const pauseMs = nextProbeDelay(state.faults, cpuMs, now, isPartial || hasUnconfirmedSkip(state));
     Object.assign(state, { awaited, pausedUntil: clock.monotonic() + pauseMs });
     return awaited === '' ? pauseMs : Math.min(pauseMs, READINESS_POLL_MS);
   }
@@ -174,7 +176,7 @@ export function createNetworkWatch({
     void probeInBackground(cluster, state);
   }
 
-  /** Runs quick probes, and starts a full one when they find a change or a fault awaits confirmation. */
+  /** Runs quick probes, and starts a full one when they find a change or a fault or an overload awaits confirmation. */
   async function probeInBackground(cluster: ClusterName, state: WatchState): Promise<void> {
     if (!background) return;
     state.timer?.abort(SLEEP_CANCELLED);
@@ -189,7 +191,8 @@ export function createNetworkWatch({
       !state.isProbing &&
       hints.hasSubscribers() &&
       clock.monotonic() - state.observedAt < ABANDONED_AFTER_MS;
-    const isConfirming = state.faults.some((fault) => !isFaultConfirmed(fault, clock.now()));
+    const isConfirming =
+      hasUnconfirmedSkip(state) || state.faults.some((fault) => !isFaultConfirmed(fault, clock.now()));
     let isDue = false;
     while (!isDue && mayProbe()) {
       const delayMs = isConfirming ? state.dueAt - clock.monotonic() : nextQuickProbeDelay(state.quickCpuMs);

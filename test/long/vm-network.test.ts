@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished }
 import { parseDocument } from 'yaml';
 import { ON_SERVER, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { DATA_PLANE_PROBE } from '../../src/providers/swarm/network/data-plane-script.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
 import { obey } from '../support/obey.ts';
@@ -276,7 +277,11 @@ describe('skep on real kernels', () => {
     const { advice } = await reported('IpvsUnavailable vm2');
     expect(await responds('vm2')).toBe(false);
     await recordIfAsked('no-ipvs');
+    const canLoadIpvs = async () =>
+      (await on('vm2')(`has() { false; }${DATA_PLANE_PROBE}host_state`)).includes('ipvs-loadable');
+    expect(await canLoadIpvs()).toBe(false);
     await obey(advice, ON_SERVER.unblockIpvs(file), on('vm2'));
+    expect(await canLoadIpvs()).toBe(true);
     await obey(advice, ON_SERVER.loadModule('ip_vs'), on('vm2'));
     await obey(advice, ON_SERVER.restartEngine(), on('vm2'));
     await untilHealthy();

@@ -16,7 +16,7 @@ function aWatch() {
   const { now, swarm } = readRecording('healthy');
   const clock = createVirtualClock(now);
   const closing = new AbortController();
-  const world = { servers: readRecording('healthy').servers, isCut: false, isObserved: true };
+  const world = { servers: readRecording('healthy').servers, isCut: false, isObserved: true, isBusy: () => false };
   const probes = { full: 0, quick: 0 };
   const machines = swarm.servers.map(({ id, name }) => {
     const { engine, ...machine } = aMachine(name);
@@ -32,9 +32,11 @@ function aWatch() {
       const output = world.servers.find(({ name }) => name === machine)?.output.join('\n') ?? '';
       const isCut = world.isCut;
       if (isCut) await clock.sleep(TIMEOUT_MS);
-      const findings = parseFindings(output, request);
-      const ways = request.ways.map(({ to, network }) => ({ to, network, is: isCut ? 'closed' : 'open' }) as const);
-      return { ...findings, ways, names: [], entries: [], cpuMs: 0 };
+      const ways = request.ways.map((_, i) => `way ${i} ${isCut ? 'closed' : 'open'}`);
+      const lines = [output.replaceAll(/^way .*/gm, ''), ...ways, ...(isCut && world.isBusy() ? ['busy'] : [])];
+      const { unknown = [], ...findings } = parseFindings(lines.join('\n'), request);
+      const skipped = unknown.filter(({ reason, check }) => reason === 'busy' && check !== 'names');
+      return { ...findings, names: [], entries: [], cpuMs: 0, unknown: skipped };
     },
   });
   let view: ReturnType<typeof watch.of>;
@@ -49,7 +51,7 @@ function aWatch() {
       await clock.step(1_000);
     }
   }
-  return { world, probes, run, confirmed, closing, watch, machines, view: () => view };
+  return { clock, world, probes, run, confirmed, closing, watch, machines, view: () => view };
 }
 
 describe('the network watch between reconciliations', () => {
@@ -66,6 +68,37 @@ describe('the network watch between reconciliations', () => {
     world.isCut = true;
     await run(45);
     expect(confirmed()).toEqual(['PacketsLost']);
+  });
+
+  it('reports within a minute that overloaded servers are too busy to tell, and no fault', async () => {
+    const { run, world, confirmed, view } = aWatch();
+    await run(61);
+    Object.assign(world, { isCut: true, isBusy: () => true });
+    await run(60);
+    expect([view()?.skipped?.vm1?.[0], confirmed()]).toEqual([{ check: 'ways', reason: 'busy' }, []]);
+    world.isBusy = () => false;
+    await run(45);
+    expect([view()?.skipped, confirmed()]).toEqual([undefined, ['PacketsLost']]);
+  });
+
+  it('reports a cut although the servers are overloaded half of the time', async () => {
+    const { run, world, confirmed, clock } = aWatch();
+    await run(61);
+    Object.assign(world, { isCut: true, isBusy: () => clock.now() % 30_000 < 15_000 });
+    await run(120);
+    expect(confirmed()).toEqual(['PacketsLost']);
+  });
+
+  it('does not clear a cut because the servers become overloaded', async () => {
+    const { run, world, confirmed } = aWatch();
+    world.isCut = true;
+    await run(60);
+    world.isBusy = () => true;
+    await run(600);
+    expect(confirmed()).toEqual(['PacketsLost']);
+    world.isCut = false;
+    await run(20);
+    expect(confirmed()).toEqual([]);
   });
 
   it('does not report a cut that lasts 10 seconds', async () => {

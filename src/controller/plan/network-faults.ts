@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
+import { DATA_PORT } from '../../model/network/detect-faults.ts';
 import { FAST_PROBE_INTERVAL_MS, isFaultConfirmed, type TrackedFault } from '../../model/network/watch.ts';
 import { isNetworkNotice } from '../../model/network.ts';
 import type { InfrastructureView } from '../../model/observed.ts';
@@ -28,16 +29,12 @@ export function faultRecheckMs(
   return hasUnconfirmedFault || outages.some(({ isByHand }) => !isByHand) ? FAST_PROBE_INTERVAL_MS : null;
 }
 
-/** Whether packets are being dropped between servers. Entries that appear lost may then only be a symptom of that. */
-export const isPathFault = ({ kind }: TrackedFault): boolean =>
-  kind === 'PacketsLost' || kind === 'EncryptedLost' || kind === 'ConnectionsLost';
-
 /**
  * The manual remediation for a fault.
  * @param nameOf names the server that a command must run on
  */
 export function remedyForFault(
-  { kind, service, fixes }: TrackedFault,
+  { kind, service, fixes, dataPort = DATA_PORT }: TrackedFault,
   nameOf = (_node: string) => 'that server',
 ): string {
   if (fixes)
@@ -48,7 +45,7 @@ export function remedyForFault(
       .join('; ');
   switch (kind) {
     case 'PacketsLost':
-      return 'allow UDP 4789, TCP 7946 and UDP 7946 between these servers';
+      return `allow UDP ${dataPort}, TCP 7946 and UDP 7946 between these servers`;
     case 'EncryptedLost':
       return 'allow IP protocol 50 (ESP) between these servers, and load the kernel module esp4 on them';
     case 'ConnectionsLost':

@@ -9,7 +9,7 @@ type Notice = NonNullable<ClusterStatus['notices']>[number];
 const REASONS: Readonly<Record<SkippedCheck['reason'], (detail?: string) => readonly [string, string]>> = {
   'not-root': () => [
     'the ssh user is not root',
-    'log in as root, or let this user run sudo without a password (NOPASSWD)',
+    'log in as root, or let this user run sudo without a password (NOPASSWD) and restart the controller',
   ],
   'missing-tool': (tools) => [`no working ${tools} was found`, `install ${tools} there`],
   unsupported: () => ['skep supports only apt and dnf', "check for updates with the distribution's own tools"],

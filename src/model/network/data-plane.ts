@@ -4,6 +4,8 @@ export interface DataPlane {
   readonly isForwarding: boolean;
   /** Whether the `ip_vs` module is loaded. */
   readonly hasIpvs: boolean;
+  /** True if `ip_vs` is not loaded, but `modprobe` would load it. Docker loads it when it adds its first backend. */
+  readonly canLoadIpvs?: true;
   /** Files in `/etc/modprobe.d` that disable `ip_vs`. */
   readonly ipvsBlockedBy: readonly string[];
   readonly hasIpvsadm: boolean;

@@ -19,8 +19,9 @@ export function detectBalancerFaults(round: ProbeRound, isExplained: IsExplained
   const servers = inspectedServers(round);
   const needsIpvs = (server: InspectedServer): boolean => balancedServices(server, round).length > 0;
   // A drained server balances nothing yet, but it will as soon as it gets a task.
-  const willNeedIpvs = ({ dataPlane }: InspectedServer): boolean =>
-    !dataPlane.hasIpvs && servicesWithVirtualIps(round).length > 0;
+  const willNeedIpvs = (server: InspectedServer): boolean =>
+    !server.dataPlane.hasIpvs &&
+    (server.dataPlane.canLoadIpvs ? needsIpvs(server) : servicesWithVirtualIps(round).length > 0);
   const usesMesh = round.swarm.services.some(({ ports = [] }) => ports.some(({ mode }) => mode === 'ingress'));
   if (!usesMesh && servers.every(({ dataPlane }) => !dataPlane.hasIpvs))
     return [

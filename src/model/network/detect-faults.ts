@@ -33,7 +33,7 @@ export function detectNetworkFaults(findings: Findings, swarm: SwarmNetworks): r
   const isDisconnected = (a: NodeId, b: NodeId): boolean => closed.some((location) => isBetween(location, a, b));
   const connected = paths.filter(({ from, to }) => !isDisconnected(from, to));
   const pathFaults = [
-    ...closed.map((location) => packetsLost(location, lacksDnsRecords(location, findings), formatter)),
+    ...closed.map((location) => packetsLost(location, findings, formatter)),
     ...localizeFaults(
       toPathAttempts(
         connected.filter((path) => !unencrypted.includes(path)),
@@ -43,7 +43,7 @@ export function detectNetworkFaults(findings: Findings, swarm: SwarmNetworks): r
     ...localizeFaults(toPathAttempts(connected, ({ is }) => is !== 'tcp-lost')).map((location) =>
       connectionsLost(location, formatter),
     ),
-    ...packetsTooLarge(connected, formatter),
+    ...packetsTooLarge(connected, encrypted, formatter),
   ];
   return [
     ...pathFaults,
@@ -108,20 +108,25 @@ const keyOf = (kind: NetworkFault['kind'], subjects: readonly string[]): string 
 
 function packetsLost(
   location: FaultLocation,
-  isGossipLost: boolean,
+  findings: Findings,
   { between, total, dataPort, names }: FaultFormatter,
 ): NetworkFault {
+  const isGossipLost = lacksDnsRecords(location, findings);
+  const hasOpenPath = (server: NodeId): boolean =>
+    [...findings].some(([from, { ways }]) => ways.some(({ to, is }) => is === 'open' && [from, to].includes(server)));
+  const isOnlyPair = location.scope === 'pair' && total > 2 && location.servers.every(hasOpenPath);
   const affected =
     location.scope === 'one'
       ? `on ${names(location.servers)} and those on other servers cannot reach each other`
       : 'on these servers cannot reach each other';
   const ports = isGossipLost ? `UDP ${dataPort}, or TCP and UDP 7946, is blocked` : `UDP ${dataPort} is blocked`;
-  const suffix = location.scope === 'pair' && total > 2 ? ', although other servers reach both' : `: ${ports}`;
+  const suffix = isOnlyPair ? ', although other servers reach both' : `: ${ports}`;
   return {
     kind: 'PacketsLost',
     key: keyOf('PacketsLost', location.servers),
     servers: location.servers,
     ...(isGossipLost && { isGossipLost }),
+    ...(dataPort !== DATA_PORT && { dataPort }),
     saw: `overlay network packets ${between(location)} are dropped${suffix}`,
     effect: `Containers ${affected}: connections time out. Docker reports no errors.`,
   };
@@ -147,12 +152,17 @@ function connectionsLost(location: FaultLocation, { between }: FaultFormatter): 
   };
 }
 
-function packetsTooLarge(paths: readonly ProbedPath[], { between }: FaultFormatter): readonly NetworkFault[] {
+function packetsTooLarge(
+  paths: readonly ProbedPath[],
+  encrypted: ReadonlySet<string>,
+  { between }: FaultFormatter,
+): readonly NetworkFault[] {
   const isGood = ({ is }: ProbedPath): boolean => is !== 'large-lost';
   return localizeFaults(toPathAttempts(paths, isGood)).map((location) => {
-    const sizes = paths.flatMap(({ from, to, carries }) =>
-      carries !== undefined && isBetween(location, from, to) ? carries : [],
-    );
+    const measured = paths.filter(({ from, to, carries }) => carries !== undefined && isBetween(location, from, to));
+    // IPsec adds its own headers, so an encrypted network understates the MTU.
+    const unencrypted = measured.filter(({ network }) => !encrypted.has(network));
+    const sizes = (unencrypted.length > 0 ? unencrypted : measured).flatMap(({ carries }) => carries ?? []);
     const size =
       sizes.length > 0
         ? `: the underlying network carries overlay packets of ${Math.min(...sizes)} bytes, but Docker sends larger ones`

@@ -5,7 +5,7 @@ import { detectBalancerFaults } from './detect-balancer-faults.ts';
 import { detectNetworkFaults, formatList } from './detect-faults.ts';
 import { detectFirewallFaults } from './detect-firewall-faults.ts';
 import { evaluatePorts } from './ports.ts';
-import { ingressOf, type ProbeRound, trustedFirewall } from './server-state.ts';
+import { ingressOf, type ProbeRound } from './server-state.ts';
 
 /** The result of one round of probes. No fault in it is confirmed yet. */
 export interface Diagnosis {
@@ -36,17 +36,6 @@ export function diagnoseNetwork(round: ProbeRound): Diagnosis {
       (mode === 'ingress' ? overlay.find((fault) => cutsMesh(fault, server)) : undefined),
   );
   return { faults: [...firewall, ...overlay, ...balancers, ...notices, ...leftoverEntries(round)], ports };
-}
-
-/** Whether the round read what the fault was found in. A fault must not clear because its check could not run. */
-export function canDetect({ kind, servers }: NetworkFault, { findings }: ProbeRound): boolean {
-  const needsRules = ['TrafficUnencrypted', 'FirewallRulesMissing', 'StaleBackend', 'MissingBackend'].includes(kind);
-  if (!needsRules && kind !== 'IpvsUnavailable' && kind !== 'ForwardingDisabled') return true;
-  return servers.some((server) => {
-    const { dataPlane, isBusy } = findings.get(server) ?? {};
-    if (!dataPlane || (isBusy && kind.includes('Backend'))) return false;
-    return !needsRules || trustedFirewall(dataPlane) !== undefined;
-  });
 }
 
 /** Removes failed paths to overloaded servers, and encrypted paths of servers that send cleartext. */

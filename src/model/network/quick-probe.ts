@@ -1,4 +1,4 @@
-import type { NetworkFindings, NetworkProbeRequest, PathProbeResult } from '../network.ts';
+import { hasBusyTimeouts, type NetworkFindings, type NetworkProbeRequest, type PathProbeResult } from '../network.ts';
 import { isSameJson } from '../same-json.ts';
 
 /**
@@ -23,9 +23,9 @@ export function quickRequestOf({
   };
 }
 
-/** Whether a quick probe contradicts the last full one. An overloaded server proves nothing. */
+/** Whether a quick probe contradicts the last full one. On an overloaded server, only the start or the end of timeouts counts. */
 export function hasChanged(full: NetworkFindings, quick: NetworkFindings): boolean {
-  if (full.isBusy || quick.isBusy) return false;
+  if (full.isBusy || quick.isBusy) return hasBusyTimeouts(full) !== hasBusyTimeouts(quick);
   const pathOf = ({ to, network }: PathProbeResult): string => `${to} ${network}`;
   // A path that the full probe could not test is not compared.
   const tested = new Set(full.ways.map(pathOf));

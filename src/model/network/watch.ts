@@ -63,10 +63,14 @@ export const causeOf = (
   now: number,
 ): TrackedFault | undefined => faults.find((fault) => fault.key === cause && isFaultConfirmed(fault, now));
 
+/** An unconfirmed fault that cannot be probed is dropped after this long, because it keeps the probes frequent. */
+const MAX_INCONCLUSIVE_MS = 300_000;
+
 /**
  * Updates the tracked faults after a round of probes.
  * @param responded the servers that responded. A fault is carried over if none of its servers did
- * @param canDetect whether this round ran the check that finds a fault. If not, a confirmed fault is carried over
+ * @param canDetect whether this round ran the check that finds a fault. If not, the fault is carried over, so that an
+ * intermittent overload neither clears it nor restarts its confirmation
  */
 export function updateTrackedFaults(
   previous: readonly TrackedFault[],
@@ -83,7 +87,8 @@ export function updateTrackedFaults(
     return { ...fault, since, looks: Math.min(looks + 1, maxRounds) };
   });
   const isCarriedOver = (fault: TrackedFault): boolean =>
-    (!fault.servers.some((server) => responded.has(server)) || (isFaultConfirmed(fault, now) && !canDetect(fault))) &&
+    (!fault.servers.some((server) => responded.has(server)) ||
+      (!canDetect(fault) && (isFaultConfirmed(fault, now) || now - fault.since < MAX_INCONCLUSIVE_MS))) &&
     !detected.some(({ key }) => key === fault.key);
   return [...updated, ...previous.filter(isCarriedOver).map((fault): TrackedFault => ({ ...fault, isUnheard: true }))];
 }

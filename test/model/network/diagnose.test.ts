@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { remedyForFault } from '../../../src/controller/plan/network-faults.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
+import { skipAll } from '../../../src/model/hosts/skipped-check.ts';
+import { canDetect } from '../../../src/model/network/can-detect.ts';
 import { diagnoseNetwork } from '../../../src/model/network/diagnose.ts';
 import { portsToProbe } from '../../../src/model/network/ports.ts';
 import { networkRemediationsOf } from '../../../src/model/network/remediations.ts';
@@ -287,6 +290,15 @@ describe('a kernel without IPVS', () => {
     expect(summarize(round).faults).toEqual(['IpvsUnavailable vm2']);
   });
 
+  it('is not assumed on a server without tasks, where Docker has not needed to load the module yet', () => {
+    const loadable: Edit = (output) => `${output}\nstate host ipvs-loadable`;
+    expect(summarize(recorded('no-ipvs', loadable)).faults).toEqual(['IpvsUnavailable vm2']);
+    const withoutTasks: Edit = (output, server) =>
+      loadable(server === 'vm2' ? output.replaceAll(/^state lb_.*/gm, '') : output, server);
+    const round = withService(recorded('no-ipvs', withoutTasks), 'web', { ports: [], virtualIps: {} });
+    expect(summarize(round).faults).toEqual([]);
+  });
+
   it('is still a fault after the module is loaded, until Docker restarts', () => {
     const round = recorded('no-ipvs', (output) => `${output}\nstate host IP Virtual Server`);
     expect(faultOf(round, 'IpvsUnavailable', 'vm2')?.saw).toContain('Docker has created no IPVS service');
@@ -305,14 +317,36 @@ describe('a kernel without IPVS', () => {
   });
 });
 
+it("the advice for a cut network names the swarm's own data path port", () => {
+  const { swarm, ...round } = recorded('healthy', replacing(/vm3/, /way (\d+) open/g, 'way $1 closed'));
+  const { faults } = diagnoseNetwork({ ...round, swarm: { ...swarm, dataPort: 7789 } });
+  expect(faults.map((fault) => remedyForFault({ ...fault, since: 0, looks: 3 }))).toEqual([
+    'allow UDP 7789, TCP 7946 and UDP 7946 between these servers',
+  ]);
+});
+
+it('the MTU is measured on unencrypted networks, because IPsec adds headers', () => {
+  const round = recorded('healthy');
+  const encrypted = round.swarm.networks.flatMap(({ id, isEncrypted }) => (isEncrypted ? id : []));
+  const findings = [...round.findings].map(([server, result]) => {
+    const ways = result.ways.map((path) => {
+      return { ...path, is: 'large-lost', carries: encrypted.includes(path.network) ? 1370 : 1400 } as const;
+    });
+    return [server, { ...result, ways }] as const;
+  });
+  expect(findings.flatMap(([, { ways }]) => ways.map(({ carries }) => carries))).toContain(1370);
+  expect(faultOf({ ...round, findings: new Map(findings) }, 'PacketsTooLarge')?.carries).toBe(1400);
+});
+
 describe('an overloaded server', () => {
   const timingOut = replacing(ANY, /way (\d+) open/g, 'way $1 tcp-lost');
+  const cutVm3 = replacing(/vm3/, /way (\d+) open/g, 'way $1 closed');
 
   it('is reported as too busy to tell, and not as faulty', () => {
     expect(summarize(recorded('healthy', timingOut)).faults).toEqual(['ConnectionsLost vm1 vm2 vm3']);
     const round = recorded('healthy', (output, server) => `${timingOut(output, server)}\nbusy`);
     expect(summarize(round).faults).toEqual([]);
-    for (const { unknown } of round.findings.values()) expect(unknown).toEqual([{ check: 'ways', reason: 'busy' }]);
+    for (const { unknown } of round.findings.values()) expect(unknown).toEqual(skipAll(['ways', 'data-plane'], 'busy'));
   });
 
   it('is not blamed for the probes of others that time out', () => {
@@ -320,6 +354,33 @@ describe('an overloaded server', () => {
       server === 'vm1' ? timingOut(output, server) : `${output}\nbusy`,
     );
     expect(summarize(round).faults).toEqual([]);
+  });
+
+  it.each([
+    ['is busy itself', /vm3/, false],
+    ['probes only busy servers', /vm[12]/, false],
+    ['is not busy', /none/, true],
+  ])('clears no fault of a cut server that %s, unless the round is conclusive', (_, busy, isConclusive) => {
+    const [fault] = diagnoseNetwork(recorded('healthy', cutVm3)).faults;
+    const round = recorded('healthy', (output, server) => cutVm3(output, server) + (busy.test(server) ? '\nbusy' : ''));
+    expect(fault && canDetect(fault, round)).toBe(isConclusive);
+  });
+
+  it('clears a fault once its paths are open', () => {
+    const [fault] = diagnoseNetwork(recorded('healthy', cutVm3)).faults;
+    expect(
+      fault &&
+        canDetect(
+          fault,
+          recorded('healthy', (output) => `${output}\nbusy`),
+        ),
+    ).toBe(true);
+  });
+
+  it('is not said to reach a server whose paths are unknown', () => {
+    const cut = replacing(ANY, /way (\d+) open/g, 'way $1 closed');
+    const round = recorded('healthy', (output, server) => cut(output, server) + (server === 'vm2' ? '\nbusy' : ''));
+    expect(faultOf(round, 'PacketsLost')?.saw).toMatch(/between vm1 and vm3 are dropped: UDP 4789 is blocked$/);
   });
 
   it('is still reported if it sends cleartext', () => {

@@ -53,6 +53,11 @@ describe('a network fault', () => {
     expect(afterLooks(api, api, [], api).seen).toEqual([{ ...api[0], since: 30_000, looks: 1 }]);
   });
 
+  it('is dropped if it is unconfirmed and cannot be probed for five minutes', () => {
+    const faultsAt = (ms: number) => updateTrackedFaults(afterLooks(api).seen, [], new Set([w1]), ms, () => false);
+    expect([faultsAt(299_000).length, faultsAt(300_000).length]).toEqual([1, 0]);
+  });
+
   it('neither ages nor clears while its servers are unreachable', () => {
     expect(afterLooks(api, null, null).seen).toEqual([{ ...api[0], since: 0, looks: 1, isUnheard: true }]);
     expect(afterLooks(api, null, api).seen).toEqual([{ ...api[0], since: 0, looks: 2 }]);

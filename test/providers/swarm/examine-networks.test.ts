@@ -50,6 +50,34 @@ describe('examineNetworks', () => {
     expect(faults).toMatchObject([{ kind: 'PacketsLost', servers: [idOf('w2')] }]);
   });
 
+  it('reports a cut server although the paths that show it differ from round to round', async () => {
+    const { faults } = await examined((from, { ways }, round) => ({
+      ways: ways.flatMap(({ to, network }) => {
+        if (![from, to].includes(idOf('w2'))) return { to, network, is: 'open' as const };
+        const peer = idOf(['m1', 'm2', 'w1'][round % 3] ?? '');
+        return [from, to].includes(peer) ? { to, network, is: 'closed' as const } : [];
+      }),
+    }));
+    expect(faults).toMatchObject([{ kind: 'PacketsLost', servers: expect.arrayContaining([idOf('w2')]) }]);
+  });
+
+  it('repeats a round in which an overloaded server timed out, at most twice', async () => {
+    const busy = { ways: [], isBusy: true, unknown: [{ check: 'ways', reason: 'busy' }] } as const;
+    const { faults } = await examined((from, { ways }, round) =>
+      round <= 3
+        ? busy
+        : {
+            ways: ways.map(({ to, network }) => ({
+              to,
+              network,
+              is: [from, to].includes(idOf('w2')) ? 'closed' : 'open',
+            })),
+          },
+    );
+    expect(faults).toMatchObject([{ kind: 'PacketsLost', servers: [idOf('w2')] }]);
+    expect(new Set((await examined(() => busy)).rounds.values())).toEqual(new Set([4]));
+  });
+
   it('discards a fault that a second check does not confirm', async () => {
     const lacking =
       (round: number) =>

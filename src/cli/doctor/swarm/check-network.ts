@@ -3,7 +3,7 @@ import type { SwarmInspection } from '../../../model/hosts/check-up.ts';
 import { freeAddressesIn } from '../../../model/network/addresses.ts';
 import { lowNetworks } from '../../../model/network/low-networks.ts';
 import { networkRemediationsOf } from '../../../model/network/remediations.ts';
-import { isNetworkNotice, type SwarmNetworks } from '../../../model/network.ts';
+import { hasBusyTimeouts, isNetworkNotice, type SwarmNetworks } from '../../../model/network.ts';
 import { plural } from '../../../report/words.ts';
 import { checkPublishedPorts } from './check-published-ports.ts';
 import { unpinnedServices } from './check-services.ts';
@@ -25,13 +25,16 @@ export function checkSwarmNetwork(checkUp: SwarmInspection): readonly SwarmFindi
       (probe?.ways ?? []).flatMap(({ to, is }) => (is === 'open' ? [[node, to].sort().join(' ')] : [])),
     ),
   );
+  const hasOnlyOpenPaths = probes.every(
+    (probe) => !hasBusyTimeouts(probe) && probe.ways.every(({ is }) => is === 'open'),
+  );
   const hasNoMissingEntries = probes.every(({ names, entries }) => names.length + entries.length === 0);
   const resolvedCount = new Set(probes.flatMap(({ resolved = [] }) => resolved)).size;
   const hasNoFault = (kind: RegExp): boolean => !faults.some((fault) => kind.test(fault.kind));
   return [
     ...faultFindings,
     ...checkAddressExhaustion(networks),
-    ...(openPaths.size > 0 && hasNoFault(/Packets|Connections|Encrypted|Unencrypted/)
+    ...(openPaths.size > 0 && hasOnlyOpenPaths && hasNoFault(/Packets|Connections|Encrypted|Unencrypted/)
       ? [
           {
             check: 'network',

@@ -1,7 +1,8 @@
 import { FAST_PROBE_INTERVAL_MS, type TrackedFault } from '../../../model/network/watch.ts';
+import { isPathFault } from '../../../model/network.ts';
 import type { Step } from '../../../model/step.ts';
 import { dueAt } from '../drift-correction.ts';
-import { confirmedFaults, isPathFault } from '../network-faults.ts';
+import { confirmedFaults } from '../network-faults.ts';
 import { holdLabelOf } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 

@@ -1,12 +1,13 @@
 import { SKEP } from '../../../model/commands.ts';
 import { FAST_PROBE_INTERVAL_MS, type TrackedFault } from '../../../model/network/watch.ts';
+import { isPathFault } from '../../../model/network.ts';
 import type { ServiceRestart } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isUpdatePaused } from '../drains/placement.ts';
 import { dueAt } from '../drift-correction.ts';
-import { confirmedFaults, isPathFault } from '../network-faults.ts';
+import { confirmedFaults } from '../network-faults.ts';
 import { holdLabelOf } from '../nodes.ts';
 import { maintenanceWindowHold } from '../rollout/pace.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';

@@ -2,9 +2,10 @@ import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import { isFaultConfirmed, type TrackedFault } from '../../../model/network/watch.ts';
+import { isPathFault } from '../../../model/network.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Rollout } from '../../../model/record.ts';
-import { confirmedFaults, isOutage, isPathFault, remedyForFault } from '../network-faults.ts';
+import { confirmedFaults, isOutage, remedyForFault } from '../network-faults.ts';
 import { type LiveSituation, SLOW_RECHECK_MS } from '../situation.ts';
 import { nodesToProbe } from './expected-ports.ts';
 import { forcedRolloutIntent } from './pace.ts';
@@ -90,7 +91,5 @@ function pendingProbeWait(situation: LiveSituation, rollout: Rollout): Wait | nu
   if (unprobed.length > 0)
     return { what: `probing the network of ${formatList(unprobed)}`, recheckMs: SLOW_RECHECK_MS };
   const suspected = newOutages(situation, rollout).find((fault) => !fault.isUnheard && !isFaultConfirmed(fault, now));
-  return suspected
-    ? { what: `checking a possible network fault: ${suspected.saw}`, recheckMs: SLOW_RECHECK_MS }
-    : null;
+  return suspected ? { what: `checking a possible network fault: ${suspected.saw}`, recheckMs: SLOW_RECHECK_MS } : null;
 }

@@ -19,7 +19,10 @@ host_state() {
   {
     read -r forward </proc/sys/net/ipv4/ip_forward; echo forward "$forward"
     if [ -e /proc/net/ip_vs ]; then echo IP Virtual Server
-    else grep -lE '^(install|blacklist) +ip_vs( |$)' /etc/modprobe.d/*.conf | sed 's/^/blocked-by /'; fi
+    else
+      grep -lE '^(install|blacklist) +ip_vs( |$)' /etc/modprobe.d/*.conf | sed 's/^/blocked-by /'
+      modprobe --show-depends ip_vs | tail -n 1 | sed -n 's/^insmod .*/ipvs-loadable/p'
+    fi
     ! has ipvsadm || echo ipvsadm
     host_rules
     nftables_flush

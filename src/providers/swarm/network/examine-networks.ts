@@ -7,6 +7,8 @@ import { diagnoseNetwork } from '../../../model/network/diagnose.ts';
 import { probeRequestFor, suspectServers } from '../../../model/network/probe-requests.ts';
 import {
   type ExaminedNetworks,
+  hasBusyTimeouts,
+  isPathFault,
   type NetworkFault,
   type NetworkFindings,
   type NetworkProbeRequest,
@@ -21,6 +23,8 @@ const RECHECK_DELAY_MS = 3_000;
 /** The same for load balancers, which keep a stopped task until gossip reports it. Measured: under 12 s. */
 const GOSSIP_DELAY_MS = 15_000;
 const MAX_RECHECKS = 2;
+/** Rounds that are repeated because probes timed out on an overloaded server. */
+const MAX_BUSY_RETRIES = 2;
 
 export interface NetworksOptions {
   /** Reads the networks from a manager. */
@@ -47,9 +51,20 @@ export async function examineNetworks(
     return new Map(ready.flatMap(({ id }, i) => (results[i] ? [[id, results[i]] as const] : [])));
   }
 
+  let busyRetries = 0;
+  async function probeUntilConclusive(...[networks, earlier]: Parameters<typeof probeAll>) {
+    let findings = await probeAll(networks, earlier);
+    while ([...findings.values()].some(hasBusyTimeouts) && busyRetries < MAX_BUSY_RETRIES) {
+      busyRetries += 1;
+      await clock.sleep(RECHECK_DELAY_MS, signal);
+      findings = await probeAll(networks, findings);
+    }
+    return findings;
+  }
+
   let networks = await read();
   // The first round discovers the addresses at which the servers probe each other.
-  let findings = await probeAll(networks, await probeAll(networks, new Map()));
+  let findings = await probeUntilConclusive(networks, await probeAll(networks, new Map()));
   let diagnosis = diagnoseNetwork({ swarm: networks, findings, now: now() });
   let confirmed: readonly NetworkFault[] = [];
   // A failed path is attributed to a server only once all servers have probed it, so confirming it takes a round more.
@@ -58,12 +73,19 @@ export async function examineNetworks(
     const awaitsGossip = suspected.some(({ kind }) => kind.includes('Backend'));
     await clock.sleep(awaitsGossip ? GOSSIP_DELAY_MS : RECHECK_DELAY_MS, signal);
     networks = await read();
-    findings = await probeAll(networks, findings);
+    findings = await probeUntilConclusive(networks, findings);
     diagnosis = diagnoseNetwork({ swarm: networks, findings, now: now() });
-    confirmed = diagnosis.faults.filter(({ key }) => suspected.some((fault) => fault.key === key));
+    const isLast = recheck === MAX_RECHECKS - 1;
+    confirmed = diagnosis.faults.filter((fault) =>
+      suspected.some((earlier) => earlier.key === fault.key || (isLast && isSamePathFault(earlier, fault))),
+    );
   }
   return { networks: withDataAddresses(networks, findings), findings, ports: diagnosis.ports, faults: confirmed };
 }
+
+/** The servers that a failed path is attributed to change with the load of others, and with them the fault's key. */
+const isSamePathFault = (a: NetworkFault, b: NetworkFault): boolean =>
+  a.kind === b.kind && isPathFault(a) && a.servers.some((server) => b.servers.includes(server));
 
 /** Runs `examineNetworks` on a cluster's machines. Returns null if no manager responds. */
 export async function examineMachines(

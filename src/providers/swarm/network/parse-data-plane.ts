@@ -34,6 +34,7 @@ export function parseDataPlane(
   return {
     isForwarding: forward !== '0',
     hasIpvs: host.includes('IP Virtual Server'),
+    ...(host.includes('ipvs-loadable') && { canLoadIpvs: true }),
     ipvsBlockedBy: captures(host, /^blocked-by (.*)$/).filter((path) => SAFE_PATH.test(path)),
     hasIpvsadm: host.includes('ipvsadm'),
     ...(host.includes('rules-read') && { firewall: parseFirewall(host) }),

@@ -78,12 +78,14 @@ function skippedDataPlane(dataPlane: DataPlane | undefined): readonly SkippedChe
 
 /** On an overloaded server, probes time out and gossip lags. Such failures become unknown results. */
 function withoutTimingFailures({ unknown = [], ...findings }: NetworkFindings): NetworkFindings {
-  const { ways, names, entries } = findings;
+  const { ways, names, entries, dataPlane } = findings;
   const open = ways.filter(({ is }) => is === 'open');
   const skipped = oncePerCheck([
     ...skipAll(open.length < ways.length ? ['ways'] : [], 'busy'),
     ...skipAll(names.length > 0 ? ['names'] : [], 'busy'),
     ...skipAll(entries.length > 0 ? ['entries'] : [], 'busy'),
+    // Backends are not compared with the tasks.
+    ...skipAll(dataPlane?.loadBalancers.some(({ services }) => services.length > 0) ? ['data-plane'] : [], 'busy'),
     // The test that selects the tool for TCP probes can time out too.
     ...unknown.flatMap((check) =>
       check.reason === 'no-result' || check.check === 'connections' ? skipAll([check.check], 'busy') : check,
