@@ -47,7 +47,7 @@ describe('six failures on real engines', () => {
     expect(code).toBe(1);
     expect(stderr).toContain(`Cause in shop_constraint: no node satisfies the ${SIX_FAILURES.shop_constraint.shows}`);
     const written = (await readFile(join(site.place.status, 'prod.json'), 'utf8')) + site.controller.log();
-    for (const text of ['authentication failed', 'loading the catalog', ...Object.values(PASSWORDS)])
+    for (const text of ['authentication failed', 'loading the catalog', 'queue is stuck', ...Object.values(PASSWORDS)])
       expect(written).not.toContain(text);
   });
 

@@ -85,7 +85,8 @@ describe('six failures on real engines, in a browser', () => {
     );
     const all = [...texts, site.controller.log(), await readFile(join(site.place.status, 'prod.json'), 'utf8')].join();
     expect(all).toContain('exits with code');
-    for (const text of ['authentication failed', ...Object.values(PASSWORDS)]) expect(all).not.toContain(text);
+    for (const text of ['authentication failed', 'queue is stuck', ...Object.values(PASSWORDS)])
+      expect(all).not.toContain(text);
     expect((await fetch(`${url}api/${path}/logs`)).status).toBe(401);
   });
 });

@@ -1,5 +1,5 @@
 import { mapLimit } from '../../base/concurrency.ts';
-import { isStatus, oneLine } from '../../docker/problems.ts';
+import { isStatus } from '../../docker/problems.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import type { ApiContainer, ApiTask } from './api.ts';
@@ -11,8 +11,6 @@ import type { SwarmOptions } from './swarm-options.ts';
  */
 export interface ExitHealth {
   readonly status: 'none' | 'starting' | 'healthy' | 'unhealthy';
-  /** The output of the last failed check, as one line. */
-  readonly output: string;
   /** Present only if the kernel killed a process of the container because it was out of memory. */
   readonly oomKilled?: true;
 }
@@ -27,7 +25,7 @@ const MAX_CONCURRENT_INSPECTS = 8;
 /** Enough for the task history of a few hundred replicas. */
 const MAX_CACHE_ENTRIES = 1_000;
 /** The container has no health check, or the result is no longer available. */
-const NONE: ExitHealth = { status: 'none', output: '' };
+const NONE: ExitHealth = { status: 'none' };
 
 /** The state of an exited container never changes, so results are cached. */
 export function createExitHealthReader({ engineOf }: Pick<SwarmOptions, 'engineOf'>) {
@@ -69,10 +67,5 @@ export function createExitHealthReader({ engineOf }: Pick<SwarmOptions, 'engineO
 }
 
 function parseExitHealth({ State: { Health, OOMKilled } }: ApiContainer): ExitHealth {
-  const failed = Health?.Log?.findLast(({ ExitCode }) => ExitCode !== 0);
-  return {
-    status: Health?.Status ?? 'none',
-    output: oneLine(failed?.Output ?? ''),
-    ...(OOMKilled && { oomKilled: true }),
-  };
+  return { status: Health?.Status ?? 'none', ...(OOMKilled && { oomKilled: true }) };
 }

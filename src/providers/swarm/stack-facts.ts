@@ -1,5 +1,5 @@
 import { oneLine } from '../../docker/problems.ts';
-import { redactTaskError, redactVariableValues } from '../../docker/redact-values.ts';
+import { redactTaskError } from '../../docker/redact-values.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
@@ -159,14 +159,9 @@ function lastError(
 /** Why a task exited. Docker reports no error when a long-running process exits cleanly. */
 function exitReasonOf(task: ApiTask, spec: ApiServiceSpec, health: ExitHealthByTask | null): string {
   const { Err = '', State } = task.Status;
-  const { status, output = '' } = health?.get(task.ID) ?? {};
-  if (status === 'unhealthy' || UNHEALTHY.test(Err)) {
-    const env = (task.Spec ?? spec.TaskTemplate)?.ContainerSpec?.Env ?? [];
-    const values = Object.fromEntries(
-      env.map((entry) => [entry.split('=')[0] ?? '', entry.slice(entry.indexOf('=') + 1)]),
-    );
-    return `its health check is failing${output && `: ${redactVariableValues(output, values)}`}`;
-  }
+  const status = health?.get(task.ID)?.status;
+  // Like logs, the check's output may contain secrets, so it stays out of the status.
+  if (status === 'unhealthy' || UNHEALTHY.test(Err)) return 'its health check is failing';
   if (Err !== '' || State !== 'complete' || isJob(spec) || !isLongRunning(task, spec, health))
     return oneLine(redactTaskError(Err));
   return status === undefined && hasHealthCheck(spec)

@@ -25,8 +25,8 @@ const endOf = (name: string) => ended.find(({ ServiceID }) => ServiceID === serv
 const SAID = 'cannot reach the database at db:5432';
 /** As the nodes' engines said it. */
 const HEALTH: ExitHealthByTask = new Map<string, ExitHealth>([
-  ...['later', 'sick', 'never', 'hard'].map((name) => [endOf(name).ID, { status: 'unhealthy', output: SAID }] as const),
-  ...['ends', 'migrate', 'looping'].map((name) => [endOf(name).ID, { status: 'none', output: '' }] as const),
+  ...['later', 'sick', 'never', 'hard'].map((name) => [endOf(name).ID, { status: 'unhealthy' }] as const),
+  ...['ends', 'migrate', 'looping'].map((name) => [endOf(name).ID, { status: 'none' }] as const),
 ]);
 
 function factsOf(service: ApiService, health: ExitHealthByTask | null) {
@@ -37,7 +37,7 @@ function factsOf(service: ApiService, health: ExitHealthByTask | null) {
 
 describe('exited tasks recorded from a real engine', () => {
   const itself = 'the process exits on its own, without an error';
-  const sick = `its health check is failing: ${SAID}`;
+  const sick = 'its health check is failing';
   it.each([
     ['later', 'a web service whose health check failed after some time', { givenUp: 1, why: sick }],
     ['sick', 'one that was never healthy', { givenUp: 1, why: sick }],
@@ -62,14 +62,6 @@ describe('exited tasks recorded from a real engine', () => {
       why: expect.stringContaining('on its own or because its health check failed'),
     });
     expect(factsOf(serviceOf('migrate'), null)).toMatchObject({ done: 1 });
-  });
-
-  it('do not disclose the values of variables', () => {
-    const { Spec } = serviceOf('sick');
-    const ContainerSpec = { ...Spec.TaskTemplate?.ContainerSpec, Env: ['DB=db:5432'] };
-    const task = { ...endOf('sick'), Spec: { ...Spec.TaskTemplate, ContainerSpec } };
-    const facts = stackFactsOf(serviceOf('sick'), [], [task], new Set(), HEALTH);
-    expect(facts?.error?.why).toBe(`its health check is failing: cannot reach the database at \${DB}`);
   });
 
   it.each<[string, { readonly Labels?: Readonly<Record<string, string>>; readonly at?: string }, number]>([
@@ -111,18 +103,15 @@ describe('the health of an exited container', () => {
     return { left, look: async () => (await look([task], signal)).get(task.ID) };
   }
 
-  it('is fetched from the node once', async () => {
+  it('is fetched from the node once, without the output of the check', async () => {
     const { left, look } = asked([{ State: { Health } }, 'never']);
-    expect([await look(), await look()]).toEqual(Array(2).fill({ status: 'unhealthy', output: SAID }));
+    expect([await look(), await look()]).toEqual(Array(2).fill({ status: 'unhealthy' }));
     expect(left).toHaveLength(1);
   });
 
   it('is fetched again if the node was unreachable, but not if the container no longer exists', async () => {
     const { left, look } = asked([new Error('no answer'), new EngineError(404, 'No such container'), 'never']);
-    expect([await look(), await look(), await look()]).toEqual([
-      undefined,
-      ...Array(2).fill({ status: 'none', output: '' }),
-    ]);
+    expect([await look(), await look(), await look()]).toEqual([undefined, ...Array(2).fill({ status: 'none' })]);
     expect(left).toHaveLength(1);
   });
 });
