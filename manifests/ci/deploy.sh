@@ -34,7 +34,7 @@ while :; do
   git fetch --quiet origin "$branch"
   git checkout --quiet --detach FETCH_HEAD
   for service in $SERVICES; do
-    ${SKEP:-skep} set-image -- "$CLUSTER" "$service" "$IMAGE"
+    ${SKEP:-skep} set-image --require-tracked -- "$CLUSTER" "$service" "$IMAGE"
   done
   if git diff --quiet; then break; fi
   git commit --quiet --all --message "Deploy $IMAGE to $SERVICES in $CLUSTER"

@@ -170,6 +170,17 @@ describe('deploy.sh', () => {
     await converge();
   });
 
+  it('fails if the image comes from an env file that git does not track', async () => {
+    const line = pipeline('github-deploy.yml').jobs.deploy.steps.at(-1).run;
+    const untrack =
+      'git rm -q --cached clusters/stacks/shop.env && git commit -qm untrack && git push -q origin HEAD:other';
+    expect(await deployFrom(`${untrack} && ${line}`, { IMAGE: 'web:2', BRANCH: 'other' })).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('clusters/stacks/shop.env sets the image of shop_web, but git does not track'),
+    });
+    expect(await readFile(path('runner/clusters/stacks/shop.env'), 'utf8')).toBe('TAG=1 # set by CI\n');
+  });
+
   it.runIf(process.env.SKEP_TEST_LONG)(
     'sets the image, pushes on top of a concurrent commit, and succeeds when that is deployed',
     async () => {

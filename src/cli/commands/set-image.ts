@@ -3,6 +3,11 @@ import { type AddCommand, print } from '../command.ts';
 import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
+interface Flags extends PathFlags {
+  readonly shared?: true;
+  readonly requireTracked?: true;
+}
+
 export const addSetImage: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('set-image')
@@ -12,11 +17,21 @@ export const addSetImage: AddCommand = ({ program, context, action }) => {
     .argument('<name>', 'the cluster')
     .argument('<service>', 'the service, e.g. shop_web')
     .argument('<image>', 'the whole image reference, e.g. registry.example.com/shop/web:1.4.2')
-    .option('--shared', 'edit the file even if other clusters or stacks use it too');
+    .option('--shared', 'edit the file even if other clusters or stacks use it too')
+    .option(
+      '--require-tracked',
+      'refuse to edit a file that git does not track, because a commit would omit the change',
+    );
   withPaths(command, 'specs').action(
-    action(async (cluster: string, service: string, image: string, flags: PathFlags & { readonly shared?: true }) => {
+    action(async (cluster: string, service: string, image: string, flags: Flags) => {
       const { setImage } = await import('../set-image/set-image.ts');
-      const request = { cluster, service, image, shared: flags.shared ?? false };
+      const request = {
+        cluster,
+        service,
+        image,
+        shared: flags.shared ?? false,
+        requireTracked: flags.requireTracked ?? false,
+      };
       print(context, (await setImage(request, pathsOf(flags, context), context.cwd)).map(printable));
       return EXIT.success;
     }),

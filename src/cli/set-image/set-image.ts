@@ -1,5 +1,6 @@
+import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
-import { relative } from 'node:path';
+import { basename, dirname, relative } from 'node:path';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { nameList } from '../../report/words.ts';
@@ -16,6 +17,8 @@ export interface SetImageRequest {
   readonly image: string;
   /** Edit the file even if other stacks use it too. */
   readonly shared: boolean;
+  /** Refuse a file that git does not track. */
+  readonly requireTracked?: boolean;
 }
 
 /** The grammar of github.com/distribution/reference: an optional registry, a path, an optional tag and digest. */
@@ -24,7 +27,7 @@ const IMAGE_REFERENCE =
 
 /** Edits the one file that determines a service's image, and returns the lines that describe the change. */
 export async function setImage(
-  { cluster, service, image, shared }: SetImageRequest,
+  { cluster, service, image, shared, requireTracked }: SetImageRequest,
   paths: Paths,
   cwd: string,
 ): Promise<readonly string[]> {
@@ -46,11 +49,21 @@ export async function setImage(
     throw badInput(
       `${shown} is used by ${nameList(users)}, so all of them could change. Use a variable from a separate env file for each, or add --shared`,
     );
+  if (requireTracked && !(await isTracked(file.path)))
+    throw badInput(
+      `${shown} sets the image of ${service}, but git does not track that file, so a commit would omit the change. Set the image in a tracked file`,
+    );
   await replaceFile(file.path, file.text);
   return [
     `${service}: ${before} → ${image} (${variable ? `${variable} in ` : ''}${shown})`,
     ...(alsoAffects.length > 0 ? [`This also changes ${nameList(alsoAffects)}, through the same variable.`] : []),
   ];
+}
+
+async function isTracked(path: string): Promise<boolean> {
+  const target = await realpath(path);
+  const args = ['--literal-pathspecs', 'ls-files', '--error-unmatch', '--', basename(target)];
+  return new Promise((resolve) => execFile('git', args, { cwd: dirname(target) }, (error) => resolve(error === null)));
 }
 
 /**
