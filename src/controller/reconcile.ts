@@ -124,7 +124,10 @@ export async function reconcile(
     resultingRecord && resultingRecord.specHash !== lastHash
       ? await context.authorOf?.(resultingRecord.source.path)
       : null;
-  const authors = { author, stackAuthors: await stackAuthorsOf(done, desired, context) };
+  const authors = {
+    author,
+    stackAuthors: await stackAuthorsOf(done, desired, published?.status.deployments ?? [], context),
+  };
   const nextStatus = makeStatus({
     ...statusInput,
     before: published,
