@@ -57,6 +57,8 @@ export interface ServiceDetails {
   readonly job: NonNullable<ClusterStatus['jobs']>[number] | null;
   /** Why a restart would be refused. Null if it would be attempted. */
   readonly restartRefusal: string | null;
+  /** Whether a restart would keep the tasks on their nodes, and stop each before its replacement starts. */
+  readonly restartProtectsData: boolean;
 }
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
@@ -122,6 +124,7 @@ function detailsFromStatus(name: string, status: ClusterStatus, stackName?: stri
     backup: status.backups?.find(({ service }) => service === name) ?? null,
     job: status.jobs?.find(({ service }) => service === name) ?? null,
     restartRefusal: null,
+    restartProtectsData: false,
   };
 }
 
@@ -155,6 +158,7 @@ function liveDetails(inspection: ServiceInspection, status: ClusterStatus, now: 
     ports,
     mounts,
     restartRefusal: restart.ok ? dataWorkBlocking(service.name, status) : restart.problem,
+    restartProtectsData: restart.ok && restart.value.dataNodes.length > 0,
   };
 }
 

@@ -28,6 +28,8 @@ export function planRestart(inspection: ServiceInspection): Result<RestartPlan, 
   const { service, update, tasks } = inspection;
   const { name, mode, replicas, labels, localData, pluginData = [], anonymousData = [] } = service;
   if (mode.endsWith('-job')) return fail(`${name} is a job, and a restart would run it again`);
+  if ((service.done ?? 0) > 0 && tasks.every(hasExited))
+    return fail(`${name} has run to completion, like a job, and a restart would run it again`);
   if (replicas === 0) return fail(`${name} has 0 replicas`);
   if (update === 'updating' || update === 'rolling-back') return fail(`Docker is still updating ${name}`);
   if (update === 'paused' && tasks.some((task) => isServing(task) && !task.isCurrentSpec))

@@ -15,7 +15,7 @@ import type { ContainerRef, Services } from '../services.ts';
 import type { ApiContainer, ApiNode, ApiService, ApiTask } from './api.ts';
 import { updateService, withRestartUpdate } from './service-updates.ts';
 import { parseService } from './service-view.ts';
-import { monitorMsOf } from './stack-facts.ts';
+import { completedReplicasOf, monitorMsOf } from './stack-facts.ts';
 import { parseMember } from './swarm-view.ts';
 import { parseTaskDetails, updateStateOf } from './task-details.ts';
 
@@ -157,8 +157,9 @@ async function inspect(engine: Engine, name: string, signal: AbortSignal): Promi
   ]);
   const { Image = '', Mounts } = service.Spec.TaskTemplate?.ContainerSpec ?? {};
   const ports = service.Endpoint?.Ports ?? service.Spec.EndpointSpec?.Ports ?? [];
+  const done = completedReplicasOf(service, tasks, new Set(nodes.map(({ ID }) => ID)));
   return {
-    service: parseService(service),
+    service: { ...parseService(service), ...(done > 0 && { done }) },
     digest: Image.split('@')[1] ?? null,
     update: updateStateOf(service),
     monitorMs: monitorMsOf(service.Spec),

@@ -157,7 +157,16 @@ export function toServiceResponse(
   usage: UsageByTask,
   restart: Restart | null,
 ): z.output<typeof serviceSchema> {
-  const { stack, failingTask, change, tasks, update: _update, job: _job, ...rest } = details;
+  const {
+    stack,
+    failingTask,
+    change,
+    tasks,
+    update: _update,
+    job: _job,
+    restartProtectsData: _data,
+    ...rest
+  } = details;
   return {
     ...rest,
     stack: stack?.name ?? null,

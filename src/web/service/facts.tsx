@@ -87,7 +87,7 @@ const LastChange = ({ details: { change }, now }: FactsProps) => (
         </p>
       </>
     ) : (
-      <p class="quiet">skep has not deployed a change to this service.</p>
+      <p class="quiet">No change is recorded for this version of the service.</p>
     )}
   </Fact>
 );

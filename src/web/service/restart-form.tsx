@@ -18,7 +18,11 @@ interface RestartButtonProps {
 }
 
 /** Opens a confirmation in place, or the reason why the service cannot be restarted. Needs no script. */
-export const RestartButton = ({ cluster, details: { name, restartRefusal, mounts }, form }: RestartButtonProps) => (
+export const RestartButton = ({
+  cluster,
+  details: { name, restartRefusal, restartProtectsData },
+  form,
+}: RestartButtonProps) => (
   <details class="acts confirm" id="restart">
     <summary class={restartRefusal === null ? 'button' : 'button rare'}>Restart…</summary>
     {restartRefusal === null ? (
@@ -28,8 +32,7 @@ export const RestartButton = ({ cluster, details: { name, restartRefusal, mounts
         <input type="hidden" name="request" value={form.id} />
         <p>
           Docker replaces every task of <b>{name}</b>, following the service's update policy.
-          {mounts.some(({ type }) => type !== 'tmpfs') &&
-            ' A task with local data stays on its node, and stops before its replacement starts.'}
+          {restartProtectsData && ' A task with local data stays on its node, and stops before its replacement starts.'}
         </p>
         <button type="submit" class="main">
           Restart {name}

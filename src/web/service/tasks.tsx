@@ -108,7 +108,7 @@ const TaskTable = ({ label, tasks, usage, hasLogs, now }: TaskTableProps) => {
         },
         hasLogs && {
           title: 'Logs',
-          kind: 'wide number',
+          kind: 'number',
           cell: (task) =>
             hasLog(task) && (
               <button

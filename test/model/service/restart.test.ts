@@ -54,6 +54,12 @@ describe('the plan of a restart', () => {
   });
 });
 
+it('a service that has run to completion is not restarted', () => {
+  const completed = aTask(1, { state: 'complete', desired: 'shutdown', exitCode: 0 });
+  expect(plan([completed], { restart: 'on-failure', done: 1 })).toContain('has run to completion');
+  expect(plan([completed], { restart: 'on-failure' })).toEqual({ dataNodes: [], pin: [] });
+});
+
 describe('the temporary stop-first order', () => {
   it('covers updates and rollbacks, and is undone exactly, even if it was applied twice', () => {
     const spec = {
