@@ -43,7 +43,13 @@ export const FAILING_STACK: DemoStack = {
 export const SIMULATED_STACKS: readonly DemoStack[] = [
   {
     ...SHOP,
-    compose: `${WEB}  db:
+    compose: `services:
+  web:
+    image: nginx:alpine
+    ports: ["80:80"]
+    deploy:
+      replicas: 4 # change this number, save, and watch
+  db:
     image: postgres:17
     volumes: [db:/var/lib/postgresql/data]
     deploy:
