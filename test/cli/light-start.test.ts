@@ -27,6 +27,13 @@ describe('CLI startup', () => {
     expect([...loaded].filter((name) => HEAVY.includes(name))).toEqual([]);
   });
 
+  it('starts the SSH login of skep exec before it loads dockerode', async () => {
+    const loaded = new Set<string>();
+    for (const file of ['cli/swarm/open-cluster', 'cli/tasks/log-in-early', 'providers/hosts/connector'])
+      await loadedBy(fileURLToPath(new URL(`../../src/${file}.ts`, import.meta.url)), loaded);
+    expect(loaded).not.toContain('dockerode');
+  });
+
   it('loads neither other commands nor the whole provider for skep exec on your own servers', async () => {
     const loaded = new Set<string>();
     for (const file of [
