@@ -94,7 +94,7 @@ function problemLines({ status }: StatusFile): string[] {
     ...(status.stacks ?? []).flatMap(({ name, state, because }) =>
       state === 'Healthy' ? [] : [`stack ${name} is ${state}: ${because}`],
     ),
-    ...healthProblemsOf({ ...status, stacks: [], servicesBelowStrength: [], notices: [], drift: [] }).map(
+    ...healthProblemsOf({ ...status, stacks: [], services: [], servicesBelowStrength: [], notices: [], drift: [] }).map(
       ({ message }) => message,
     ),
     ...status.drift.map(describeDrift),

@@ -4,7 +4,7 @@ import { hasExited, isServing, newestFirst, type ServiceInspection, type TaskDet
 import type { TaskFailure } from './task-failure.ts';
 
 /** A replica that failed twice within this time is in a crash loop, even while its newest task is running. */
-const CRASH_LOOP_MS = 120_000;
+export const CRASH_LOOP_MS = 120_000;
 export const SIGKILL_EXIT_CODE = 137;
 /** Docker's default task history for one replica. */
 const MAX_COMPARED_KILLS = 5;

@@ -36,6 +36,8 @@ export interface HealthProblem {
   readonly reason: HealthReason;
   /** Names its subject, so it can be shown alone. */
   readonly message: string;
+  /** True for a stack whose problem is also listed in detail, as that of a service or as drift. It is not counted twice. */
+  readonly isSummary?: true;
 }
 
 type Workloads = Pick<
@@ -49,8 +51,11 @@ type Backup = NonNullable<Workloads['backups']>[number];
 export function healthProblemsOf(status: Workloads): readonly HealthProblem[] {
   const { stacks = [], backups = [], jobs = [], notices = [], drift } = status;
   const problems = [
-    ...stacks.flatMap(stackProblems),
+    ...stacks.flatMap((stack) => stackProblems(stack, status)),
     ...serviceProblems(status),
+    ...crashLoopsOf(status).flatMap(({ name, cause }) =>
+      problem('ServiceDegraded', `service ${name} keeps failing`, cause?.message),
+    ),
     ...notices.flatMap(({ kind, what }) => (kind === 'VolumeLeft' ? problem(kind, what) : [])),
     ...backups.flatMap(backupProblems),
     ...backups.flatMap(dataLossProblems),
@@ -78,11 +83,16 @@ const STACK_PROBLEMS: Readonly<Record<Exclude<Stack['state'], 'Healthy'>, readon
   Removing: ['StackRemoving', 'is being removed'],
 };
 
-function stackProblems({ name, state, because }: Stack): HealthProblem[] {
+function stackProblems({ name, state, because }: Stack, status: Workloads): HealthProblem[] {
   if (state === 'Healthy') return [];
   // A state from a newer version is never assumed to be healthy.
   const [reason, stateText] = STACK_PROBLEMS[state] ?? ['StackDegraded', `is ${state}`];
-  return problem(reason, `stack ${name} ${stateText}`, because);
+  const isOfServices = state === 'Failed' || state === 'Degraded' || state === 'RolledBack';
+  const failing = [...status.servicesBelowStrength, ...crashLoopsOf(status)];
+  const isSummary =
+    (isOfServices && failing.some((service) => service.name.startsWith(`${name}_`))) ||
+    status.drift.some(({ what }) => what === `stack ${name}`);
+  return problem(reason, `stack ${name} ${stateText}`, because).map((own) => (isSummary ? { ...own, isSummary } : own));
 }
 
 function serviceProblems({ servicesBelowStrength, services = [], stacks = [] }: Workloads): HealthProblem[] {
@@ -97,6 +107,13 @@ function serviceProblems({ servicesBelowStrength, services = [], stacks = [] }: 
       : problem('ServiceDegraded', `service ${name} is degraded`, tasks);
   });
 }
+
+/** In a crash loop, all tasks run most of the time. A failed update is reported by its stack. */
+const crashLoopsOf = ({ services = [], servicesBelowStrength }: Workloads) =>
+  services.filter(
+    ({ name, cause, job, update, running }) =>
+      cause && !job && !update && running > 0 && !servicesBelowStrength.some((other) => other.name === name),
+  );
 
 function backupProblems({ service, state, because, restoreTestFailed }: Backup): HealthProblem[] {
   const restoreTest = (detail: string) => problem('RestoreTestFailed', `the restore test of ${service} failed`, detail);
@@ -128,10 +145,11 @@ const dataLossProblems = ({ service, warnings = [] }: Backup): HealthProblem[] =
   });
 
 /** The sentence for a cluster whose nodes are ready. */
-export function describeHealth([worst, ...others]: readonly HealthProblem[]): string {
+export function describeHealth(problems: readonly HealthProblem[]): string {
+  const [worst] = problems;
   if (!worst) return 'everything is as declared';
-  if (others.length === 0) return worst.message;
-  return `${worst.message} (and ${others.length} more ${others.length === 1 ? 'problem' : 'problems'})`;
+  const others = problems.filter(({ isSummary }) => !isSummary).length - 1;
+  return others > 0 ? `${worst.message} (and ${others} more ${others === 1 ? 'problem' : 'problems'})` : worst.message;
 }
 
 /** Phases in which skep does not manage the workloads. */

@@ -1,4 +1,10 @@
-import { failingTaskOf, killedLike, SIGKILL_EXIT_CODE, toTaskFailure } from '../../model/service/failure.ts';
+import {
+  CRASH_LOOP_MS,
+  failingTaskOf,
+  killedLike,
+  SIGKILL_EXIT_CODE,
+  toTaskFailure,
+} from '../../model/service/failure.ts';
 import { type TaskDetail, withContainerState } from '../../model/service/inspection.ts';
 import type { TaskFailure } from '../../model/service/task-failure.ts';
 import type { ApiNode, ApiService, ApiTask } from './api.ts';
@@ -13,7 +19,13 @@ interface SwarmObjects {
   readonly services: readonly ApiService[];
   readonly tasks: readonly ApiTask[];
   readonly nodes: readonly ApiNode[];
+  /** In ms since the epoch. */
+  readonly now: number;
 }
+
+/** The IDs of the services with a task so new that it may be part of a crash loop, which only the exited tasks show. */
+export const recentlyStartedServiceIds = (desired: readonly ApiTask[], now: number): readonly string[] =>
+  desired.flatMap(({ ServiceID, CreatedAt }) => (now - Date.parse(CreatedAt) < CRASH_LOOP_MS ? ServiceID : []));
 
 /** By service ID. */
 export function failuresOf(objects: SwarmObjects, health: ExitHealthByTask | null): ReadonlyMap<string, TaskFailure> {
@@ -24,7 +36,10 @@ export function failuresOf(objects: SwarmObjects, health: ExitHealthByTask | nul
 export function possibleOomKills(objects: SwarmObjects): readonly ApiTask[] {
   const ids = objects.services.flatMap((service) => {
     const tasks = parseTaskDetails(service, objects.tasks, objects.nodes);
-    const failing = failingTaskOf({ service: parseService(service), update: updateStateOf(service), tasks });
+    const failing = failingTaskOf(
+      { service: parseService(service), update: updateStateOf(service), tasks },
+      objects.now,
+    );
     if (failing?.exitCode === SIGKILL_EXIT_CODE) return [failing, ...killedLike(failing, tasks)].map(({ id }) => id);
     return failing && failing.exitCode !== null && failing.memoryLimitBytes !== null ? [failing.id] : [];
   });
@@ -32,7 +47,7 @@ export function possibleOomKills(objects: SwarmObjects): readonly ApiTask[] {
 }
 
 function failingTasksOf(
-  { services, tasks, nodes }: SwarmObjects,
+  { services, tasks, nodes, now }: SwarmObjects,
   health: ExitHealthByTask | null,
 ): ReadonlyMap<string, TaskDetail> {
   const withHealth = (task: TaskDetail): TaskDetail => {
@@ -42,7 +57,10 @@ function failingTasksOf(
   return new Map(
     services.flatMap((service) => {
       const own = parseTaskDetails(service, tasks, nodes).map(withHealth);
-      const failing = failingTaskOf({ service: parseService(service), update: updateStateOf(service), tasks: own });
+      const failing = failingTaskOf(
+        { service: parseService(service), update: updateStateOf(service), tasks: own },
+        now,
+      );
       return failing ? [[service.ID, failing] as const] : [];
     }),
   );

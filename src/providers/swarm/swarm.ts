@@ -16,7 +16,7 @@ import { type ApiNetwork, lacksAddress, withFullNetworks } from './full-networks
 import { nodesWithoutNetworks } from './lost-networks.ts';
 import { createMembership } from './membership.ts';
 import { createNodeUpdates } from './node-updates.ts';
-import { failuresOf, possibleOomKills } from './service-failures.ts';
+import { failuresOf, possibleOomKills, recentlyStartedServiceIds } from './service-failures.ts';
 import { createServiceUpdates } from './service-updates.ts';
 import { parseService } from './service-view.ts';
 import { completedReplicasOf, degradedServiceIds, stackFactsOf, tasksWithUnknownHealth } from './stack-facts.ts';
@@ -99,13 +99,16 @@ export const observeViaManager = (
   readExitHealth: ReadExitHealth | null = null,
 ) =>
   tryEngineCall(manager, signal, () =>
-    withTimeout(clock, limitMs, signal, (innerSignal) => readSwarmView(engine, manager, readExitHealth, innerSignal)),
+    withTimeout(clock, limitMs, signal, (innerSignal) =>
+      readSwarmView(engine, manager, readExitHealth, clock.now(), innerSignal),
+    ),
   );
 
 async function readSwarmView(
   engine: Engine,
   manager: MachineId,
   readExitHealth: ReadExitHealth | null,
+  now: number,
   signal: AbortSignal,
 ): Promise<SwarmView> {
   const get = <T>(path: string, filters: object = {}): Promise<T> =>
@@ -136,18 +139,20 @@ async function readSwarmView(
     Spec.TaskTemplate?.RestartPolicy?.MaxAttempts ? [ID] : [],
   );
   const needingHistory = [...new Set([...degradedServiceIds(services, desired), ...restartLimited])];
-  const exited =
-    needingHistory.length > 0
-      ? await get<readonly ApiTask[]>('/tasks', { service: needingHistory, 'desired-state': ['shutdown'] })
+  const started = new Set(recentlyStartedServiceIds(desired, now));
+  const suspects = services.filter(({ ID }) => needingHistory.includes(ID) || started.has(ID));
+  const history =
+    suspects.length > 0
+      ? await get<readonly ApiTask[]>('/tasks', {
+          service: suspects.map(({ ID }) => ID),
+          'desired-state': ['shutdown'],
+        })
       : [];
+  const exited = history.filter(({ ServiceID }) => needingHistory.includes(ServiceID));
   const schedulableNodes = new Set(
     nodes.flatMap(({ ID, Spec, Status }) => (Spec.Availability === 'active' && Status.State === 'ready' ? [ID] : [])),
   );
-  const degraded = {
-    services: services.filter(({ ID }) => needingHistory.includes(ID)),
-    tasks: [...desired, ...exited],
-    nodes,
-  };
+  const degraded = { services: suspects, tasks: [...desired, ...history], nodes, now };
   const unknownHealth = [...new Set([...tasksWithUnknownHealth(services, exited), ...possibleOomKills(degraded)])];
   const health = readExitHealth && unknownHealth.length > 0 ? await readExitHealth(unknownHealth, signal) : null;
   const failures = failuresOf(degraded, health);

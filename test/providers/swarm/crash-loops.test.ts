@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
+import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
+import type { MachineId } from '../../../src/model/ids.ts';
+import { observeViaManager } from '../../../src/providers/swarm/swarm.ts';
+
+const NOW = Date.parse('2027-01-01T12:00:00Z');
+const ago = (seconds: number): string => new Date(NOW - seconds * 1_000).toISOString();
+const Version = { Index: 1 };
+const Spec = { ContainerSpec: { Image: 'web:1' } };
+const service = {
+  ID: 'web',
+  Version,
+  Spec: { Name: 'web', Mode: { Replicated: { Replicas: 1 } }, TaskTemplate: Spec },
+};
+
+/** Observes a service whose one task is running. Its predecessors crashed this many seconds ago, newest first. */
+async function observe(...crashes: readonly [number, ...number[]]) {
+  const common = { ServiceID: 'web', NodeID: 'n1', Slot: 1, Spec };
+  const Status = { State: 'running', Timestamp: ago(crashes[0] - 5) };
+  const running = { ...common, ID: 'running', CreatedAt: ago(crashes[0]), DesiredState: 'running', Status };
+  const exited = crashes.map((seconds) => ({
+    ...{ ...common, ID: `crash-${seconds}`, CreatedAt: ago(seconds + 40), DesiredState: 'shutdown' },
+    Status: { State: 'failed', Err: 'task: non-zero exit (3)', Timestamp: ago(seconds) },
+  }));
+  let historyReads = 0;
+  async function call({ path, query }: EngineCall) {
+    if (path === '/swarm') return { ID: 's', Version, Spec: {}, TLSInfo: {} };
+    if (path !== '/tasks') return path === '/services' ? [service] : [];
+    if (!JSON.stringify(query).includes('shutdown')) return [running];
+    historyReads += 1;
+    return exited;
+  }
+  const { signal } = new AbortController();
+  const swarm = await observeViaManager(
+    createVirtualClock(NOW),
+    { call } as unknown as Engine,
+    'm1' as MachineId,
+    signal,
+  );
+  return { exitCode: swarm.ok ? swarm.value.services[0]?.failure?.exitCode : swarm.problem, historyReads };
+}
+
+describe('a service whose task is running', () => {
+  it('has a failure if it crashed twice within two minutes', async () =>
+    expect(await observe(30, 75)).toEqual({ exitCode: 3, historyReads: 1 }));
+
+  it('has recovered from a single crash', async () =>
+    expect(await observe(30)).toEqual({ exitCode: undefined, historyReads: 1 }));
+
+  it('costs no further request once the task is two minutes old', async () =>
+    expect(await observe(120, 165)).toEqual({ exitCode: undefined, historyReads: 0 }));
+});
