@@ -4,7 +4,8 @@ import type { NetworkFault } from '../network.ts';
 import { type ProbeRound, trustedFirewall } from './server-state.ts';
 
 /** Whether the round ran the check that finds this fault. A fault must not clear because its check could not run. */
-export function canDetect({ kind, servers }: NetworkFault, round: ProbeRound): boolean {
+export function canDetect(fault: NetworkFault, round: ProbeRound): boolean {
+  const { kind, servers, service } = fault;
   const { findings } = round;
   const isBusy = (server: NodeId): boolean => findings.get(server)?.isBusy === true;
   const hasDataPlane = (server: NodeId): boolean => findings.get(server)?.dataPlane !== undefined;
@@ -17,11 +18,14 @@ export function canDetect({ kind, servers }: NetworkFault, round: ProbeRound): b
     case 'EncryptedLost':
     case 'ConnectionsLost':
     case 'PacketsTooLarge':
-      return !servers.some((server) => hasInconclusivePath(server, round));
+      return canDetectPathFault(fault, round);
     case 'WayLost':
-      return !servers.some((server) => hasSkipped(server, 'entries', round));
+      return !servers.some((server) => isSkippedAsBusy(server, 'entries', round));
     case 'NameLost':
-      return !servers.some((server) => hasSkipped(server, 'names', round));
+      return servers.every(
+        (server) =>
+          !isSkippedAsBusy(server, 'names', round) || findings.get(server)?.resolved?.includes(service?.name ?? ''),
+      );
     case 'PortFiltered':
     case 'PortNotListening':
       return !servers.every(isBusy);
@@ -42,12 +46,20 @@ export function canDetect({ kind, servers }: NetworkFault, round: ProbeRound): b
   }
 }
 
-const hasSkipped = (server: NodeId, name: CheckName, { findings }: ProbeRound): boolean =>
-  findings.get(server)?.unknown?.some(({ check }) => check === name) === true;
+const isSkippedAsBusy = (server: NodeId, name: CheckName, { findings }: ProbeRound): boolean =>
+  findings.get(server)?.unknown?.some(({ check, reason }) => check === name && reason === 'busy') === true;
 
-/** Whether a path from or to the server has no result, or has failed while one of its ends was overloaded. */
-const hasInconclusivePath = (server: NodeId, round: ProbeRound): boolean =>
-  hasSkipped(server, 'ways', round) ||
-  [...round.findings].some(([from, { ways }]) =>
-    ways.some(({ to, is }) => is !== 'open' && (from === server || to === server) && round.findings.get(to)?.isBusy),
+/** Failed paths of overloaded servers are discarded, so with such a server only an open path is conclusive. */
+function canDetectPathFault({ kind, servers }: NetworkFault, { findings, swarm }: ProbeRound): boolean {
+  const isAffected = (...ends: readonly NodeId[]): boolean =>
+    servers.length === 1 ? ends.some((end) => servers.includes(end)) : ends.every((end) => servers.includes(end));
+  const networks = swarm.networks.flatMap(({ id, isEncrypted }) => (isEncrypted || kind !== 'EncryptedLost' ? id : []));
+  const results = [...findings];
+  return (
+    networks.length === 0 ||
+    !results.some(([server, { isBusy }]) => isBusy && (servers.length === 1 || servers.includes(server))) ||
+    results.some(([from, { ways }]) =>
+      ways.some(({ to, network, is }) => is === 'open' && networks.includes(network) && isAffected(from, to)),
+    )
   );
+}

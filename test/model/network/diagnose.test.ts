@@ -340,7 +340,6 @@ it('the MTU is measured on unencrypted networks, because IPsec adds headers', ()
 
 describe('an overloaded server', () => {
   const timingOut = replacing(ANY, /way (\d+) open/g, 'way $1 tcp-lost');
-  const cutVm3 = replacing(/vm3/, /way (\d+) open/g, 'way $1 closed');
 
   it('is reported as too busy to tell, and not as faulty', () => {
     expect(summarize(recorded('healthy', timingOut)).faults).toEqual(['ConnectionsLost vm1 vm2 vm3']);
@@ -356,30 +355,53 @@ describe('an overloaded server', () => {
     expect(summarize(round).faults).toEqual([]);
   });
 
-  it.each([
-    ['is busy itself', /vm3/, false],
-    ['probes only busy servers', /vm[12]/, false],
-    ['is not busy', /none/, true],
-  ])('clears no fault of a cut server that %s, unless the round is conclusive', (_, busy, isConclusive) => {
-    const [fault] = diagnoseNetwork(recorded('healthy', cutVm3)).faults;
-    const round = recorded('healthy', (output, server) => cutVm3(output, server) + (busy.test(server) ? '\nbusy' : ''));
-    expect(fault && canDetect(fault, round)).toBe(isConclusive);
+  /** The healthy swarm, except for failed paths that involve `cut`. */
+  function roundWith(cut: string, busy: RegExp): ProbeRound {
+    const round = recorded('healthy');
+    const nameOf = (id: string) => round.swarm.servers.find((server) => server.id === id)?.name ?? '';
+    const findings = [...round.findings].map(([from, result]) => {
+      const ways = result.ways.map((path) =>
+        [from, path.to].map(nameOf).includes(cut) ? { ...path, is: 'closed' as const } : path,
+      );
+      const open = ways.filter(({ is }) => is === 'open');
+      return [
+        from,
+        busy.test(nameOf(from)) ? { ...result, ways: open, isBusy: true as const } : { ...result, ways },
+      ] as const;
+    });
+    return { ...round, findings: new Map(findings) };
+  }
+  const NONE = /none/;
+
+  it.each([/vm3/, /vm[12]/, /vm2/])('does not clear the fault of a cut server if %s is busy', (busy) => {
+    const [fault] = diagnoseNetwork(roundWith('vm3', NONE)).faults;
+    expect(fault && canDetect(fault, roundWith('vm3', busy))).toBe(false);
+    expect(fault && canDetect(fault, roundWith('', busy))).toBe(true);
   });
 
-  it('clears a fault once its paths are open', () => {
-    const [fault] = diagnoseNetwork(recorded('healthy', cutVm3)).faults;
-    expect(
-      fault &&
-        canDetect(
-          fault,
-          recorded('healthy', (output) => `${output}\nbusy`),
-        ),
-    ).toBe(true);
+  it('does not preserve a repaired fault between two other servers', () => {
+    const [fault] = diagnoseNetwork(roundWith('vm3', /vm2/)).faults;
+    expect(fault?.servers).toHaveLength(2);
+    expect(fault && canDetect(fault, roundWith('vm2', /vm2/))).toBe(true);
+  });
+
+  it('preserves a DNS fault only for a service that it did not resolve', () => {
+    const round = recorded('healthy');
+    const findings = [...round.findings].map(
+      ([id, result]) => [id, { ...result, unknown: skipAll(['names'], 'busy') }] as const,
+    );
+    const canDetectFor = (name: string) => {
+      const fault = { kind: 'NameLost', key: '', saw: '', effect: '', service: { id: '', name } } as const;
+      return canDetect(
+        { ...fault, servers: [...round.findings.keys()].slice(0, 1) },
+        { ...round, findings: new Map(findings) },
+      );
+    };
+    expect(['web', 'other'].map(canDetectFor)).toEqual([true, false]);
   });
 
   it('is not said to reach a server whose paths are unknown', () => {
-    const cut = replacing(ANY, /way (\d+) open/g, 'way $1 closed');
-    const round = recorded('healthy', (output, server) => cut(output, server) + (server === 'vm2' ? '\nbusy' : ''));
+    const round = roundWith('vm3', /vm2/);
     expect(faultOf(round, 'PacketsLost')?.saw).toMatch(/between vm1 and vm3 are dropped: UDP 4789 is blocked$/);
   });
 
