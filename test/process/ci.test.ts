@@ -170,11 +170,11 @@ describe('deploy.sh', () => {
     await converge();
   });
 
-  it('fails if the image comes from an env file that git does not track', async () => {
+  it.each(['web:2', 'web:1'])('fails to deploy %s from an env file that git does not track', async (IMAGE) => {
     const line = pipeline('github-deploy.yml').jobs.deploy.steps.at(-1).run;
     const untrack =
       'git rm -q --cached clusters/stacks/shop.env && git commit -qm untrack && git push -q origin HEAD:other';
-    expect(await deployFrom(`${untrack} && ${line}`, { IMAGE: 'web:2', BRANCH: 'other' })).toMatchObject({
+    expect(await deployFrom(`${untrack} && ${line}`, { IMAGE, BRANCH: 'other' })).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('clusters/stacks/shop.env sets the image of shop_web, but git does not track'),
     });

@@ -14,6 +14,8 @@ export interface ImageEdit {
   readonly before: string;
   /** The file to replace. Null if the service already has the image. */
   readonly file: { readonly path: string; readonly text: string } | null;
+  /** Set if the service already has the image because of a variable in this env file. */
+  readonly envPath?: string;
   /** The variable that is set in an env file, if any. */
   readonly variable: string | null;
   /** Other services that use that variable. */
@@ -47,7 +49,8 @@ export async function planImageEdit(
   const env = await readEnv(service, template);
   const values = env?.values ?? {};
   const before = interpolate(template, values);
-  if (before === image) return { ...unchanged, before };
+  const isFromEnv = referencesIn(template).some((used) => used.name in values);
+  if (before === image) return { ...unchanged, before, ...(env && isFromEnv && { envPath: env.path }) };
   const solution = solveFor(template, values, image);
   if (!solution)
     throw badInput(`${name} has the image ${template}, and changing one variable cannot make that ${image}`);

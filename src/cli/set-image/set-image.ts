@@ -36,22 +36,23 @@ export async function setImage(
   const place = await findClusterSpec(cluster, paths);
   if (place.document.spec === null)
     throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(place.file.path)}`);
-  const { before, file, variable, alsoAffects } = await planImageEdit(
+  const { before, file, envPath, variable, alsoAffects } = await planImageEdit(
     cluster,
     await readComposeServices(place),
     service,
     image,
   );
+  const source = file?.path ?? envPath;
+  if (requireTracked && source !== undefined && !(await isTracked(source)))
+    throw badInput(
+      `${relative(cwd, source)} sets the image of ${service}, but git does not track that file, so a commit would omit the change. Set the image in a tracked file`,
+    );
   if (file === null) return [`${service} already has the image ${image}.`];
   const shown = relative(cwd, file.path);
   const users = await stacksUsing(file.path, paths);
   if (users.length > 1 && !shared)
     throw badInput(
       `${shown} is used by ${nameList(users)}, so all of them could change. Use a variable from a separate env file for each, or add --shared`,
-    );
-  if (requireTracked && !(await isTracked(file.path)))
-    throw badInput(
-      `${shown} sets the image of ${service}, but git does not track that file, so a commit would omit the change. Set the image in a tracked file`,
     );
   await replaceFile(file.path, file.text);
   return [
