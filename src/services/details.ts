@@ -1,4 +1,5 @@
 import { mapLimit } from '../base/concurrency.ts';
+import { withName } from '../model/commands.ts';
 import { describeProblem } from '../model/problem.ts';
 import { type Cause, diagnose } from '../model/service/diagnosis.ts';
 import { failingTaskOf } from '../model/service/failure.ts';
@@ -81,7 +82,7 @@ export async function readServiceDetails(
 ): Promise<ServiceDetails | null> {
   const { status } = access.file;
   const inspected = await inspectService(access, name, signal);
-  if (inspected.ok) return liveDetails(inspected.value, status, access.clock.now());
+  if (inspected.ok) return liveDetails(inspected.value, access);
   const known = detailsFromStatus(name, status);
   if (inspected.problem.kind === 'gone') {
     const restartRefusal = `${name} does not exist in the swarm`;
@@ -128,10 +129,13 @@ function detailsFromStatus(name: string, status: ClusterStatus, stackName?: stri
   };
 }
 
-function liveDetails(inspection: ServiceInspection, status: ClusterStatus, now: number): ServiceDetails {
+function liveDetails(
+  inspection: ServiceInspection,
+  { file: { status, metadata }, clock }: ServiceAccess,
+): ServiceDetails {
   const { service, update, tasks, nodes, digest, ports, mounts } = inspection;
   const known = detailsFromStatus(service.name, status, service.labels[STACK_LABEL]);
-  const failingTask = failingTaskOf(inspection, now);
+  const failingTask = failingTaskOf(inspection, clock.now());
   const serving = tasks.filter(isServing);
   const counts = { running: new Set(serving.map(({ name }) => name)).size, desired: desiredTasksOf(inspection) };
   const isJob = service.mode.endsWith('-job');
@@ -157,7 +161,7 @@ function liveDetails(inspection: ServiceInspection, status: ClusterStatus, now: 
     ],
     ports,
     mounts,
-    restartRefusal: restart.ok ? dataWorkBlocking(service.name, status) : restart.problem,
+    restartRefusal: restart.ok ? dataWorkBlocking(service.name, status) : withName(restart.problem, metadata.name),
     restartProtectsData: restart.ok && restart.value.dataNodes.length > 0,
   };
 }

@@ -1,5 +1,7 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
+import { REMEDIATION_COMMANDS } from '../commands.ts';
+import { isScheduled } from '../jobs/schedule.ts';
 import { withoutPin } from '../policy/pin.ts';
 import { meetsConstraints } from '../swarm/constraints.ts';
 import { LABEL } from '../swarm/labels.ts';
@@ -27,9 +29,11 @@ export interface RestartPlan {
 export function planRestart(inspection: ServiceInspection): Result<RestartPlan, string> {
   const { service, update, tasks } = inspection;
   const { name, mode, replicas, labels, localData, pluginData = [], anonymousData = [] } = service;
-  if (mode.endsWith('-job')) return fail(`${name} is a job, and a restart would run it again`);
+  if (mode.endsWith('-job') || isScheduled(labels)) return fail(`${name} is a job, and a restart would run it again`);
   if ((service.done ?? 0) > 0 && tasks.every(hasExited))
-    return fail(`${name} has run to completion, like a job, and a restart would run it again`);
+    return fail(
+      `${name} has run to completion, like a job. To run it again anyway: ${REMEDIATION_COMMANDS.forceUpdate(name)}`,
+    );
   if (replicas === 0) return fail(`${name} has 0 replicas`);
   if (update === 'updating' || update === 'rolling-back') return fail(`Docker is still updating ${name}`);
   if (update === 'paused' && tasks.some((task) => isServing(task) && !task.isCurrentSpec))
