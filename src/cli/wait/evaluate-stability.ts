@@ -1,3 +1,4 @@
+import { crashLoopsOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { alertDelayMs, alertsOf } from '../../model/status/troubles.ts';
 import { evaluateWait, failed, type WaitResult, type WaitTarget, waiting } from './evaluate-wait.ts';
@@ -60,6 +61,8 @@ function evaluateCurrentHealth(file: StatusFile | null, hasController: boolean, 
   const result = evaluateWait(file, target);
   if (result.kind !== 'done') return result;
   if (!hasController) return waiting("no controller is running, so the cluster's health cannot be verified");
+  const [failing] = file ? crashLoopsOf(file.status) : [];
+  if (failing) return waiting(`service ${failing.name} is failing: ${failing.cause?.message}`);
   const since = file?.status.staleSince;
   return since ? waiting(`skep has not observed the cluster since ${since}`) : result;
 }

@@ -38,6 +38,9 @@ function lastFailureOf({ service, update, tasks }: Subject, now: number | undefi
     task.state === 'failed' ||
     task.state === 'rejected' ||
     (task.state === 'complete' && !isJob && (service.restart === 'any' || task.unhealthy === true));
+  // Some workers exit with 0 on purpose, and rely on Docker to start them again.
+  const hasCrashed = (task: TaskDetail): boolean =>
+    hasFailed(task) && (task.state !== 'complete' || task.unhealthy === true);
   const all = newestFirst(tasks).filter(({ desired }) => desired !== 'remove');
   const unscheduled = all.find(({ state, desired, error }) => state === 'pending' && desired !== 'shutdown' && error);
   if (unscheduled) return unscheduled;
@@ -50,7 +53,8 @@ function lastFailureOf({ service, update, tasks }: Subject, now: number | undefi
     const [last, earlier] = replica.filter(hasExited);
     if (!last?.isCurrentSpec || !hasFailed(last)) return [];
     const isRecovered = replica.some((task) => isServing(task) && task.createdAt >= last.createdAt);
-    const isLooping = now !== undefined && earlier && hasFailed(earlier) && now - earlier.changedAt < CRASH_LOOP_MS;
+    const isRecent = now !== undefined && earlier?.isCurrentSpec && now - earlier.changedAt < CRASH_LOOP_MS;
+    const isLooping = isRecent && hasCrashed(earlier) && hasCrashed(last);
     return !isRecovered || isLooping ? [last] : [];
   });
   if (failing.length > 0) return newestFirst(failing)[0] ?? null;

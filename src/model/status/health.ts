@@ -54,7 +54,7 @@ export function healthProblemsOf(status: Workloads): readonly HealthProblem[] {
     ...stacks.flatMap((stack) => stackProblems(stack, status)),
     ...serviceProblems(status),
     ...crashLoopsOf(status).flatMap(({ name, cause }) =>
-      problem('ServiceDegraded', `service ${name} keeps failing`, cause?.message),
+      problem('ServiceDegraded', `service ${name} is failing`, cause?.message),
     ),
     ...notices.flatMap(({ kind, what }) => (kind === 'VolumeLeft' ? problem(kind, what) : [])),
     ...backups.flatMap(backupProblems),
@@ -109,7 +109,7 @@ function serviceProblems({ servicesBelowStrength, services = [], stacks = [] }: 
 }
 
 /** In a crash loop, all tasks run most of the time. A failed update is reported by its stack. */
-const crashLoopsOf = ({ services = [], servicesBelowStrength }: Workloads) =>
+export const crashLoopsOf = ({ services = [], servicesBelowStrength }: Workloads) =>
   services.filter(
     ({ name, cause, job, update, running }) =>
       cause && !job && !update && running > 0 && !servicesBelowStrength.some((other) => other.name === name),

@@ -65,6 +65,14 @@ describe('skep wait --well-for', () => {
     expect([code, afterMinutes]).toEqual([0, 7]);
   });
 
+  it('does not count time during which a service is in a crash loop', async () => {
+    const cause = { reason: 'Crashed', message: 'its process exits with code 3', nextStep: '' } as const;
+    const services = [{ name: 'web', running: 1, declared: 1, cause }];
+    const course = (minute: number) => aStatus('demo', isIn(minute, [1, 3]) ? { services } : {});
+    const { code, afterMinutes } = await waitThrough(course, ['demo', '--well-for', '4m']);
+    expect([code, afterMinutes]).toEqual([0, 7]);
+  });
+
   it('gives up on a cluster that fails repeatedly', async () => {
     const course = (minute: number) => (minute % 3 === 2 ? broken('replaces a node') : aStatus());
     const { code, said } = await waitThrough(course, ['demo', '--well-for', '4m', '--timeout', '90s']);

@@ -6,6 +6,7 @@ import { observeViaManager } from '../../../src/providers/swarm/swarm.ts';
 
 const NOW = Date.parse('2027-01-01T12:00:00Z');
 const ago = (seconds: number): string => new Date(NOW - seconds * 1_000).toISOString();
+const CRASH = { State: 'failed', Err: 'task: non-zero exit (3)' };
 const Version = { Index: 1 };
 const Spec = { ContainerSpec: { Image: 'web:1' } };
 const service = {
@@ -15,13 +16,13 @@ const service = {
 };
 
 /** Observes a service whose one task is running. Its predecessors crashed this many seconds ago, newest first. */
-async function observe(...crashes: readonly [number, ...number[]]) {
+async function observe(crashes: readonly [number, ...number[]], exit: object = CRASH) {
   const common = { ServiceID: 'web', NodeID: 'n1', Slot: 1, Spec };
   const Status = { State: 'running', Timestamp: ago(crashes[0] - 5) };
   const running = { ...common, ID: 'running', CreatedAt: ago(crashes[0]), DesiredState: 'running', Status };
   const exited = crashes.map((seconds) => ({
     ...{ ...common, ID: `crash-${seconds}`, CreatedAt: ago(seconds + 40), DesiredState: 'shutdown' },
-    Status: { State: 'failed', Err: 'task: non-zero exit (3)', Timestamp: ago(seconds) },
+    Status: { ...exit, Timestamp: ago(seconds) },
   }));
   let historyReads = 0;
   async function call({ path, query }: EngineCall) {
@@ -43,11 +44,14 @@ async function observe(...crashes: readonly [number, ...number[]]) {
 
 describe('a service whose task is running', () => {
   it('has a failure if it crashed twice within two minutes', async () =>
-    expect(await observe(30, 75)).toEqual({ exitCode: 3, historyReads: 1 }));
+    expect(await observe([30, 75])).toEqual({ exitCode: 3, historyReads: 1 }));
 
   it('has recovered from a single crash', async () =>
-    expect(await observe(30)).toEqual({ exitCode: undefined, historyReads: 1 }));
+    expect(await observe([30])).toEqual({ exitCode: undefined, historyReads: 1 }));
+
+  it('may exit with 0 as often as it likes', async () =>
+    expect(await observe([30, 75], { State: 'complete' })).toMatchObject({ exitCode: undefined }));
 
   it('costs no further request once the task is two minutes old', async () =>
-    expect(await observe(120, 165)).toEqual({ exitCode: undefined, historyReads: 0 }));
+    expect(await observe([120, 165])).toEqual({ exitCode: undefined, historyReads: 0 }));
 });
