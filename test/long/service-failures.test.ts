@@ -5,6 +5,8 @@ import { systemClock } from '../../src/base/clock.ts';
 import { noFailpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { buildProvider } from '../../src/main/providers.ts';
+import { REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
+import { obey } from '../support/obey.ts';
 import { openServices } from '../../src/services/access.ts';
 import { followLogs } from '../../src/services/follow-logs.ts';
 import type { LogLine } from '../../src/services/logs.ts';
@@ -147,6 +149,29 @@ describe('a healthy stack on real engines', () => {
     await expect.poll(() => lines.at(-1)?.text, PATIENT).toBe('calm');
     expect(lines.length).toBeLessThan(50_000);
     expect(lines.filter(({ stream }) => stream === 'skep')[0]?.text).toContain('skipped');
+  });
+
+  it('refuses to restart a migration that has completed, and its advice runs it again', async () => {
+    await site.deploy({ migrate: scripted('echo migrated', { restart_policy: { condition: 'on-failure' } }) });
+    const states = () => docker('service', 'ps', '--format', '{{.CurrentState}}', 'shop_migrate').catch(() => '');
+    await expect.poll(states, PATIENT).toMatch(/^Complete.*$/);
+    await site.until('aware of it', ({ services = [] }) => services.some(({ name }) => name === 'shop_migrate'));
+    const { code, stderr } = await site.skep('restart', 'prod', 'shop_migrate');
+    expect(code).not.toBe(0);
+    await obey(stderr, withName(REMEDIATION_COMMANDS.forceUpdate('shop_migrate'), 'prod'), async (line) => {
+      site.start(...line.split(' ').slice(1));
+      await expect.poll(states, PATIENT).toMatch(/^Complete.*\nComplete/);
+    });
+  });
+
+  it('reports a crash loop in the status while the task is running', async () => {
+    await site.deploy({ flaky: scripted('sleep 20; exit 3', { restart_policy: { delay: '1s' } }) });
+    await site.until('aware of the loop', ({ services = [] }) =>
+      services.some(
+        ({ name, running, cause }) => name === 'shop_flaky' && running === 1 && cause?.reason === 'Crashed',
+      ),
+    );
+    expect((await site.skep('ps', 'prod')).stdout).toMatch(/shop_flaky +(Failing|Down)/);
   });
 
   it('explains a service that Docker refuses to create because its ingress port is in use', async () => {

@@ -3,11 +3,12 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { expectServiceCommands } from '../support/service-commands.ts';
 import { log, spawnInLab } from '../support/vm-lab/load.ts';
 import { type ManagedLab, manageLab, untilSucceeds } from '../support/vm-lab/managed-lab.ts';
 import { type Guest, on, vmLab } from '../support/vm-lab/vm-lab.ts';
 
-/** Backups and moves on kernels with cgroup v2 and AppArmor. Attaches to a running lab. */
+/** Backups, moves and the diagnosis of services on kernels with cgroup v2 and AppArmor. Attaches to a running lab. */
 
 const RESTIC_IMAGE = 'skep-test/restic:lab';
 const REPOSITORY = '10.77.0.1:8000';
@@ -60,5 +61,25 @@ describe('stateful services on real kernels', { timeout: 3_600_000 }, () => {
     await on('vm2')(write('moved'));
     log(await lab.skep('move', 'lab', 'notes', 'vm3', '--yes-i-know', 'lab'));
     expect(await read('vm3')).toBe('saved\nmoved');
+  });
+});
+
+describe('services on real kernels', { timeout: 1_800_000 }, () => {
+  const image = 'skep-test/service:lab';
+  const docker = (...args: string[]) => on('vm1')(['docker', ...args].map((word) => `'${word}'`).join(' '));
+
+  it('are listed with their usage, explained and restarted', async () => {
+    onTestFinished(async () => void (await docker('service', 'rm', 'steady', 'crash')), 120_000);
+    await expectServiceCommands({ cluster: 'lab', image, docker, skep: lab.skep, until: lab.until });
+  });
+
+  it('are diagnosed as out of memory', async () => {
+    onTestFinished(async () => void (await docker('service', 'rm', 'hungry')), 120_000);
+    await on('vm1')(`${CREATE} --name hungry --limit-memory 16M --restart-delay 1h --constraint node.role==worker \\
+      ${image} dd if=/dev/zero of=/dev/null bs=128M count=1`);
+    await lab.until('aware of the failure', ({ services = [] }) =>
+      services.some(({ name, cause }) => name === 'hungry' && cause !== undefined),
+    );
+    expect(await lab.skep('explain', 'lab', 'hungry')).toContain('out of memory');
   });
 });
