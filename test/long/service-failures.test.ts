@@ -6,7 +6,6 @@ import { noFailpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { buildProvider } from '../../src/main/providers.ts';
 import { REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
-import { obey } from '../support/obey.ts';
 import { openServices } from '../../src/services/access.ts';
 import { followLogs } from '../../src/services/follow-logs.ts';
 import type { LogLine } from '../../src/services/logs.ts';
@@ -19,6 +18,7 @@ import {
   scripted,
   startFailingSite,
 } from '../support/failing-services.ts';
+import { obey } from '../support/obey.ts';
 
 let site: FailingSite;
 const docker = (...args: string[]) => site.hosts.docker('m1', ...args);
