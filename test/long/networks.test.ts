@@ -65,6 +65,20 @@ it(`skep detects each of ${FAULTS} closed ports, and their reopening`, { timeout
   }
 });
 
+it('skep deletes a repaired entry that has outlived its task, before it blocks the next one', {
+  timeout: 600_000,
+}, async () => {
+  const isDocker29 = (await world.hosts.docker('w1', 'version', '-f', '{{.Server.Version}}')).startsWith('29.');
+  if (isDocker29) {
+    const blocked = await world.leaveEntry();
+    expect(await world.replaceTask()).toEqual({ address: blocked, isReachable: false });
+  }
+  const address = await world.leaveEntry();
+  await world.until('repaired', ({ steps }) => steps.includes('repair-network'));
+  await world.until('healthy', ({ network }) => network?.faults.length === 0);
+  expect(await world.replaceTask()).toEqual({ address, isReachable: true });
+});
+
 it(`skep restores each of ${FAULTS} lost DNS records with one restart of the service`, {
   timeout: 1_800_000,
 }, async () => {

@@ -10,6 +10,7 @@ import { execute } from '../../../src/controller/execute.ts';
 import { observe } from '../../../src/controller/observe.ts';
 import { adoptedRecord, labellingSteps } from '../../../src/controller/plan/lifecycle/adoption.ts';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
+import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { ClusterName, SwarmId } from '../../../src/model/ids.ts';
 import type { NetworkView } from '../../../src/model/network/watch.ts';
 import type { Plan } from '../../../src/model/plan.ts';
@@ -52,6 +53,13 @@ export interface WatchedNetworks {
   spoil(server: 'm1' | 'w1', how: EntryFault): Promise<void>;
   /** Where the table of that server leads for this task. */
   leadsTo(server: 'm1' | 'w1'): Promise<string>;
+  /**
+   * Gives w1 a repaired entry that has outlived its task: it leads to m1, for the address that the next task will get.
+   * Returns that address.
+   */
+  leaveEntry(): Promise<string>;
+  /** Replaces the task of `api`. Returns its address, and whether w1 reaches it. */
+  replaceTask(): Promise<{ readonly address: string; readonly isReachable: boolean }>;
   /** The task of `api` gets lost by its name, as it does after some short outages: all servers forget it. */
   loseName(): Promise<void>;
   /** How many tasks `api` has had. */
@@ -167,6 +175,7 @@ export async function watchNetworks(engine: RealEngine, care: object): Promise<W
     const [task = ''] = (await hosts.docker('m1', 'service', 'ps', '-qf', 'desired-state=running', 'api')).split('\n');
     return (await hosts.docker('m1', 'inspect', '--type', 'task', '-f', format, task)).split('/')[0] ?? '';
   }
+  const replaceTask = () => hosts.docker('m1', 'service', 'update', '--quiet', '--force', '--no-resolve-image', 'api');
 
   return {
     hosts,
@@ -196,6 +205,22 @@ export async function watchNetworks(engine: RealEngine, care: object): Promise<W
       const way = new RegExp(`${macOf(address)} .*dst (\\S+)`).exec(await inside(server, 'bridge fdb show dev vxlan0'));
       const to = SERVERS.find((name) => hosts.addressOf(name) === way?.[1]) ?? 'nowhere';
       return known.includes('lladdr') ? to : 'nobody';
+    },
+    async leaveEntry() {
+      // Docker assigns addresses in ascending order, so the next one follows that of the newest task.
+      await replaceTask();
+      const address = (await addressOfApi()).replace(/\d+$/, (last) => `${Number(last) + 1}`);
+      const namespace = await hosts.on('w1', 'sh', '-c', `cd /var/run/docker/netns; ls -d *-${network.slice(0, 10)}`);
+      await hosts.on('w1', 'sh', '-c', ON_SERVER.restoreNeighbour(namespace, address));
+      await hosts.on('w1', 'sh', '-c', ON_SERVER.restoreFdbEntry(namespace, address, hosts.addressOf('m1')));
+      return address;
+    },
+    async replaceTask() {
+      await replaceTask();
+      const address = await addressOfApi();
+      const ping = `nsenter --net=/var/run/docker/netns/lb_${network.slice(0, 9)} busybox ping -c 3 -W 1 ${address}`;
+      const isReachable = await hosts.on('w1', 'sh', '-c', ping).then(Boolean, () => false);
+      return { address, isReachable };
     },
     async loseName() {
       const ask = (path: string) =>
