@@ -1,7 +1,7 @@
 import { type ConstrainedNode, meetsConstraints } from '../swarm/constraints.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE } from './image-errors.ts';
-import type { TaskFailure } from './task-failure.ts';
+import { isContainerLost, type TaskFailure } from './task-failure.ts';
 
 export const CAUSE_REASONS = [
   'OutOfMemory',
@@ -133,6 +133,12 @@ function diagnoseStart({ error, image, node, state }: TaskFailure): Cause {
       'CommandNotFound',
       `its command cannot be run: ${text.slice(text.lastIndexOf('exec: '))}`,
       'correct command or entrypoint',
+    );
+  if (isContainerLost({ error: text }))
+    return cause(
+      'Killed',
+      `a container disappeared from ${node ?? 'its node'}, as happens when Docker or the node restarts`,
+      'if the node was not restarted, find the program that removes containers there',
     );
   return cause('StartFailed', `Docker cannot start a task: ${text}`, "check the service's settings and the node");
 }

@@ -1,7 +1,8 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import { meetsConstraints } from '../swarm/constraints.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { hasExited, isServing, newestFirst, type ServiceInspection, type TaskDetail } from './inspection.ts';
-import type { TaskFailure } from './task-failure.ts';
+import { isContainerLost, type TaskFailure } from './task-failure.ts';
 
 /** A replica that failed twice within this time is in a crash loop, even while its newest task is running. */
 export const CRASH_LOOP_MS = 120_000;
@@ -9,8 +10,8 @@ export const SIGKILL_EXIT_CODE = 137;
 /** Docker's default task history for one replica. */
 const MAX_COMPARED_KILLS = 5;
 
-type Subject = Pick<ServiceInspection, 'update' | 'tasks'> & {
-  readonly service: Pick<ServiceView, 'mode' | 'restart' | 'replicas'>;
+type Subject = Pick<ServiceInspection, 'update' | 'tasks' | 'nodes'> & {
+  readonly service: Pick<ServiceView, 'mode' | 'restart' | 'replicas' | 'constraints'>;
 };
 
 /**
@@ -32,35 +33,69 @@ export const killedLike = ({ isCurrentSpec, image }: TaskDetail, tasks: readonly
     .filter((task) => task.isCurrentSpec === isCurrentSpec && task.image === image)
     .slice(0, MAX_COMPARED_KILLS);
 
-function lastFailureOf({ service, update, tasks }: Subject, now: number | undefined): TaskDetail | null {
-  const isJob = service.mode.endsWith('-job');
-  const hasFailed = (task: TaskDetail): boolean =>
-    task.state === 'failed' ||
-    task.state === 'rejected' ||
-    (task.state === 'complete' && !isJob && (service.restart === 'any' || task.unhealthy === true));
-  // Some workers exit with 0 on purpose, and rely on Docker to start them again.
-  const hasCrashed = (task: TaskDetail): boolean =>
-    hasFailed(task) && (task.state !== 'complete' || task.unhealthy === true);
+const isJobService = ({ mode }: Subject['service']): boolean => mode.endsWith('-job');
+
+const hasFailed = (service: Subject['service'], { state, unhealthy }: TaskDetail): boolean =>
+  state === 'failed' ||
+  state === 'rejected' ||
+  (state === 'complete' && !isJobService(service) && (service.restart === 'any' || unhealthy === true));
+
+/**
+ * Some workers exit with 0 on purpose, and rely on Docker to start them again. A task without an exit code never
+ * started or was lost in a reboot, so a successor that runs has recovered.
+ */
+const hasCrashed = (service: Subject['service'], task: TaskDetail): boolean =>
+  hasFailed(service, task) && (task.unhealthy === true || (task.exitCode !== null && task.exitCode !== 0));
+
+const isDesired = (task: TaskDetail): boolean => task.desired !== 'shutdown' && !hasExited(task);
+
+function lastFailureOf(subject: Subject, now: number | undefined): TaskDetail | null {
+  const { service, update, tasks } = subject;
   const all = newestFirst(tasks).filter(({ desired }) => desired !== 'remove');
   const unscheduled = all.find(({ state, desired, error }) => state === 'pending' && desired !== 'shutdown' && error);
   if (unscheduled) return unscheduled;
-  if (isJob) {
+  if (isJobService(service)) {
     const last = all.find(hasExited);
-    return last && hasFailed(last) ? last : null;
+    return last && hasFailed(service, last) ? last : null;
   }
   if (service.replicas === 0) return null;
-  const failing = [...groupedBy(all, ({ name }) => name).values()].flatMap((replica) => {
-    const [last, earlier] = replica.filter(hasExited);
-    if (!last?.isCurrentSpec || !hasFailed(last)) return [];
-    const isRecovered = replica.some((task) => isServing(task) && task.createdAt >= last.createdAt);
-    const isRecent = now !== undefined && earlier?.isCurrentSpec && now - earlier.changedAt < CRASH_LOOP_MS;
-    const isLooping = isRecent && hasCrashed(earlier) && hasCrashed(last);
-    return !isRecovered || isLooping ? [last] : [];
-  });
+  const replicas = [...groupedBy(all, ({ name }) => name).values()];
+  const failing = replicas.flatMap((replica) => failureOfReplica(subject, replica, replicas, now) ?? []);
   if (failing.length > 0) return newestFirst(failing)[0] ?? null;
-  if (update === 'paused') return all.find((task) => task.isCurrentSpec && hasFailed(task)) ?? null;
+  if (update === 'paused') return all.find((task) => task.isCurrentSpec && hasFailed(service, task)) ?? null;
   if (update !== 'rolled-back' && update !== 'rolling-back') return null;
-  return all.find((task) => !task.isCurrentSpec && hasFailed(task)) ?? null;
+  return all.find((task) => !task.isCurrentSpec && hasFailed(service, task)) ?? null;
+}
+
+/** The tasks of one slot, or of one node for a global service, newest first. */
+type Replica = readonly TaskDetail[];
+
+function failureOfReplica(
+  subject: Subject,
+  replica: Replica,
+  replicas: readonly Replica[],
+  now: number | undefined,
+): TaskDetail | null {
+  const { service } = subject;
+  const [last, earlier] = replica.filter(hasExited);
+  if (!last?.isCurrentSpec || !hasFailed(service, last)) return null;
+  const successors = replica.filter((task) => isDesired(task) && task.createdAt >= last.createdAt);
+  if (successors.length === 0) return isMissing(subject, last, replicas) ? last : null;
+  const isRepeated = now !== undefined && earlier?.isCurrentSpec && now - earlier.changedAt < CRASH_LOOP_MS;
+  if (successors.some(isServing))
+    return isRepeated && hasCrashed(service, earlier) && hasCrashed(service, last) ? last : null;
+  return isRepeated || !isContainerLost(last) ? last : null;
+}
+
+/** Docker keeps the history of replicas that it no longer wants: after a scale-down, or on a drained node. */
+function isMissing({ service, nodes }: Subject, last: TaskDetail, replicas: readonly Replica[]): boolean {
+  if (service.replicas !== null) {
+    const isCompleted = (task?: TaskDetail): boolean => task?.state === 'complete' && !hasFailed(service, task);
+    return replicas.filter((tasks) => tasks.some(isDesired) || isCompleted(tasks[0])).length < service.replicas;
+  }
+  // A server that rejoins the swarm keeps its hostname, but gets a new ID.
+  const node = nodes.find(({ id }) => last.name.endsWith(`.${id}`));
+  return node?.availability === 'active' && node.state !== 'down' && meetsConstraints(service.constraints, node);
 }
 
 export function toTaskFailure(task: TaskDetail): TaskFailure {

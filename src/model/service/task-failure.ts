@@ -10,3 +10,7 @@ export interface TaskFailure {
   readonly oomKilled?: true;
   readonly unhealthy?: true;
 }
+
+/** Docker's error for a task whose container is gone after a restart of the engine or the node. */
+export const isContainerLost = ({ error }: Pick<TaskFailure, 'error'>): boolean =>
+  error?.startsWith('No such container') ?? false;

@@ -1,7 +1,7 @@
 import { failingTaskOf, toTaskFailure } from '../../model/service/failure.ts';
 import type { TaskDetail, UpdateState } from '../../model/service/inspection.ts';
 import type { TaskFailure } from '../../model/service/task-failure.ts';
-import type { ServiceView } from '../../model/swarm/swarm-view.ts';
+import type { Member, ServiceView } from '../../model/swarm/swarm-view.ts';
 import { memberOf } from './reach.ts';
 import { attemptsOf } from './task-attempts.ts';
 import { NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
@@ -74,7 +74,12 @@ function failedWith(error: string, id: string): Partial<TaskDetail> {
 }
 
 /** Null if nothing keeps the service from running. */
-export function failureOf(swarm: WorldSwarm, service: WorldService, mode: ServiceView['mode']): TaskFailure | null {
+export function failureOf(
+  swarm: WorldSwarm,
+  service: WorldService,
+  mode: ServiceView['mode'],
+  viewMembers: () => readonly Member[],
+): TaskFailure | null {
   const mayFail =
     service.broken ||
     service.paused ||
@@ -82,6 +87,7 @@ export function failureOf(swarm: WorldSwarm, service: WorldService, mode: Servic
     swarm.tasks.some((task) => task.state === 'pending' && task.service === service.id);
   if (!mayFail) return null;
   const tasks = taskDetailsOf(swarm, service);
-  const failing = failingTaskOf({ service: { ...service, mode }, update: updateStateOf(service), tasks });
+  const nodes = viewMembers();
+  const failing = failingTaskOf({ service: { ...service, mode }, update: updateStateOf(service), tasks, nodes });
   return failing && toTaskFailure(failing);
 }

@@ -144,7 +144,7 @@ export function viewService(swarm: WorldSwarm, service: WorldService): ServiceVi
   const deployment = stack ? viewStackFacts(swarm, service, stack.program) : undefined;
   const mode = isScheduled(service.labels) ? JOB_MODE_OF[service.mode] : service.mode;
   const updating = update !== null;
-  const failure = failureOf(swarm, service, mode);
+  const failure = failureOf(swarm, service, mode, () => swarm.members.map((member) => viewMember(swarm, member)));
   return {
     ...fields,
     mode,

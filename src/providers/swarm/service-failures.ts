@@ -10,6 +10,8 @@ import type { TaskFailure } from '../../model/service/task-failure.ts';
 import type { ApiNode, ApiService, ApiTask } from './api.ts';
 import type { ExitHealthByTask } from './exit-health.ts';
 import { parseService } from './service-view.ts';
+import { isStackService } from './stack-facts.ts';
+import { parseMember } from './swarm-view.ts';
 import { parseTaskDetails, updateStateOf } from './task-details.ts';
 
 /** Finds the task that explains each failing service, for the status. Pure. */
@@ -36,20 +38,21 @@ export function failuresOf(objects: SwarmObjects, health: ExitHealthByTask | nul
 export function possibleOomKills(objects: SwarmObjects): readonly ApiTask[] {
   const ids = objects.services.flatMap((service) => {
     const tasks = parseTaskDetails(service, objects.tasks, objects.nodes);
-    const failing = failingTaskOf(
-      { service: parseService(service), update: updateStateOf(service), tasks },
-      objects.now,
-    );
+    const failing = findFailingTask(service, tasks, objects);
     if (failing?.exitCode === SIGKILL_EXIT_CODE) return [failing, ...killedLike(failing, tasks)].map(({ id }) => id);
     return failing && failing.exitCode !== null && failing.memoryLimitBytes !== null ? [failing.id] : [];
   });
   return objects.tasks.filter(({ ID }) => ids.includes(ID));
 }
 
-function failingTasksOf(
-  { services, tasks, nodes, now }: SwarmObjects,
-  health: ExitHealthByTask | null,
-): ReadonlyMap<string, TaskDetail> {
+function findFailingTask(service: ApiService, tasks: readonly TaskDetail[], { nodes, now }: SwarmObjects) {
+  // The status reports failed updates only for stacks. For another service, an old rollback is no current failure.
+  const update = isStackService(service) ? updateStateOf(service) : null;
+  return failingTaskOf({ service: parseService(service), update, tasks, nodes: nodes.map(parseMember) }, now);
+}
+
+function failingTasksOf(objects: SwarmObjects, health: ExitHealthByTask | null): ReadonlyMap<string, TaskDetail> {
+  const { services, tasks, nodes } = objects;
   const withHealth = (task: TaskDetail): TaskDetail => {
     const { status, oomKilled = false } = health?.get(task.id) ?? {};
     return withContainerState(task, { oomKilled, unhealthy: status === 'unhealthy' });
@@ -57,10 +60,7 @@ function failingTasksOf(
   return new Map(
     services.flatMap((service) => {
       const own = parseTaskDetails(service, tasks, nodes).map(withHealth);
-      const failing = failingTaskOf(
-        { service: parseService(service), update: updateStateOf(service), tasks: own },
-        now,
-      );
+      const failing = findFailingTask(service, own, objects);
       return failing ? [[service.ID, failing] as const] : [];
     }),
   );

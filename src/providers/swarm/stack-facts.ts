@@ -38,7 +38,7 @@ export function degradedServiceIds(services: readonly ApiService[], tasks: reado
     .map(({ ID }) => ID);
 }
 
-const isStackService = ({ Spec }: ApiService): boolean => Spec.Labels?.[STACK_LABEL] !== undefined;
+export const isStackService = ({ Spec }: ApiService): boolean => Spec.Labels?.[STACK_LABEL] !== undefined;
 const isJob = ({ Mode, Labels }: ApiServiceSpec): boolean =>
   Boolean(Mode.ReplicatedJob ?? Mode.GlobalJob) || isScheduled(Labels ?? {});
 const runningOf = (service: string, tasks: readonly ApiTask[]): readonly ApiTask[] =>

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import type { NodeId } from '../../../src/model/ids.ts';
 import { diagnose } from '../../../src/model/service/diagnosis.ts';
 import { failingTaskOf } from '../../../src/model/service/failure.ts';
 import type { TaskDetail } from '../../../src/model/service/inspection.ts';
 import { logHintOf } from '../../../src/model/service/log-hints.ts';
+import type { Member } from '../../../src/model/swarm/swarm-view.ts';
 import { aMember, anInspection, aTask, CRASHED } from './support.ts';
 
 const NODES = [aMember('w1', { labels: { ssd: 'yes' } }), aMember('w2', { availability: 'drain' })];
@@ -52,6 +54,7 @@ describe('the diagnosis', () => {
       'CommandNotFound',
       '"serv"',
     ],
+    [notStarted('No such container: web.1.n5xp215uj8rk'), 'Killed', 'disappeared from w1'],
     [notStarted('network sandbox join failed'), 'StartFailed', 'network sandbox join failed'],
     [pending('host-mode port already in use on 2 nodes'), 'PortInUse', 'another task'],
     [pending('insufficient resources on 2 nodes'), 'InsufficientResources', 'reservations'],
@@ -108,6 +111,36 @@ describe('the failing task', () => {
   it('is found in a crash loop while the newest task runs, for two minutes', () => {
     const looping = anInspection([aTask(1_000, CRASHED), aTask(9_000, CRASHED), aTask(17_000)]);
     expect([idOf(looping, 18_000), idOf(looping, 200_000)]).toEqual(['t9000', undefined]);
+  });
+
+  it('is a task that was lost in a reboot only if it is not replaced, or if its replacement is lost too', () => {
+    const lost = { ...CRASHED, exitCode: null, error: 'No such container: web.1.n5xp215uj8rk' };
+    const idAfter = (...tasks: TaskDetail[]) => idOf(anInspection([aTask(1, lost), ...tasks]), 10);
+    expect([idAfter(), idAfter(aTask(2, lost), aTask(3, WAITING))]).toEqual(['t1', 't2']);
+    expect([idAfter(aTask(2, WAITING)), idAfter(aTask(2, lost), aTask(3))]).toEqual([undefined, undefined]);
+  });
+
+  it('is not the history of a slot that a scale-down has removed', () => {
+    const tasks = [aTask(1, CRASHED), aTask(2, { name: 'web.2' })];
+    expect([1, 2].map((replicas) => idOf(anInspection(tasks, { replicas })))).toEqual([undefined, 't1']);
+    const completed = aTask(2, { name: 'web.2', desired: 'shutdown', state: 'complete', exitCode: 0 });
+    expect(idOf(anInspection([aTask(1, CRASHED), completed], { replicas: 1, restart: 'none' }))).toBeUndefined();
+  });
+
+  it.each<[string, Partial<Member> | null, string | undefined]>([
+    ['is eligible', {}, 't1'],
+    ['is drained', { availability: 'drain' }, undefined],
+    ['is down', { state: 'down' }, undefined],
+    ['no longer meets the constraints', { labels: {} }, undefined],
+    ['has left the swarm', null, undefined],
+    ['has rejoined with a new ID', { id: 'new' as NodeId }, undefined],
+    ['is unknown after a leader election', { state: 'unknown' }, 't1'],
+  ])('of a global service whose node %s', (_, node, id) => {
+    const labels = { edge: 'yes' };
+    const nodes = [aMember('w2', { labels }), ...(node ? [aMember('w1', { labels, ...node })] : [])];
+    const service = { mode: 'global', replicas: null, constraints: ['node.labels.edge == yes'] } as const;
+    const tasks = [aTask(1, { ...CRASHED, name: 'web.id-w1' }), aTask(2, { name: 'web.id-w2', node: 'w2' })];
+    expect(idOf(anInspection(tasks, service, { nodes }))).toBe(id);
   });
 
   it('is a task that exited with 0 only if it should keep running', () => {

@@ -16,7 +16,7 @@ const service = {
 };
 
 /** Observes a service whose one task is running. Its predecessors crashed this many seconds ago, newest first. */
-async function observe(crashes: readonly [number, ...number[]], exit: object = CRASH) {
+async function observe(crashes: readonly [number, ...number[]], exit: object = CRASH, more: object = {}) {
   const common = { ServiceID: 'web', NodeID: 'n1', Slot: 1, Spec };
   const Status = { State: 'running', Timestamp: ago(crashes[0] - 5) };
   const running = { ...common, ID: 'running', CreatedAt: ago(crashes[0]), DesiredState: 'running', Status };
@@ -27,7 +27,7 @@ async function observe(crashes: readonly [number, ...number[]], exit: object = C
   let historyReads = 0;
   async function call({ path, query }: EngineCall) {
     if (path === '/swarm') return { ID: 's', Version, Spec: {}, TLSInfo: {} };
-    if (path !== '/tasks') return path === '/services' ? [service] : [];
+    if (path !== '/tasks') return path === '/services' ? [{ ...service, ...more }] : [];
     if (!JSON.stringify(query).includes('shutdown')) return [running];
     historyReads += 1;
     return exited;
@@ -51,6 +51,18 @@ describe('a service whose task is running', () => {
 
   it('may exit with 0 as often as it likes', async () =>
     expect(await observe([30, 75], { State: 'complete' })).toMatchObject({ exitCode: undefined }));
+
+  it('has no failure from an update that Docker rolled back outside a stack', async () => {
+    const TaskTemplate = { ContainerSpec: { Image: 'web:0' } };
+    const rolledBack = {
+      Spec: { ...service.Spec, TaskTemplate },
+      UpdateStatus: { State: 'rollback_completed', Message: 'rollback completed' },
+    };
+    expect(await observe([30], CRASH, rolledBack)).toMatchObject({ exitCode: undefined });
+    const Labels = { 'com.docker.stack.namespace': 'shop' };
+    const inStack = { ...rolledBack, Spec: { ...rolledBack.Spec, Labels } };
+    expect(await observe([30], CRASH, inStack)).toMatchObject({ exitCode: 3 });
+  });
 
   it('costs no further request once the task is two minutes old', async () =>
     expect(await observe([120, 165])).toEqual({ exitCode: undefined, historyReads: 0 }));
