@@ -10,7 +10,7 @@ import { type MissingPort, missingPorts, nodesToProbe, resultsFor } from './expe
 
 /** A port with a confirmed network fault becomes a hold after this long. */
 const FAULT_TIMEOUT_MS = 60_000;
-/** Any other port gets longer: an application may be slow to listen, and full probes are up to two minutes apart. */
+/** Any other port gets longer: an application may be slow to listen, and full probes are up to three minutes apart. */
 const UNEXPLAINED_TIMEOUT_MS = 300_000;
 
 /** Why the rollout may not touch its next node or complete, or null if every port that answered before answers again. */

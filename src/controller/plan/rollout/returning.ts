@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { isFaultConfirmed } from '../../../model/network/watch.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { remedyForFault } from '../network-faults.ts';
 import { intentOf, type Node } from '../nodes.ts';
@@ -42,9 +43,11 @@ function reactivationBlocker(node: Node, situation: LiveSituation): Wait | Hold 
   if (!network.asked.includes(machine.id)) return { what: description, recheckMs: SLOW_RECHECK_MS };
   const ports = portsBlockingReturn(node, situation);
   if (ports) return ports;
-  const fault = faultsBlockingReturn(situation).find(({ servers }) => servers.includes(member.id));
+  const faults = faultsBlockingReturn(situation).filter(({ servers }) => servers.includes(member.id));
+  const confirmed = faults.find((each) => isFaultConfirmed(each, now));
+  const fault = confirmed ?? faults[0];
   if (!fault) return null;
-  if (now - fault.since < NETWORK_WAIT_TIMEOUT_MS)
+  if (!confirmed || now - fault.since < NETWORK_WAIT_TIMEOUT_MS)
     return { what: `${description}: ${fault.saw}`, recheckMs: SLOW_RECHECK_MS };
   return {
     reason: 'CanaryFailed',

@@ -39,6 +39,13 @@ describe('an upgraded server that is still drained', () => {
     expect(planWith(back, { faults: [{ ...closed, ...YOUNG }] }).holds).toEqual([]);
   });
 
+  it('is not held for one failed probe that an overloaded server could not confirm', () => {
+    const unconfirmed = { ...closed, looks: 1, isUnheard: true } as const;
+    expect(changes(back, { faults: [unconfirmed] })).toEqual([]);
+    expect(planWith(back, { faults: [unconfirmed] }).holds).toEqual([]);
+    expect(planWith(back, { faults: [{ ...unconfirmed, key: 'other' }, closed] }).holds).toHaveLength(1);
+  });
+
   it('is held after a minute', () => {
     expect(changes(back, { faults: [closed] })).toEqual([]);
     expect(planWith(back, { faults: [closed] }).holds).toMatchObject([
