@@ -1,10 +1,11 @@
+import { crashLoopsOf } from '../../model/status/health.ts';
 import { withFirstCause } from '../../model/status/service-causes.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
 import { unrequestedRestores } from './awaited-restores.ts';
 
 export interface WaitTarget {
-  /** `Deployed`: both `Ready` and `StacksReady`. */
+  /** `Deployed`: both `Ready` and `StacksReady`, and no service of a stack is in a crash loop. */
   readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
   /** The hash of the spec to wait for. If null, the version in the status. */
   readonly specHash: string | null;
@@ -50,7 +51,10 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
     return unseen(`the repository (commit ${commit.slice(0, 8)})`);
   const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
-  return result ?? { kind: 'done' };
+  if (result || !file) return result ?? { kind: 'done' };
+  // Between two crashes, all tasks are running and the stack is healthy.
+  const failing = crashLoopsOf(file.status).find(({ stack }) => file.status.stacks?.some(({ name }) => name === stack));
+  return failing ? waiting(`service ${failing.name} is failing: ${failing.cause?.message}`) : { kind: 'done' };
 }
 
 /** Does not require all nodes to be ready. */

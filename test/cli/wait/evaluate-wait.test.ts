@@ -96,8 +96,13 @@ describe('waiting for Deployed', () => {
   const healthy = { stacks: [{ ...stack, state: 'Healthy' as const }] };
   const failed = { stacks: [{ ...stack, state: 'Failed' as const }] };
 
+  const cause = { reason: 'Crashed', message: 'its process exits with code 3', nextStep: '' } as const;
+  const crashingIn = (stack: string) => ({ services: [{ name: 'web', stack, running: 1, declared: 1, cause }] });
+
   it.each([
     ['ready nodes and healthy stacks', healthy, 'done'],
+    ['a crash loop in a stack', { ...healthy, ...crashingIn('shop') }, 'waiting'],
+    ['a crash loop in a stack that skep does not deploy', { ...healthy, ...crashingIn('x') }, 'done'],
     ['healthy stacks while nodes are replaced', { ...healthy, phase: 'Updating' }, 'waiting'],
     ['a failed stack while nodes are replaced', { ...failed, phase: 'Updating' }, 'failed'],
     ['a paused cluster', { ...healthy, phase: 'Paused' }, 'failed'],
