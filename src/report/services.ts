@@ -43,7 +43,9 @@ export function serviceRowsOf(status: ClusterStatus): readonly ServiceRow[] {
     });
   const rank = ({ health }: ServiceRow): number =>
     Math.min(SERVICE_HEALTHS.indexOf(health), SERVICE_HEALTHS.indexOf('Healthy'));
-  return [...live, ...missing].sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name));
+  return [...live, ...missing].sort(
+    (a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }),
+  );
 }
 
 export const SERVICE_STYLE: Readonly<Record<ServiceHealth, { readonly sign: string; readonly tone: Tone }>> = {

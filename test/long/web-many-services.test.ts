@@ -74,7 +74,11 @@ afterAll(async () => {
 });
 
 it.each(LAYOUTS)('the page of a healthy cluster is accessible and fits: %s, %i px', (colorScheme, width) =>
-  inLayout(colorScheme, width, (page) => expectAccessible(page, `healthy-${colorScheme}-${width}`)),
+  inLayout(colorScheme, width, async (page) => {
+    const names = await page.locator('#services tbody th').allTextContents();
+    expect(names.slice(0, 3)).toEqual(['billing_worker0', 'billing_worker1', 'billing_worker2']);
+    await expectAccessible(page, `healthy-${colorScheme}-${width}`);
+  }),
 );
 
 it.each(LAYOUTS)('failing services are on the first screen: %s, %i px', async (colorScheme, width) => {
