@@ -80,7 +80,8 @@ function failureOfReplica(
   const [last, earlier] = replica.filter(hasExited);
   if (!last?.isCurrentSpec || !hasFailed(service, last)) return null;
   const successors = replica.filter((task) => isDesired(task) && task.createdAt >= last.createdAt);
-  if (successors.length === 0) return isMissing(subject, last, replicas) ? last : null;
+  // After a failed start-first update, the slot's desired task is older than the failed one.
+  if (successors.length === 0) return replica.some(isDesired) || isMissing(subject, last, replicas) ? last : null;
   const isRepeated = now !== undefined && earlier?.isCurrentSpec && now - earlier.changedAt < CRASH_LOOP_MS;
   if (successors.some(isServing))
     return isRepeated && hasCrashed(service, earlier) && hasCrashed(service, last) ? last : null;

@@ -46,8 +46,9 @@ export function possibleOomKills(objects: SwarmObjects): readonly ApiTask[] {
 }
 
 function findFailingTask(service: ApiService, tasks: readonly TaskDetail[], { nodes, now }: SwarmObjects) {
-  // The status reports failed updates only for stacks. For another service, an old rollback is no current failure.
-  const update = isStackService(service) ? updateStateOf(service) : null;
+  const state = updateStateOf(service);
+  // A service outside a stack has no declared version, so after a rollback it runs what it should.
+  const update = state === 'rolled-back' && !isStackService(service) ? null : state;
   return failingTaskOf({ service: parseService(service), update, tasks, nodes: nodes.map(parseMember) }, now);
 }
 

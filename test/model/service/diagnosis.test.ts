@@ -120,6 +120,9 @@ describe('the failing task', () => {
     expect([idAfter(aTask(2, WAITING)), idAfter(aTask(2, lost), aTask(3))]).toEqual([undefined, undefined]);
   });
 
+  it('is the failed task of a start-first update while the previous version keeps running', () =>
+    expect(idOf(anInspection([aTask(1, { isCurrentSpec: false }), aTask(2, CRASHED)], { replicas: 1 }))).toBe('t2'));
+
   it('is not the history of a slot that a scale-down has removed', () => {
     const tasks = [aTask(1, CRASHED), aTask(2, { name: 'web.2' })];
     expect([1, 2].map((replicas) => idOf(anInspection(tasks, { replicas })))).toEqual([undefined, 't1']);

@@ -64,6 +64,9 @@ describe('a service whose task is running', () => {
     expect(await observe([30], CRASH, inStack)).toMatchObject({ exitCode: 3 });
   });
 
+  it('has the failure that paused its update', async () =>
+    expect(await observe([30], CRASH, { UpdateStatus: { State: 'paused' } })).toMatchObject({ exitCode: 3 }));
+
   it('costs no further request once the task is two minutes old', async () =>
     expect(await observe([120, 165])).toEqual({ exitCode: undefined, historyReads: 0 }));
 });
