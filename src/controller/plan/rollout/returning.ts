@@ -8,6 +8,9 @@ import { type LiveSituation, type PartialPlan, SLOW_RECHECK_MS } from '../situat
 import { faultsBlockingReturn, NETWORK_WAIT_TIMEOUT_MS } from './network-gate.ts';
 import { portsBlockingReturn } from './port-gate.ts';
 
+/** A fault stays unconfirmed for this long only if its servers no longer respond to probes. */
+const UNCONFIRMED_TIMEOUT_MS = 600_000;
+
 /**
  * Whether skep drained the node for an upgrade or reboot that has now finished. Never true for a node that is being
  * replaced.
@@ -47,7 +50,7 @@ function reactivationBlocker(node: Node, situation: LiveSituation): Wait | Hold 
   const confirmed = faults.find((each) => isFaultConfirmed(each, now));
   const fault = confirmed ?? faults[0];
   if (!fault) return null;
-  if (!confirmed || now - fault.since < NETWORK_WAIT_TIMEOUT_MS)
+  if (now - fault.since < (confirmed ? NETWORK_WAIT_TIMEOUT_MS : UNCONFIRMED_TIMEOUT_MS))
     return { what: `${description}: ${fault.saw}`, recheckMs: SLOW_RECHECK_MS };
   return {
     reason: 'CanaryFailed',

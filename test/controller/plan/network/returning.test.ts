@@ -44,6 +44,7 @@ describe('an upgraded server that is still drained', () => {
     expect(changes(back, { faults: [unconfirmed] })).toEqual([]);
     expect(planWith(back, { faults: [unconfirmed] }).holds).toEqual([]);
     expect(planWith(back, { faults: [{ ...unconfirmed, key: 'other' }, closed] }).holds).toHaveLength(1);
+    expect(planWith(back, { faults: [{ ...unconfirmed, since: START - 600_000 }] }).holds).toHaveLength(1);
   });
 
   it('is held after a minute', () => {
