@@ -36,7 +36,7 @@ export const addWait: AddCommand = ({ program, context, action }) => {
     .argument('[name]', 'the cluster')
     .option('-f, --file <file>', 'wait until every cluster in this file has reached exactly this version of its spec')
     .addOption(
-      new Option('--for <state>', 'Ready: the nodes; StacksReady: the stacks; Deployed: both')
+      new Option('--for <state>', 'Ready: the nodes; StacksReady: the stacks; Deployed: both, and no crash loop')
         .choices(['Ready', 'StacksReady', 'Deployed', 'Deleted'])
         .default('Ready'),
     )
