@@ -174,6 +174,32 @@ describe('a healthy stack on real engines', () => {
     expect((await site.skep('ps', 'prod')).stdout).toMatch(/shop_flaky +(Failing|Down)/);
   });
 
+  it('ignores the failures of a removed replica, but not those of a start-first update', async () => {
+    const create = ['--detach', '--no-resolve-image', '--name', 'scaled', '--replicas', '2', '--restart-delay', '1s'];
+    const placement = ['--constraint', 'node.hostname==m1', '--entrypoint', 'sleep'];
+    await docker('service', 'create', ...create, ...placement, APP_IMAGE, '100000');
+    onTestFinished(async () => void (await docker('service', 'rm', 'scaled')));
+    const containers = async () => (await docker('ps', '-qf', 'name=scaled')).split('\n').filter(Boolean);
+    const explain = async () => (await site.skep('explain', 'prod', 'scaled')).stdout;
+    await expect.poll(containers, PATIENT).toHaveLength(2);
+    await docker('kill', ...(await containers()));
+    await expect.poll(containers, PATIENT).toHaveLength(2);
+    await docker('service', 'scale', 'scaled=1');
+    expect((await docker('service', 'ps', 'scaled')).match(/non-zero exit \(137\)/g)).toHaveLength(2);
+    expect(await explain()).toMatch(/Healthy/);
+
+    const policy = [
+      '--update-order',
+      'start-first',
+      '--update-failure-action',
+      'continue',
+      '--restart-condition',
+      'none',
+    ];
+    await docker('service', 'update', '--detach', '--no-resolve-image', ...policy, '--entrypoint', 'absent', 'scaled');
+    await expect.poll(explain, PATIENT).toMatch(/Cause .*command cannot be run/);
+  });
+
   it('explains a service that Docker refuses to create because its ingress port is in use', async () => {
     const byHand = ['--detach', '--no-resolve-image', '--name', 'by-hand', '--replicas', '0', '--publish', '8081:80'];
     await docker('service', 'create', ...byHand, APP_IMAGE);
