@@ -249,7 +249,9 @@ describe('skep on real kernels', () => {
       'iptables -I INPUT -p esp -j DROP',
       `iptables -D INPUT -p esp -j DROP; iptables -D INPUT -s ${peers} -p esp -j ACCEPT`,
     );
-    const [{ output }] = await Promise.all([doctor(), reported('EncryptedLost vm2')]);
+    // While the controller confirms the fault, a second set of probes overloads the emulated guests.
+    await reported('EncryptedLost vm2');
+    const { output } = await doctor();
     const printed = /on vm2: iptables -I INPUT -s (\S+) -p esp/.exec(output)?.[1]?.split(',') ?? [];
     expect([...printed].sort()).toEqual(peers);
     await obey(output, ON_SERVER.allowEsp(printed), on('vm2'));
