@@ -1,7 +1,7 @@
+import { CliError, EXIT } from '../base/exit.ts';
 import { printable } from '../report/printable.ts';
 import { print } from './command.ts';
 import type { CliContext } from './context.ts';
-import { CliError, EXIT } from './exit.ts';
 
 export interface ConfirmationRequest {
   readonly name: string;

@@ -1,7 +1,9 @@
 import { join } from 'node:path';
+import { createFile, replaceFile } from '../base/replace-file.ts';
 import { ON_SERVER, SKEP } from '../model/commands.ts';
 import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
+import { readSpecDirectory } from '../spec-files/spec-files.ts';
 import {
   DATABASE_SERVICE,
   type DemoStack,
@@ -10,8 +12,6 @@ import {
   LOCAL_STACKS,
   SIMULATED_STACKS,
 } from './demo-stacks.ts';
-import { createFile, replaceFile } from './edit/replace-file.ts';
-import { readSpecDirectory } from './files/spec-files.ts';
 import type { ExistingClusters } from './live/existing-clusters.ts';
 
 export type DemoEnvironment =

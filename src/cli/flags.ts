@@ -2,6 +2,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import { DURATION_PATTERN, durationMs } from '../model/cluster-spec/duration.ts';
 import { PROVIDER_KINDS, type ProviderKind } from '../model/ids.ts';
 import type { WebAddress } from '../model/web-address.ts';
+import type { Assignment } from '../spec-files/change-spec.ts';
 
 /**
  * Parsers for flags and arguments. Each error lists the allowed values, and commander turns it into exit code 2. A
@@ -71,12 +72,6 @@ export function parseSet(text: string, previous: readonly Assignment[]): readonl
   const index = text.indexOf('=');
   if (index < 1) throw new InvalidArgumentError('Allowed: path=value, e.g. spec.managers.count=3.');
   return [...previous, { path: text.slice(0, index), value: text.slice(index + 1) }];
-}
-
-/** `--set path=value`, with the value not yet parsed. */
-export interface Assignment {
-  readonly path: string;
-  readonly value: string;
 }
 
 export const timeoutFlag = (text: string): Option =>

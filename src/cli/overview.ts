@@ -11,9 +11,9 @@ import { paintFor, widthOf } from '../report/paint.ts';
 import { printable, printableDeep } from '../report/printable.ts';
 import { type Fleet, readFleet } from '../report/status-files.ts';
 import { bySeverity, nameList, plural } from '../report/words.ts';
+import { allLocatedSpecs, readSpecDirectory } from '../spec-files/spec-files.ts';
 import type { CliContext } from './context.ts';
 import { pathsOf } from './files/paths.ts';
-import { allLocatedSpecs, readSpecDirectory } from './files/spec-files.ts';
 
 /** Maximum number of clusters that are listed individually. */
 const MAX_CLUSTERS_SHOWN = 5;

@@ -1,7 +1,13 @@
 import { Command, CommanderError } from 'commander';
+import { CliError, EXIT } from '../base/exit.ts';
 import { printable } from '../report/printable.ts';
 import type { CliContext } from './context.ts';
-import { CliError, EXIT, exitCodeHelp } from './exit.ts';
+
+/** The exit code section of a command's help. Only `plan` uses code 3. */
+export const exitCodeHelp = (command: string): string =>
+  command === 'plan'
+    ? 'Exit codes: 0 success, 1 failure, 2 invalid input; with --detailed-exitcode also 3 changes pending\n(terraform uses 2 for this).'
+    : 'Exit codes: 0 success, 1 failure, 2 invalid input.';
 
 /** The program without any commands. */
 export function createProgram({ stdout, stderr, version }: CliContext): Command {

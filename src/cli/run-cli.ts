@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { EXIT } from '../base/exit.ts';
 import { type AddCommand, type CommandSetup, print } from './command.ts';
 import { addAdopt } from './commands/adopt.ts';
 import { addAgent } from './commands/agent.ts';
@@ -46,9 +47,8 @@ import { addValidate } from './commands/validate.ts';
 import { addWait } from './commands/wait.ts';
 import { addWeb } from './commands/web.ts';
 import type { CliContext } from './context.ts';
-import { EXIT, exitCodeHelp } from './exit.ts';
 import { fullHelp, groupedHelp } from './help.ts';
-import { createProgram, exitCodeOf } from './program.ts';
+import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
 import { routeCommand, withFleetStatuses } from './remote/route-command.ts';
 import { separateCommand } from './separate-command.ts';
 

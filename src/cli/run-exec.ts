@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import { EXIT } from '../base/exit.ts';
 import type { CommandSetup } from './command.ts';
 import { addExec } from './commands/exec.ts';
 import type { CliContext } from './context.ts';
-import { EXIT, exitCodeHelp } from './exit.ts';
-import { createProgram, exitCodeOf } from './program.ts';
+import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
 import { routeCommand } from './remote/route-command.ts';
 import { separateCommand } from './separate-command.ts';
 

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { badInput } from './exit.ts';
+import { badInput } from '../base/exit.ts';
 
 /** How many arguments of their own these commands take before the command that they run. */
 const OWN_ARGUMENTS = new Map([

@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { EventSink } from '../base/events.ts';
-import { replaceFile } from '../cli/edit/replace-file.ts';
+import { replaceFile } from '../base/replace-file.ts';
 import { clientEngine } from '../providers/local/client-engine.ts';
 import { DEFAULT_HOST, describeEndpoint, type EngineEndpoint } from '../providers/local/host.ts';
 import { createLocalProvider } from '../providers/local/provider.ts';

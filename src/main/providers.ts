@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { EventSink } from '../base/events.ts';
-import { CliError } from '../cli/exit.ts';
+import { CliError } from '../base/exit.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { NodeConnector, Provider } from '../providers/provider.ts';

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/events.ts';
+import { CliError } from '../base/exit.ts';
 import { type Server, serveOnLoopback } from '../base/loopback.ts';
 import type { Random } from '../base/random.ts';
+import { replaceFile } from '../base/replace-file.ts';
 import type { OpenRegionOptions } from '../cli/cloudformation/region.ts';
-import { replaceFile } from '../cli/edit/replace-file.ts';
-import { CliError } from '../cli/exit.ts';
 import { assertSqliteLoads } from '../cli/files/need-sqlite.ts';
 import type { Engine } from '../docker/engine.ts';
 import { openRegion } from '../local-aws/region.ts';

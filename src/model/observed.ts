@@ -247,3 +247,10 @@ export interface UnmanagedResource {
   readonly what: string;
   readonly why: string;
 }
+
+/** An observation in which both the record and the infrastructure were readable. */
+export interface ClusterView {
+  readonly record: ClusterRecord;
+  readonly infrastructure: InfrastructureView;
+  readonly swarm: Observed['swarm'];
+}

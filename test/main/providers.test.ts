@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CliError } from '../../src/cli/exit.ts';
+import { CliError } from '../../src/base/exit.ts';
 import { buildProvider } from '../../src/main/providers.ts';
 
 it('a provider from a newer skep version is rejected with a clear error', async () => {

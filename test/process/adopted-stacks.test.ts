@@ -3,11 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
-import { findStacks } from '../../src/cli/adopt/stacks/find-stacks.ts';
-import type { LiveNetwork, LiveSecretOrConfig, LiveService, LiveSwarm } from '../../src/cli/adopt/stacks/live-swarm.ts';
 import { readDeclaredStacks } from '../../src/cli/plan/observe-cluster.ts';
 import { withTakeovers } from '../../src/cli/plan/takeovers.ts';
 import { serviceDifferences } from '../../src/controller/plan/stacks/differences.ts';
+import { findStacks } from '../../src/controller/stacks/import/find-stacks.ts';
+import type {
+  LiveNetwork,
+  LiveSecretOrConfig,
+  LiveService,
+  LiveSwarm,
+} from '../../src/controller/stacks/import/live-swarm.ts';
 import { dialFakeManager } from '../../src/docker/fake-manager.ts';
 import { openManagerSocket } from '../../src/docker/manager-socket.ts';
 import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';

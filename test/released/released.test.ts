@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { EVENTS } from '../../src/base/events.ts';
+import { EXIT } from '../../src/base/exit.ts';
 import type { CliContext } from '../../src/cli/context.ts';
-import { EXIT } from '../../src/cli/exit.ts';
 import { runCli } from '../../src/cli/run-cli.ts';
 
 /**

@@ -1,4 +1,5 @@
 import { dirname, join, relative } from 'node:path';
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
@@ -16,17 +17,18 @@ import { printable } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { plural } from '../../report/words.ts';
+import { adoptionBlockersOf, describeSwarm } from '../../spec-files/describe-swarm.ts';
+import { writeStacks } from '../../spec-files/place-stacks.ts';
+import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
+import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { checkSpec, saveSpec } from '../edit/save-spec.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
-import { describeSpecLocation, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { openProvider } from '../swarm/open-cluster.ts';
-import { adoptionBlockersOf, describeSwarm } from './describe-swarm.ts';
-import { adoptStacksOfManagedCluster } from './stacks/adopt-managed.ts';
-import { writeStacks } from './stacks/place-stacks.ts';
+import { adoptStacksOfManagedCluster } from './adopt-managed.ts';
+import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
+import { VERIFY_HOST_KEY_HINT } from './trust.ts';
 import {
   confirmTakeovers,
   printNextSteps,
@@ -34,9 +36,7 @@ import {
   showStacks,
   stackSteps,
   withStacks,
-} from './stacks/with-stacks.ts';
-import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
-import { VERIFY_HOST_KEY_HINT } from './trust.ts';
+} from './with-stacks.ts';
 
 export interface AdoptOptions extends SurveyOptions {
   readonly name: string;

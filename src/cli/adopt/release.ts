@@ -1,15 +1,15 @@
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSwarmLeasePlace, runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { readStatus } from '../../report/status-files.ts';
+import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
-import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import type { Uninstallation } from '../install/uninstall.ts';
 import { changeRecord } from './change-record.ts';
 import { changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
@@ -86,7 +86,7 @@ async function releaseSwarm(
       return { ...rest, intents: [...intents, intent], revision: revision + 1 };
     });
     if (locatedSpecs.length > 0) {
-      const { dropDocument } = await import('../edit/drop-document.ts');
+      const { dropDocument } = await import('../../spec-files/drop-document.ts');
       for (const located of locatedSpecs) await dropDocument(located);
     }
     await changeLabels(

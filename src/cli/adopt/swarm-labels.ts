@@ -1,3 +1,4 @@
+import { CliError } from '../../base/exit.ts';
 import { ok, type Result } from '../../base/result.ts';
 import type { SetNode } from '../../controller/plan/set-node.ts';
 import type { Desired } from '../../model/desired.ts';
@@ -6,7 +7,6 @@ import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 
 /** A swarm that is being adopted or released. */
 export interface AdoptedSwarm {

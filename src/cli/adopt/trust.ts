@@ -1,14 +1,14 @@
+import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { fingerprint, isSameHostKey } from '../../model/hosts/host-key.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
+import { changeSpec } from '../../spec-files/change-spec.ts';
+import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { changeSpec } from '../edit/change-spec.ts';
-import { findClusterSpec } from '../edit/find-spec.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 
 /** Tells the operator how to verify a host key on the server. */

@@ -7,8 +7,8 @@ import { offsetAt } from '../../model/cluster-spec/document-path.ts';
 import { locate } from '../../model/cluster-spec/locate.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
+import { formatValidationErrors, type LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { formatValidationErrors, type LocatedSpec } from '../files/spec-files.ts';
 
 /**
  * Checks the repository address and the credentials file for `skep validate`, without contacting the repository. These

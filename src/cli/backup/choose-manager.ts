@@ -1,12 +1,12 @@
+import { CliError } from '../../base/exit.ts';
 import { nodesOf } from '../../controller/plan/nodes.ts';
 import type { MachineId } from '../../model/ids.ts';
-import type { Machine } from '../../model/observed.ts';
+import type { ClusterView, Machine } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { majority } from '../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
-import type { ClusterSession, ClusterView } from '../intents/with-cluster.ts';
+import type { ClusterSession } from '../intents/with-cluster.ts';
 
 export interface ChosenManager {
   readonly machine: Machine;

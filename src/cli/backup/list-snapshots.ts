@@ -1,3 +1,4 @@
+import { badInput, CliError } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { createBackupStores } from '../../controller/backup-stores.ts';
 import type { Listing } from '../../model/data/data-work.ts';
@@ -5,7 +6,6 @@ import type { MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError } from '../exit.ts';
 import { type ClusterSession, withCluster } from '../intents/with-cluster.ts';
 
 /** One node may lack the restic image or a route to the repository. Each attempt can take a minute. */

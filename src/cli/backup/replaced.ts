@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { formatByteSize } from '../../model/bytes.ts';
 import { DEFAULT_RESTIC_IMAGE } from '../../model/cluster-spec/backups-schema.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
@@ -15,7 +16,6 @@ import { readStatus } from '../../report/status-files.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { type ClusterSession, withCluster } from '../intents/with-cluster.ts';
 import { drawTable } from '../render/table.ts';
 import { isActive } from './service-backup.ts';

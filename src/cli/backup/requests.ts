@@ -1,3 +1,4 @@
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
@@ -8,7 +9,6 @@ import { isAlive, readController, readStatus } from '../../report/status-files.t
 import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { assertClusterKnown, type IntentRequest, queueIntent } from '../intents/submit-intent.ts';
 import { type BackupRequest, isActive } from './service-backup.ts';
 import type { WaitFlags } from './wait-flags.ts';

@@ -1,8 +1,8 @@
+import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { statusForRequest, submitRequests } from './requests.ts';
 import { findServiceBackup } from './service-backup.ts';
 import type { WaitFlags } from './wait-flags.ts';

@@ -1,3 +1,4 @@
+import { badInput, EXIT } from '../../base/exit.ts';
 import { formatByteSize } from '../../model/bytes.ts';
 import { goodSnapshots, isRestorable, nodeOf, type Snapshot, swarmOf, TAG } from '../../model/data/snapshot.ts';
 import { isoTime } from '../../model/iso-time.ts';
@@ -7,7 +8,6 @@ import { printable, printableDeep, printableJson } from '../../report/printable.
 import { span } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { drawTable } from '../render/table.ts';
 import { listSnapshots } from './list-snapshots.ts';
 

@@ -1,18 +1,18 @@
 import { rm } from 'node:fs/promises';
 import { describeError } from '../../base/events.ts';
+import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { describeProblem } from '../../model/problem.ts';
+import { openEncryptedBackup, writeEncryptedBackup } from '../../swarm-backup/encrypted-backup.ts';
+import { validateSwarmArchive } from '../../swarm-backup/swarm-archive.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
 import type { ClusterSession } from '../intents/with-cluster.ts';
 import { followIntent } from '../recover/follow.ts';
 import type { ChosenManager } from './choose-manager.ts';
-import { openEncryptedBackup, writeEncryptedBackup } from './encrypted-backup.ts';
-import { validateSwarmArchive } from './swarm-archive.ts';
 
 /** After this time the controller restarts the engine, even if this command was killed. A backup takes seconds. */
 const MAX_ENGINE_DOWNTIME_MS = 10 * 60_000;

@@ -1,9 +1,9 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { holdsData } from './changes.ts';
 import { followStack } from './events.ts';
 import { requireStack, resourcesOf } from './find-stack.ts';

@@ -1,10 +1,10 @@
+import { CliError } from '../../base/exit.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { nameList } from '../../report/words.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import type { Region, StackEvent } from './region.ts';
 
 /** The region is local, so frequent polling is cheap. */

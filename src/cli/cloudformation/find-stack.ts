@@ -1,4 +1,4 @@
-import { badInput } from '../exit.ts';
+import { badInput } from '../../base/exit.ts';
 import type { Region, Stack, StackResource } from './region.ts';
 
 export async function listStacks({ call }: Region): Promise<readonly Stack[]> {

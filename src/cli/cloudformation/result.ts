@@ -1,9 +1,9 @@
+import { EXIT } from '../../base/exit.ts';
 import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 import { drawTable } from '../render/table.ts';
 import type { OperationOutcome } from './events.ts';
 import { findStack, listStacks, resourcesOf } from './find-stack.ts';

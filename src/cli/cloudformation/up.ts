@@ -1,9 +1,9 @@
 import { pathToFileURL } from 'node:url';
+import { badInput, CliError } from '../../base/exit.ts';
 import { imageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError } from '../exit.ts';
 import { changeLine, losesData } from './changes.ts';
 import { retainResourcesHint } from './down.ts';
 import { followStack, type OperationOutcome } from './events.ts';

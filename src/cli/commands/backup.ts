@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { type WaitFlags, withWaitOptions } from '../backup/wait-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 interface Flags extends PathFlags, WaitFlags {
@@ -42,7 +42,7 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
         await Promise.all([
           import('../intents/with-cluster.ts'),
           import('../backup/choose-manager.ts'),
-          import('../backup/key.ts'),
+          import('../../swarm-backup/key.ts'),
           import('../backup/take.ts'),
           import('../../model/iso-time.ts'),
         ]);

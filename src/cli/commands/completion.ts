@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { Argument } from 'commander';
+import { EXIT } from '../../base/exit.ts';
 import { type AddCommand, print } from '../command.ts';
-import { EXIT } from '../exit.ts';
 
 const SCRIPTS = { bash: 'bash.sh', zsh: 'zsh.zsh', fish: 'fish.fish' } as const;
 

@@ -1,8 +1,8 @@
+import { EXIT } from '../../base/exit.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 export const addConnect: AddCommand = ({ program, context, action }) => {

@@ -1,3 +1,4 @@
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
@@ -5,7 +6,6 @@ import { isSimulated } from '../../model/provider-traits.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { type AddCommand, print } from '../command.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import type { ClusterSession } from '../intents/with-cluster.ts';
 

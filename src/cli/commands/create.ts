@@ -1,7 +1,8 @@
+import type { Assignment } from '../../spec-files/change-spec.ts';
 import type { AddCommand } from '../command.ts';
 import { type SyncFlags, withSync } from '../edit/sync.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { type Assignment, type ProviderFlag, parseCount, parseSet, providerOption } from '../flags.ts';
+import { type ProviderFlag, parseCount, parseSet, providerOption } from '../flags.ts';
 
 interface Flags extends PathFlags, SyncFlags, ProviderFlag {
   readonly managerSize?: number;
@@ -23,7 +24,7 @@ export const addCreate: AddCommand = ({ program, context, action }) => {
   withPaths(withSync(command), 'specs', 'status').action(
     action(async (name: string, flags: Flags) => {
       const [{ parseChanges }, { createCluster }] = await Promise.all([
-        import('../edit/change-spec.ts'),
+        import('../../spec-files/change-spec.ts'),
         import('../edit/create-cluster.ts'),
       ]);
       const { provider = null, managerSize: managers = null, clusterSize: size = null, from = null } = flags;

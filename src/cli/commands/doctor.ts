@@ -1,13 +1,18 @@
 import { Argument } from 'commander';
+import { EXIT } from '../../base/exit.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { ClusterDocument } from '../../providers/provider.ts';
 import type { Paint } from '../../report/paint.ts';
+import {
+  formatValidationErrors,
+  readSpecArgument,
+  type SpecFile,
+  validationErrorsIn,
+} from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { formatValidationErrors, readSpecArgument, type SpecFile, validationErrorsIn } from '../files/spec-files.ts';
 import { outputOption } from '../flags.ts';
 import { type SshFlags, sshSettingsOf, withSshOptions } from '../ssh-options.ts';
 
@@ -74,7 +79,7 @@ async function diagnoseSwarm(
   context: CliContext,
 ): Promise<DoctorResult> {
   const [{ examineSwarm }, { asFindings, swarmText }] = await Promise.all([
-    import('../doctor/swarm/examine-swarm.ts'),
+    import('../doctor/examine-swarm.ts'),
     import('../render/swarm-text.ts'),
   ]);
   const report = await examineSwarm(target, pathsOf(flags, context), context);

@@ -1,9 +1,9 @@
 import { Option } from 'commander';
+import { EXIT } from '../../base/exit.ts';
 import { printable, printableJson } from '../../report/printable.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { type AddCommand, print } from '../command.ts';
 import { readLog } from '../events/read-log.ts';
-import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption, parsePositive } from '../flags.ts';
 

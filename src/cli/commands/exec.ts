@@ -1,6 +1,6 @@
+import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type AddCommand, printStderr } from '../command.ts';
-import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { collectRepeated, dockerFlags } from '../tasks/docker-flags.ts';
 

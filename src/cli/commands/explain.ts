@@ -1,12 +1,12 @@
+import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { paintFor, widthOf } from '../../report/paint.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
+import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { explainText } from '../render/explain.ts';
 
 export const addExplain: AddCommand = ({ program, context, action }) => {

@@ -1,7 +1,7 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 export const addForward: AddCommand = ({ program, context, action }) => {

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
+import { badInput } from '../../base/exit.ts';
 import type { AddCommand } from '../command.ts';
-import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parseDuration } from '../flags.ts';
 import { type SettingFlags, withSettingOptions } from '../install/setting-flags.ts';

@@ -1,12 +1,12 @@
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { describeError } from '../../base/events.ts';
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { withTimeout } from '../../base/limit.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { CopyRequest, CopyResponses } from '../../model/installed/protocol.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { pathsOf } from '../files/paths.ts';
 
 /** A publication includes a transfer to each manager, and may be repeated. */

@@ -1,5 +1,5 @@
+import { badInput } from '../../base/exit.ts';
 import type { AddCommand } from '../command.ts';
-import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { dockerFlags } from '../tasks/docker-flags.ts';
 

@@ -1,3 +1,4 @@
+import { EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { nodesReady } from '../../report/cluster-branch.ts';
@@ -5,11 +6,15 @@ import { headlineOf } from '../../report/headline.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
 import { type Fleet, isAlive, readFleet } from '../../report/status-files.ts';
+import {
+  allLocatedSpecs,
+  describeSpecLocation,
+  readSpecDirectory,
+  type SpecFile,
+} from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
-import { EXIT } from '../exit.ts';
 import { assertFleetComplete } from '../files/complete-fleet.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { allLocatedSpecs, describeSpecLocation, readSpecDirectory, type SpecFile } from '../files/spec-files.ts';
 import { outputOption } from '../flags.ts';
 import { drawTable } from '../render/table.ts';
 

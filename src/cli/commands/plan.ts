@@ -1,8 +1,8 @@
+import { badInput, EXIT } from '../../base/exit.ts';
+import { formatValidationErrors } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { formatValidationErrors } from '../files/spec-files.ts';
 import { outputOption } from '../flags.ts';
 import { isPending, type Planned } from '../plan/planned.ts';
 

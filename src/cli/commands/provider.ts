@@ -1,6 +1,6 @@
+import { badInput } from '../../base/exit.ts';
 import { type AddCommand, type CommandSetup, print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
-import { badInput } from '../exit.ts';
 
 interface Flags {
   readonly settings?: string;

@@ -1,3 +1,4 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { tableWidthOf } from '../../report/paint.ts';
@@ -5,7 +6,6 @@ import { printable, printableJson } from '../../report/printable.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 

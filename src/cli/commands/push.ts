@@ -1,5 +1,5 @@
+import { EXIT } from '../../base/exit.ts';
 import type { AddCommand } from '../command.ts';
-import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { type SettingFlags, withSettingOptions } from '../install/setting-flags.ts';
 

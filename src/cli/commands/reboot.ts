@@ -1,3 +1,4 @@
+import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
@@ -6,7 +7,6 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { type AddCommand, print } from '../command.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 interface Flags extends PathFlags {

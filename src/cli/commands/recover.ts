@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import type { RecoveryRefusal } from '../../controller/plan/recovery/other-managers.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { type AddCommand, print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import type { ClusterSession } from '../intents/with-cluster.ts';
-import type { RecoveryRefusal } from '../recover/other-managers.ts';
 
 interface Flags extends PathFlags {
   readonly survivor?: string;
@@ -68,13 +68,13 @@ async function runRecovery(session: ClusterSession, flags: Flags, context: CliCo
     { assertCanStop },
     { olderEngineWarning },
   ] = await Promise.all([
-    import('../recover/propose.ts'),
+    import('../../controller/plan/recovery/propose.ts'),
     import('../recover/confirm-lost.ts'),
     import('../recover/execute.ts'),
     import('../recover/unlock.ts'),
-    import('../backup/key.ts'),
+    import('../../swarm-backup/key.ts'),
     import('../backup/choose-manager.ts'),
-    import('../recover/older-engine.ts'),
+    import('../../controller/plan/recovery/older-engine.ts'),
   ]);
   const { name, view } = session;
   const unlockKey =

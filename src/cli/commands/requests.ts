@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
+import { EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
+import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { parsePositiveDuration } from '../flags.ts';
 import type { IntentRequest } from '../intents/submit-intent.ts';
 

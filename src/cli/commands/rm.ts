@@ -1,3 +1,4 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -5,12 +6,11 @@ import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
+import { type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, withSync } from '../edit/sync.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { type LocatedSpec, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { assertInboxExists } from '../intents/expect-inbox.ts';
 
 interface Flags extends PathFlags, SyncFlags {
@@ -96,13 +96,13 @@ const retainedMessage = (name: string, located: LocatedSpec | null): string => {
 /** Null if no spec declares the cluster any more. */
 async function findSpecIfDeclared(name: string, paths: Paths): Promise<LocatedSpec | null> {
   if (specsNamed(await readSpecDirectory(paths.specs), name).length === 0) return null;
-  const { findClusterSpec } = await import('../edit/find-spec.ts');
+  const { findClusterSpec } = await import('../../spec-files/find-spec.ts');
   return findClusterSpec(name, paths);
 }
 
 async function removeFromFile(name: string, located: LocatedSpec | null, context: CliContext): Promise<void> {
   if (located === null) return print(context, `${name}: no longer declared in any spec.`);
-  const { dropDocument } = await import('../edit/drop-document.ts');
+  const { dropDocument } = await import('../../spec-files/drop-document.ts');
   const removed = await dropDocument(located);
   print(
     context,

@@ -1,3 +1,4 @@
+import { badInput, EXIT } from '../../base/exit.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -6,7 +7,6 @@ import { dayAndTime } from '../../report/time.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositiveDuration } from '../flags.ts';
 
@@ -32,8 +32,8 @@ export const addScale: AddCommand = ({ program, context, action }) => {
       if (minText === undefined)
         throw badInput(`${sizeArgument}: expected N, POOL=N or POOL=MIN..MAX, e.g. web=5 or web=2..10`);
       const [{ findClusterSpec }, { changeSpec, assertNotAutoscaled, sizeChange }] = await Promise.all([
-        import('../edit/find-spec.ts'),
-        import('../edit/change-spec.ts'),
+        import('../../spec-files/find-spec.ts'),
+        import('../../spec-files/change-spec.ts'),
       ]);
       const paths = pathsOf(flags, context);
       const located = await findClusterSpec(name, paths);

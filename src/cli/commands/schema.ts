@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
+import { EXIT } from '../../base/exit.ts';
 import type { StatusFileKind } from '../../model/status/status-schema.ts';
 import { type AddCommand, print } from '../command.ts';
-import { EXIT } from '../exit.ts';
 
 export const addSchema: AddCommand = ({ program, context, action }) => {
   program

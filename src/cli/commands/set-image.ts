@@ -1,6 +1,6 @@
+import { EXIT } from '../../base/exit.ts';
 import { printable } from '../../report/printable.ts';
 import { type AddCommand, print } from '../command.ts';
-import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 interface Flags extends PathFlags {
@@ -24,7 +24,7 @@ export const addSetImage: AddCommand = ({ program, context, action }) => {
     );
   withPaths(command, 'specs').action(
     action(async (cluster: string, service: string, image: string, flags: Flags) => {
-      const { setImage } = await import('../set-image/set-image.ts');
+      const { setImage } = await import('../../spec-files/set-image/set-image.ts');
       const request = {
         cluster,
         service,

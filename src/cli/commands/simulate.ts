@@ -1,6 +1,6 @@
+import { EXIT } from '../../base/exit.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 import { outputOption, parseCount, parsePositive } from '../flags.ts';
 
 interface Flags {

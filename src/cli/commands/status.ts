@@ -1,10 +1,10 @@
+import { badInput, EXIT } from '../../base/exit.ts';
 import { branch, drawTree } from '../../report/branch.ts';
 import { fleetTree } from '../../report/fleet-tree.ts';
 import { paintFor, tableWidthOf, widthOf } from '../../report/paint.ts';
 import { type Fleet, readFleet } from '../../report/status-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { assertFleetComplete } from '../files/complete-fleet.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';

@@ -1,12 +1,12 @@
+import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
+import { allLocatedSpecs, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
-import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { allLocatedSpecs, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { type ProviderFlag, parseCount, providerOption } from '../flags.ts';
 
 interface Flags extends PathFlags, SyncFlags, ProviderFlag {
@@ -54,8 +54,8 @@ async function declareCluster(name: string, flags: Flags, paths: Paths, context:
 
 async function resize(name: string, flags: Flags, paths: Paths, context: CliContext): Promise<number> {
   const [{ findClusterSpec }, { changeSpec, assertNotAutoscaled, sizeChange }] = await Promise.all([
-    import('../edit/find-spec.ts'),
-    import('../edit/change-spec.ts'),
+    import('../../spec-files/find-spec.ts'),
+    import('../../spec-files/change-spec.ts'),
   ]);
   const located = await findClusterSpec(name, paths);
   const { spec } = located.document;

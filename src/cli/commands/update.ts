@@ -1,9 +1,10 @@
+import { badInput } from '../../base/exit.ts';
 import { printable } from '../../report/printable.ts';
+import type { Assignment } from '../../spec-files/change-spec.ts';
 import { type AddCommand, print } from '../command.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
-import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { type Assignment, parseSet } from '../flags.ts';
+import { parseSet } from '../flags.ts';
 
 interface Flags extends PathFlags, SyncFlags {
   readonly set: readonly Assignment[];
@@ -24,8 +25,8 @@ export const addUpdate: AddCommand = ({ program, context, action }) => {
     action(async (name: string, flags: Flags) => {
       if (flags.set.length === 0) throw badInput('nothing to set: specify --set path=value');
       const [{ findClusterSpec }, { changeSpec, parseChanges }] = await Promise.all([
-        import('../edit/find-spec.ts'),
-        import('../edit/change-spec.ts'),
+        import('../../spec-files/find-spec.ts'),
+        import('../../spec-files/change-spec.ts'),
       ]);
       const paths = pathsOf(flags, context);
       const located = await findClusterSpec(name, paths);

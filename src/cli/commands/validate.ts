@@ -1,14 +1,10 @@
 import { dirname, resolve, sep } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
+import { EXIT } from '../../base/exit.ts';
 import { readWithin } from '../../base/read-within.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
-import type { AddCommand } from '../command.ts';
-import { print, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
-import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import {
   allLocatedSpecs,
   describeSpecLocation,
@@ -18,7 +14,11 @@ import {
   readSpecArgument,
   type SpecFile,
   validationErrorsIn,
-} from '../files/spec-files.ts';
+} from '../../spec-files/spec-files.ts';
+import type { AddCommand } from '../command.ts';
+import { print, printStderr } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 export const addValidate: AddCommand = ({ program, context, action }) => {
   const command = program

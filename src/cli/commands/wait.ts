@@ -1,14 +1,11 @@
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Option } from 'commander';
+import { badInput, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
-import { type AddCommand, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
-import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import {
   formatValidationErrors,
   type LocatedSpec,
@@ -16,7 +13,10 @@ import {
   readSpecDirectory,
   specsNamed,
   validationErrorsIn,
-} from '../files/spec-files.ts';
+} from '../../spec-files/spec-files.ts';
+import { type AddCommand, printStderr } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositiveDuration, timeoutFlag } from '../flags.ts';
 import type { WaitTarget } from '../wait/evaluate-wait.ts';
 

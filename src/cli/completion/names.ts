@@ -37,11 +37,11 @@ async function declaredNames(
   if (!place || !spec) return [];
   if (kind === 'pool') return ['managers', ...spec.workers.map(({ name }) => name)];
   if (kind === 'node') return (spec.hosts?.machines ?? []).map(({ name }) => name);
-  const { readComposeServices } = await import('../set-image/compose-services.ts');
+  const { readComposeServices } = await import('../../spec-files/set-image/compose-services.ts');
   return (await readComposeServices(place)).map(({ name }) => name);
 }
 
 async function readSpecs({ specs }: Paths) {
-  const { allLocatedSpecs, readSpecDirectory } = await import('../files/spec-files.ts');
+  const { allLocatedSpecs, readSpecDirectory } = await import('../../spec-files/spec-files.ts');
   return allLocatedSpecs(await readSpecDirectory(specs).catch(() => []));
 }

@@ -1,3 +1,11 @@
+import { checkAddresses } from '../../doctor/check-addresses.ts';
+import { checkEngine } from '../../doctor/check-engine.ts';
+import { checkEnvironment } from '../../doctor/check-environment.ts';
+import { checkHost } from '../../doctor/check-host.ts';
+import { checkTestNode } from '../../doctor/check-node.ts';
+import { checkPublishedPorts } from '../../doctor/check-ports.ts';
+import { readEnvironmentFacts } from '../../doctor/environment-facts.ts';
+import { type LocalCluster, localClusterOf, ok } from '../../doctor/local-cluster.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
@@ -5,14 +13,6 @@ import type { HostPreflight } from '../../providers/host-preflight.ts';
 import type { ClusterDocument } from '../../providers/provider.ts';
 import type { CliContext } from '../context.ts';
 import { ownerOf } from '../files/owner.ts';
-import { checkAddresses } from './check-addresses.ts';
-import { checkEngine } from './check-engine.ts';
-import { checkEnvironment } from './check-environment.ts';
-import { checkHost } from './check-host.ts';
-import { checkTestNode } from './check-node.ts';
-import { checkPublishedPorts } from './check-ports.ts';
-import { readEnvironmentFacts } from './environment-facts.ts';
-import { type LocalCluster, localClusterOf, ok } from './local-cluster.ts';
 
 /**
  * Checks whether this host can run these clusters. If `documents` is null, checks for the demo that `npm start`

@@ -2,8 +2,8 @@ import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
 import type { Paths } from '../../model/paths.ts';
+import { type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { type LocatedSpec, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 
 export type Target =
   /** Specs of clusters to run on this host. */

@@ -4,9 +4,9 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { printable } from '../../report/printable.ts';
+import { createSpecFile, type NewSpecOptions } from '../../spec-files/new-spec.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { createSpecFile, type NewSpecOptions } from './new-spec.ts';
 import { type SyncFlags, syncReady } from './sync.ts';
 
 /** Writes a new cluster spec and reports it. With `--sync`, waits until the cluster is Ready. */

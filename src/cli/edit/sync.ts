@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
+import { EXIT } from '../../base/exit.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 import { timeoutFlag } from '../flags.ts';
 import { waitFor, warnIfNoController } from '../wait/wait-for.ts';
 

@@ -1,11 +1,11 @@
 import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Level, levelsFrom } from '../../base/events.ts';
+import { CliError } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import type { Paths } from '../../model/paths.ts';
 import { readFleet } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { assertFleetComplete } from '../files/complete-fleet.ts';
 import { ownerOf } from '../files/owner.ts';
 

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
-import { CliError } from '../exit.ts';
+import { CliError } from '../../base/exit.ts';
 
 /**
  * Throws, with the command that fixes it, if the native addon of better-sqlite3 is missing or was built for another

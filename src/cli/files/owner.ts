@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { badInput } from '../../base/exit.ts';
+import { replaceFile } from '../../base/replace-file.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { readController } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { replaceFile } from '../edit/replace-file.ts';
-import { badInput } from '../exit.ts';
 
 /**
  * A cluster's owner: from its status, else from the local controller's status, else the owner that a local controller

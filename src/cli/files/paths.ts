@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { badInput } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
 
 /** Default paths by flag name. Each also has an environment variable, e.g. SKEP_SPECS. */
 const DEFAULTS = { specs: './clusters', status: './status', state: './.skep' } as const;

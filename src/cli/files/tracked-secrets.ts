@@ -6,9 +6,9 @@ import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { passwordsIn } from '../../model/passwords.ts';
 import { printable } from '../../report/printable.ts';
+import { type SecretFile, secretFilesOf } from '../../spec-files/secret-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { type SecretFile, secretFilesOf } from './secret-files.ts';
-import type { LocatedSpec } from './spec-files.ts';
 
 const GIT_TIMEOUT_MS = 10_000;
 /** git-crypt and transcrypt leave plain text in the working tree, and store this in git. */

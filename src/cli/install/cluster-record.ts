@@ -1,3 +1,4 @@
+import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSwarmLeasePlace } from '../../model/installed/layout.ts';
@@ -8,7 +9,6 @@ import { isAlive, readController } from '../../report/status-files.ts';
 import { changeRecord } from '../adopt/change-record.ts';
 import { valueOrThrow } from '../adopt/swarm-labels.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import type { OpenServers } from './open-servers.ts';
 
 async function withProvider<T>(

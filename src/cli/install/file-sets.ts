@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { badInput, CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import {
   type FileSet,
@@ -18,7 +19,6 @@ import {
   routesSchema,
   sshConfigOf,
 } from '../../model/installed/routes.ts';
-import { badInput, CliError } from '../exit.ts';
 import { decodeFile, encodeFile } from './cluster-files.ts';
 import { onServer, type ServerAccess, WRAPPER } from './server-scripts.ts';
 import { parseJson } from './survey.ts';

@@ -1,8 +1,8 @@
+import { badInput, CliError } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError } from '../exit.ts';
 import { encodeFile, specsPath } from './cluster-files.ts';
 
 /** The git work tree that contains the specs directory on the operator's computer. */

@@ -1,11 +1,11 @@
+import { badInput } from '../../base/exit.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
+import { findClusterSpec } from '../../spec-files/find-spec.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { findClusterSpec } from '../edit/find-spec.ts';
-import { badInput } from '../exit.ts';
-import type { LocatedSpec } from '../files/spec-files.ts';
 import { installedClusters } from '../remote/installed-clusters.ts';
 import type { ServerAccess } from './server-scripts.ts';
 

@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
+import { badInput } from '../../base/exit.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import { type GitSource, PUSHED_PATHS } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
-import type { LocatedSpec } from '../files/spec-files.ts';
 import { collectClusterFiles, decodeFile, encodeFile, filterFiles, projectPath, specsPath } from './cluster-files.ts';
 import { gitSourceIn } from './file-sets.ts';
 import { describeGitSource, type RemoteFiles, readRemoteFiles, sshHostOf } from './local-git.ts';

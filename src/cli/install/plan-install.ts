@@ -1,3 +1,4 @@
+import { badInput, CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
@@ -5,7 +6,6 @@ import { PUSHED_PATHS, type Route } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError } from '../exit.ts';
 import { findCopies, type Managers } from '../remote/find-leader.ts';
 import { probeReachability, type Reachability, unreachedTargets } from './access.ts';
 import { usesSops } from './cluster-files.ts';

@@ -1,5 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { badInput, CliError } from '../../base/exit.ts';
+import { replaceFile } from '../../base/replace-file.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type FileSet, type Files, filesOf, layerDigest } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
@@ -9,8 +11,6 @@ import { printable } from '../../report/printable.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { replaceFile } from '../edit/replace-file.ts';
-import { badInput, CliError } from '../exit.ts';
 import { ignoreState } from '../files/ignore-in-git.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
 import { authorizeKeys, probeReachability, unreachedTargets } from './access.ts';

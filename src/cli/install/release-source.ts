@@ -7,8 +7,8 @@ import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { badInput, CliError } from '../../base/exit.ts';
 import { lastLine } from '../../base/tail.ts';
-import { badInput, CliError } from '../exit.ts';
 
 /** A release of skep for one kind of server. */
 export interface Release {

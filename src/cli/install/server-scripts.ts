@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { Readable } from 'node:stream';
+import { CliError } from '../../base/exit.ts';
 import { shellQuote } from '../../base/shell-quote.ts';
 import type { Servers } from '../../providers/servers.ts';
-import { CliError } from '../exit.ts';
 
 const DIRECTORY = new URL('../../../programs/controller/', import.meta.url);
 const SOURCE_COMMON = /^\. .*common\.sh"$/m;

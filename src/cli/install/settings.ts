@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { badInput } from '../../base/exit.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import { PUSHED_PATHS } from '../../model/installed/routes.ts';
 import { parseReceivers } from '../../notify/receivers.ts';
-import { badInput } from '../exit.ts';
 import { encodeFile } from './cluster-files.ts';
 import type { SettingFlags } from './setting-flags.ts';
 

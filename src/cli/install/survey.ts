@@ -1,7 +1,7 @@
+import { CliError } from '../../base/exit.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { type InstalledConfig, installedConfigSchema } from '../../model/installed/layout.ts';
 import { type Route, routeSchema } from '../../model/installed/routes.ts';
-import { CliError } from '../exit.ts';
 import { failuresOf, runOnServer, type ScriptOutput, type ServerAccess } from './server-scripts.ts';
 
 /** What survey.sh found on a server. */

@@ -1,10 +1,10 @@
+import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type FileSet, filesOf } from '../../model/installed/file-set.ts';
 import { LEASE_CONFIG_NAME } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
-import type { LocatedSpec } from '../files/spec-files.ts';
 import type { Copy } from '../remote/find-leader.ts';
 import { collectClusterFiles, describeChanges, filterFiles, isProjectPath } from './cluster-files.ts';
 import { routesIn } from './file-sets.ts';

@@ -1,16 +1,16 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { keyComment, LEASE_CONFIG_NAME, runsOnManagers } from '../../model/installed/layout.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
+import { saveSpec } from '../../spec-files/save-spec.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { saveSpec } from '../edit/save-spec.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { ignoreState } from '../files/ignore-in-git.ts';
 import { ownerToRunAs } from '../files/owner.ts';
 import { findCopies } from '../remote/find-leader.ts';

@@ -1,8 +1,8 @@
+import { CliError } from '../../base/exit.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { type Copies, findCopies, type Managers } from '../remote/find-leader.ts';
 import { type Release, versionOfRelease } from './release-source.ts';
 import { failuresOf, runOnServer } from './server-scripts.ts';

@@ -1,10 +1,10 @@
+import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { SourceFile } from '../../model/status/fleet-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { readFileOfKind, readStatus } from '../../report/status-files.ts';
-import { badInput } from '../exit.ts';
-import { readSpecDirectory, specsNamed, validationErrorsIn } from '../files/spec-files.ts';
+import { readSpecDirectory, specsNamed, validationErrorsIn } from '../../spec-files/spec-files.ts';
 
 /**
  * Rejects unless the cluster has a deletion to confirm, and then lists what is held instead. A confirmation given in

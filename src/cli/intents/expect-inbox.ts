@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
+import { badInput } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
 
 /**
  * Refuses a request that the running controller would never read. A controller creates its state directory when it starts, so a

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describeError } from '../../base/events.ts';
+import { CliError } from '../../base/exit.ts';
 import { createJsonLinesClient } from '../../base/json-lines.ts';
 import type { PendingIntent } from '../../controller/store/inbox.ts';
 import { ON_SERVER } from '../../model/commands.ts';
@@ -13,7 +14,6 @@ import {
 } from '../../model/installed/protocol.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 
 /** Sends one request to the copy of skep that is installed in `home` on this server. */
 export async function callLocalCopy<Request extends CopyRequest>(

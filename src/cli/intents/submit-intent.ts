@@ -1,11 +1,11 @@
+import { badInput } from '../../base/exit.ts';
 import { enqueueIntent } from '../../controller/store/inbox.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Intent } from '../../model/record.ts';
 import { readStatus } from '../../report/status-files.ts';
+import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
-import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { warnIfNoController } from '../wait/wait-for.ts';
 import { assertInboxExists } from './expect-inbox.ts';
 import { withInbox } from './with-inbox.ts';

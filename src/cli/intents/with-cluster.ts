@@ -1,16 +1,15 @@
+import { badInput, CliError } from '../../base/exit.ts';
 import { withLastKnownState } from '../../controller/last-known-state.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { InfrastructureView, Observed } from '../../model/observed.ts';
+import type { ClusterView, Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
-import type { ClusterRecord } from '../../model/record.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 import { observeForCommand } from '../plan/observe-cluster.ts';
 
@@ -23,13 +22,6 @@ export interface ClusterSession {
   readonly ref: ClusterRef;
   readonly view: ClusterView;
   observe(): Promise<ClusterView>;
-}
-
-/** An observation in which both the record and the infrastructure were readable. */
-export interface ClusterView {
-  readonly record: ClusterRecord;
-  readonly infrastructure: InfrastructureView;
-  readonly swarm: Observed['swarm'];
 }
 
 /**

@@ -1,4 +1,5 @@
 import { join, relative } from 'node:path';
+import { EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { readFleet } from '../../report/status-files.ts';
@@ -6,7 +7,6 @@ import { nameList } from '../../report/words.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext, RunOptions } from '../context.ts';
 import { writeDemo } from '../demo.ts';
-import { EXIT } from '../exit.ts';
 import { drawLive } from '../live.ts';
 import { findExistingClusters } from './existing-clusters.ts';
 

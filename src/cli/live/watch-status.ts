@@ -1,5 +1,5 @@
+import { EXIT } from '../../base/exit.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 import { drawLive } from '../live.ts';
 
 export interface WatchOptions {

@@ -1,13 +1,13 @@
+import { CliError } from '../../base/exit.ts';
 import { planCluster } from '../../controller/plan/plan-cluster.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import type { Paths } from '../../model/paths.ts';
 import { readStatus } from '../../report/status-files.ts';
+import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
-import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { observationErrors, observeForCommand, readDeclaredStacks, recordOf } from './observe-cluster.ts';
 
 /**

@@ -1,4 +1,5 @@
 import { resolve, sep } from 'node:path';
+import { badInput } from '../../base/exit.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Declared } from '../../model/declared.ts';
@@ -10,9 +11,6 @@ import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { pendingDeletionMessage } from '../../model/status/pending-deletion.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
 import { readFleet } from '../../report/status-files.ts';
-import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
-import { assertFleetComplete } from '../files/complete-fleet.ts';
 import {
   allLocatedSpecs,
   describeSpecLocation,
@@ -22,7 +20,9 @@ import {
   readSpecDirectory,
   type SpecFile,
   validationErrorsIn,
-} from '../files/spec-files.ts';
+} from '../../spec-files/spec-files.ts';
+import type { CliContext } from '../context.ts';
+import { assertFleetComplete } from '../files/complete-fleet.ts';
 import { declaredAsAbsent } from './gone.ts';
 import { createLiveSource, createSavedSource, type ObservationSource, type PlanSubject } from './observation-source.ts';
 import { observationErrors, recordOf } from './observe-cluster.ts';

@@ -10,9 +10,9 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import { readStatus } from '../../report/status-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 import { ownerOf } from '../files/owner.ts';
-import type { LocatedSpec } from '../files/spec-files.ts';
 import { observeForCommand, observeUnmanagedSwarm, readDeclaredStacks, recordOf } from './observe-cluster.ts';
 import { emptyObservation, type SavedObservations } from './saved-observations.ts';
 

@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises';
+import { badInput } from '../../base/exit.ts';
 import { ok } from '../../base/result.ts';
 import type { RecordedStacks } from '../../controller/stacks/stacks.ts';
 import { lostManagersIn } from '../../model/hosts/lost.ts';
@@ -14,7 +15,6 @@ import { readSwarmView } from '../../model/swarm/read-swarm-view.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import { readStatusFile } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
 
 /**
  * Observes a cluster through its provider. Read-only. Null if there is neither a spec nor a record, and so nothing to

@@ -1,8 +1,8 @@
+import { EXIT } from '../../base/exit.ts';
 import { printableJson } from '../../report/printable.ts';
+import { formatValidationErrors, readSpecArgument, validationErrorsIn } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
-import { formatValidationErrors, readSpecArgument, validationErrorsIn } from '../files/spec-files.ts';
 
 /** Prints every valid cluster spec with all defaults filled in, as YAML or JSON. */
 export async function showSpecs(paths: readonly string[], output: string, context: CliContext): Promise<number> {

@@ -1,13 +1,13 @@
 import { ok } from '../../base/result.ts';
 import { runProgram } from '../../base/run-program.ts';
+import { dryRunRendered } from '../../controller/stacks/import/dry-run.ts';
+import { fetchLiveSwarm } from '../../controller/stacks/import/live-swarm.ts';
+import { specDifferences } from '../../controller/stacks/import/spec-differences.ts';
 import { createRenderer } from '../../controller/stacks/render.ts';
 import { createSopsDecryptor } from '../../controller/stacks/sops.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import { composeNameOf } from '../../model/swarm/spec-fields.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
-import { dryRunRendered } from '../adopt/stacks/dry-run.ts';
-import { fetchLiveSwarm } from '../adopt/stacks/live-swarm.ts';
-import { specDifferences } from '../adopt/stacks/spec-differences.ts';
 import type { CliContext } from '../context.ts';
 
 /**

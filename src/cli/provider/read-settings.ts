@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { LineCounter, parseDocument } from 'yaml';
+import { badInput } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { settings } from '../../model/cluster-spec/cloud-schema.ts';
 import { yamlProblem } from '../../model/yaml-problem.ts';
-import { badInput } from '../exit.ts';
 
 /** Reads a value for `spec.cloud.machine` from a YAML or JSON file. */
 export async function readSettings(file: string, cwd: string): Promise<Readonly<Record<string, unknown>>> {

@@ -1,10 +1,10 @@
+import { EXIT } from '../../base/exit.ts';
 import type { PluginTest, PluginTestFinding } from '../../model/plugin-test.ts';
 import { type Paint, paintFor } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 
 /** Time limit for the cleanup. After Ctrl-C, the user is waiting for it. */
 const CLEANUP_TIMEOUT_MS = 600_000;

@@ -1,8 +1,8 @@
+import { CliError } from '../../base/exit.ts';
+import type { DoubtfulLoss } from '../../controller/plan/recovery/other-managers.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
-import type { DoubtfulLoss } from './other-managers.ts';
 
 /**
  * Asks for extra confirmation of each server that is declared lost although its address responds. The server may have

@@ -1,18 +1,19 @@
+import { CliError } from '../../base/exit.ts';
 import { generateMachineNames } from '../../controller/plan/pools/machines.ts';
+import type { BackupSummary } from '../../controller/plan/recovery/propose.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
+import type { ClusterView } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { Recovery } from '../../model/recovery.ts';
-import { type EncryptedBackup, openEncryptedBackup } from '../backup/encrypted-backup.ts';
-import { validateSwarmArchive } from '../backup/swarm-archive.ts';
+import { type EncryptedBackup, openEncryptedBackup } from '../../swarm-backup/encrypted-backup.ts';
+import { validateSwarmArchive } from '../../swarm-backup/swarm-archive.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
-import type { ClusterSession, ClusterView } from '../intents/with-cluster.ts';
+import type { ClusterSession } from '../intents/with-cluster.ts';
 import { followIntent } from './follow.ts';
-import type { BackupSummary } from './propose.ts';
 import { unlock } from './unlock.ts';
 
 /**

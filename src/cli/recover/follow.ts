@@ -1,12 +1,13 @@
+import { CliError } from '../../base/exit.ts';
 import { isIntentPending } from '../../controller/store/inbox.ts';
+import type { ClusterView } from '../../model/observed.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
-import type { ClusterSession, ClusterView } from '../intents/with-cluster.ts';
+import type { ClusterSession } from '../intents/with-cluster.ts';
 import { withInbox } from '../intents/with-inbox.ts';
 
 const POLL_MS = 500;

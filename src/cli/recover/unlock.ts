@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { badInput, CliError } from '../../base/exit.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError } from '../exit.ts';
 import type { ClusterSession } from '../intents/with-cluster.ts';
 
 /** As `docker swarm unlock-key` prints it. */

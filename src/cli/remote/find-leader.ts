@@ -1,10 +1,10 @@
 import { z } from 'zod';
+import { CliError } from '../../base/exit.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { type CopyReport, copyReportSchema } from '../../model/installed/copy-report.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { decodeFile } from '../install/cluster-files.ts';
 import { runOnServer, type ServerAccess } from '../install/server-scripts.ts';
 import { parseJson } from '../install/survey.ts';

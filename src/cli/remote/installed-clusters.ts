@@ -21,7 +21,7 @@ export async function installedClusters(specs: string, { env }: CliContext): Pro
   if (env.SKEP_INSTALLED) return [];
   if (!(await mentionsRunsOn(specs))) return [];
   const [{ allLocatedSpecs, readSpecDirectory }, { runsOnManagers }] = await Promise.all([
-    import('../files/spec-files.ts'),
+    import('../../spec-files/spec-files.ts'),
     import('../../model/installed/layout.ts'),
   ]);
   return allLocatedSpecs(await readSpecDirectory(specs)).flatMap(({ file, document: { spec } }) =>

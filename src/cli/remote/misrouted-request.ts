@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
 import { mentionsRunsOn } from './installed-clusters.ts';
 
 /** Stores the ID of the installed controller whose status was last copied to the local status directory. */
@@ -16,7 +16,7 @@ export const mirroredFromFile = (cluster: string, { state }: Paths): string => j
  */
 export async function assertNotMisrouted(cluster: string, paths: Paths, { clock }: CliContext): Promise<void> {
   if (await mentionsRunsOn(paths.specs)) {
-    const { readSpecDirectory, specsNamed, validationErrorsIn } = await import('../files/spec-files.ts');
+    const { readSpecDirectory, specsNamed, validationErrorsIn } = await import('../../spec-files/spec-files.ts');
     const files = await readSpecDirectory(paths.specs);
     const named = specsNamed(files, cluster);
     // After a syntax error, the file's documents have no names.

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
+import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
 import { type InstalledCluster, installedClusters } from './installed-clusters.ts';
 import { assertNotMisrouted } from './misrouted-request.ts';
@@ -114,7 +114,7 @@ async function clustersOf(
   const [first] = command.processedArgs as readonly unknown[];
   if (typeof first === 'string' || !FLEET_WIDE.includes(command.name()))
     return { clusters: installed.filter(({ name }) => name === first), hasOthers: false };
-  const { allLocatedSpecs, readSpecArgument } = await import('../files/spec-files.ts');
+  const { allLocatedSpecs, readSpecArgument } = await import('../../spec-files/spec-files.ts');
   const given = [first, command.opts<Flags>().file].flat().filter((path) => typeof path === 'string');
   const files = await Promise.all((given.length > 0 ? given : [specs]).map((path) => readSpecArgument(path, cwd)));
   const names = allLocatedSpecs(files.flat()).map(({ document }) => document.name);
@@ -132,7 +132,7 @@ export async function withFleetStatuses(
   if (clusters.length === 0) return use(paths.status);
   const [{ withStatusMirror }, { allLocatedSpecs, readSpecDirectory }] = await Promise.all([
     import('./status-mirror.ts'),
-    import('../files/spec-files.ts'),
+    import('../../spec-files/spec-files.ts'),
   ]);
   const hasOthers = allLocatedSpecs(await readSpecDirectory(paths.specs)).length > clusters.length;
   return withStatusMirror({ clusters, hasOthers, needsCurrent: true }, paths, context, use);

@@ -1,6 +1,8 @@
 import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CliError, EXIT } from '../../base/exit.ts';
+import { replaceFile } from '../../base/replace-file.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
@@ -9,8 +11,6 @@ import { printable } from '../../report/printable.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { replaceFile } from '../edit/replace-file.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { ignoreState } from '../files/ignore-in-git.ts';
 import { parseJson } from '../install/survey.ts';
 import { type Copy, describeAbsence, findCopies, type Managers } from './find-leader.ts';

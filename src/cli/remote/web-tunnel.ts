@@ -1,8 +1,8 @@
+import { badInput, EXIT } from '../../base/exit.ts';
 import { installedLayout } from '../../model/installed/layout.ts';
 import { printable } from '../../report/printable.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
 import { onServer } from '../install/server-scripts.ts';
 import { type Forwarding, forwardPort, PortUnavailableError } from '../tasks/forward-ports.ts';
 import { findCopies, type Managers, waitForCopy } from './find-leader.ts';

@@ -1,3 +1,4 @@
+import type { SwarmFinding } from '../../doctor/swarm/finding.ts';
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { onManager, SKEP, withName } from '../../model/commands.ts';
 import type { Finding } from '../../model/finding.ts';
@@ -6,8 +7,7 @@ import type { Paint } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
-import type { ExaminedSwarm } from '../doctor/swarm/examine-swarm.ts';
-import type { SwarmFinding } from '../doctor/swarm/finding.ts';
+import type { ExaminedSwarm } from '../doctor/examine-swarm.ts';
 import { LEVEL_STYLE, summarizeFindings } from './doctor-text.ts';
 
 export interface SwarmTextOptions {

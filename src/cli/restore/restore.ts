@@ -1,3 +1,4 @@
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { fail } from '../../base/result.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Snapshot } from '../../model/data/snapshot.ts';
@@ -10,7 +11,6 @@ import { activeRestoreOf, findServiceBackup, type ServiceBackup } from '../backu
 import { printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError, EXIT } from '../exit.ts';
 import { chooseSnapshot } from './choose-snapshot.ts';
 import type { RestoreFlags } from './flags.ts';
 import { emptySteps, type PlannedRestore, restoreSteps, undoSteps } from './prompt.ts';

@@ -1,10 +1,10 @@
+import { badInput, CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filledSourcesOf } from '../../model/data/sources.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { backedUpServices, findServiceBackup, type ServiceBackup } from '../backup/service-backup.ts';
-import { badInput, CliError } from '../exit.ts';
 
 /** Decides which services `skep restore` applies to, and on which node. Pure. */
 

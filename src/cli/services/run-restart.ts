@@ -1,3 +1,4 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { paintFor, widthOf } from '../../report/paint.ts';
@@ -8,7 +9,6 @@ import { readFailureOutput } from '../../services/logs.ts';
 import { awaitRestart, type RestartProgress, startRestart, TEMPORARY_SETTINGS_REMAIN } from '../../services/restart.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { explainFailure } from './explain-service.ts';
 
 /** Restarts a service, and succeeds only after it has observed all new tasks running. */

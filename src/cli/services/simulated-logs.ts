@@ -1,10 +1,10 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ServiceAccess } from '../../services/access.ts';
 import { followLogs } from '../../services/follow-logs.ts';
 import { type LogLine, MAX_LOG_LINES, readLogs } from '../../services/logs.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError, EXIT } from '../exit.ts';
 
 /** `skep logs` for a simulated cluster, which has no engine for the docker client to connect to. */
 export async function showSimulatedLogs(

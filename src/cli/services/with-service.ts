@@ -1,10 +1,10 @@
+import { badInput, type CliError } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import { suggestService } from '../../model/service/suggest-service.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { openServices, type ServiceAccess } from '../../services/access.ts';
 import { readServiceDetails, type ServiceDetails, serviceNamesOf } from '../../services/details.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, type CliError } from '../exit.ts';
 import { openProvider } from '../swarm/open-cluster.ts';
 
 /** Connects to a real or simulated cluster, reads one service's details, and closes the connections after `use`. */

@@ -1,8 +1,6 @@
+import { badInput } from '../../base/exit.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { SimulatedCluster, SimulationReport } from '../../model/status/simulation-report.ts';
-import { printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { badInput } from '../exit.ts';
 import {
   allLocatedSpecs,
   describeSpecLocation,
@@ -10,7 +8,9 @@ import {
   type LocatedSpec,
   readSpecArgument,
   validationErrorsIn,
-} from '../files/spec-files.ts';
+} from '../../spec-files/spec-files.ts';
+import { printStderr } from '../command.ts';
+import type { CliContext } from '../context.ts';
 import { withComposeFiles } from './with-compose-files.ts';
 
 interface Options {

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
+import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { CLUSTER_CONTEXT_DESCRIPTION } from '../../model/docker-context.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 import { explainSpawnError } from './run-docker.ts';
 
 export const contextName = (cluster: string): string => `skep-${cluster}`;

@@ -1,3 +1,4 @@
+import { badInput, CliError } from '../../base/exit.ts';
 import type { ProviderKind } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
@@ -6,7 +7,6 @@ import { isReleased } from '../../model/status/summary.ts';
 import type { NodeConnector } from '../../providers/provider.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, CliError } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 import { installedClusters } from '../remote/installed-clusters.ts';
 

@@ -1,11 +1,11 @@
 import { constants } from 'node:os';
 import type { Duplex, Readable } from 'node:stream';
+import { CliError, EXIT, Interrupted } from '../../base/exit.ts';
 import type { Result } from '../../base/result.ts';
 import { dockerEnvFor } from '../../docker/client-env.ts';
 import { openManagerSocket } from '../../docker/manager-socket.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
-import { CliError, EXIT, Interrupted } from '../exit.ts';
 import { attachedExecOf, verifyExecExited } from './verify-exec.ts';
 
 export interface DockerTarget {

@@ -1,10 +1,10 @@
 import type { Duplex } from 'node:stream';
+import { CliError } from '../../base/exit.ts';
 import type { Result } from '../../base/result.ts';
 import { createEngine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
 import { describeProblem, detailOf, type Problem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
-import { CliError } from '../exit.ts';
 
 /** Time limit for one request, including a new ssh login. */
 const REQUEST_TIMEOUT_MS = 20_000;

@@ -1,8 +1,8 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError, EXIT } from '../exit.ts';
 import type { OpenCluster } from '../swarm/open-cluster.ts';
 import { runDockerOnNode } from './docker-on-node.ts';
 import { findLogs, type LogsSelector } from './find-logs.ts';

@@ -1,9 +1,9 @@
+import { EXIT } from '../../base/exit.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
 
 /** Status files change at most a few times a second. */
 const POLL_MS = 250;

@@ -1,3 +1,4 @@
+import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { headlineOf } from '../../report/headline.ts';
@@ -6,7 +7,6 @@ import { isAlive, readController, readFleet, readStatus } from '../../report/sta
 import { dayAndTime, timeOfDay } from '../../report/time.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { CliError, EXIT } from '../exit.ts';
 import { assertFleetComplete } from '../files/complete-fleet.ts';
 import { evaluateStability, INITIAL_STABILITY } from './evaluate-stability.ts';
 import { evaluateWait, type WaitResult, type WaitTarget } from './evaluate-wait.ts';

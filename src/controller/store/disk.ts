@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { removeTemporaryFiles, writeAtomic } from './write-atomic.ts';
+import { removeTemporaryFiles, writeAtomic } from '../../base/write-atomic.ts';
 
 /**
  * Access to the directories that the controller writes. A simulation replaces it. All paths are absolute. Calls reject

@@ -1,10 +1,10 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeAtomic } from '../../base/write-atomic.ts';
 import { sha256 } from '../../model/hash.ts';
 import type { ReplicationBatch, ReplicationCursor, StateVersion } from '../../model/installed/protocol.ts';
 import type { History } from './history.ts';
 import { readEventRows } from './read-history.ts';
-import { writeAtomic } from './write-atomic.ts';
 
 /** Copies a controller's statuses, sent alerts, web tokens and history between installed copies. */
 export interface StateReplica {

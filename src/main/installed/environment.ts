@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeError } from '../../base/events.ts';
-import { badInput } from '../../cli/exit.ts';
+import { badInput } from '../../base/exit.ts';
 import {
   FILE_SET_PATHS,
   INSTALLED_VARIABLE,

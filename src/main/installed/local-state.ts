@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
-import { CliError } from '../../cli/exit.ts';
+import { CliError } from '../../base/exit.ts';
+import { writeAtomic } from '../../base/write-atomic.ts';
 import type { DurableFlag } from '../../controller/installed/swarm-lease.ts';
 import { syncDirectory } from '../../controller/store/file-sets.ts';
-import { writeAtomic } from '../../controller/store/write-atomic.ts';
 
 /** Ensures that one copy runs per manager. The kernel releases the lock when the process dies. Returns `unlock`. */
 export function lockInstallation(path: string): () => void {

@@ -1,8 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type EventSink, fanOut } from '../../base/events.ts';
+import { badInput } from '../../base/exit.ts';
+import { writeAtomic } from '../../base/write-atomic.ts';
 import type { RunOptions } from '../../cli/context.ts';
-import { badInput } from '../../cli/exit.ts';
 import { assertSqliteLoads } from '../../cli/files/need-sqlite.ts';
 import { createInstalledCopy, type InstalledCopy } from '../../controller/installed/copy.ts';
 import { openObserverAlerts } from '../../controller/installed/observer-alerts.ts';
@@ -11,7 +12,6 @@ import { createHistory } from '../../controller/store/history.ts';
 import { readEvents } from '../../controller/store/read-history.ts';
 import { COPY_REPORT_FILE, createStateReplica } from '../../controller/store/state-replica.ts';
 import { createStatusFiles } from '../../controller/store/status-files.ts';
-import { writeAtomic } from '../../controller/store/write-atomic.ts';
 import { SPEC_INVENTORY_MESSAGES } from '../../model/hosts/inventory.ts';
 import { createSshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { CopyReport } from '../../model/installed/copy-report.ts';

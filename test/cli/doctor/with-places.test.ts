@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withCommandTargets } from '../../../src/cli/doctor/swarm/command-targets.ts';
+import { withCommandTargets } from '../../../src/doctor/swarm/command-targets.ts';
 import { aCheckUp } from '../../support/network/check-ups.ts';
 import { idOf } from '../../support/network/networks.ts';
 

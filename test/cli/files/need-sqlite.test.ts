@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CliError } from '../../../src/cli/exit.ts';
+import { CliError } from '../../../src/base/exit.ts';
 import { assertSqliteLoads } from '../../../src/cli/files/need-sqlite.ts';
 
 const failing = (message: string, code?: string) => () => {

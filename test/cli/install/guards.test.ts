@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { findClusterSpec } from '../../../src/cli/edit/find-spec.ts';
 import { authorizeKeys } from '../../../src/cli/install/access.ts';
 import { encodeFile } from '../../../src/cli/install/cluster-files.ts';
 import { routeFiles } from '../../../src/cli/install/file-sets.ts';
@@ -14,6 +13,7 @@ import {
 } from '../../../src/cli/install/uninstall-checks.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, type Files, layerDigest } from '../../../src/model/installed/file-set.ts';
+import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
 import { aRoute, installedBench, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 
 const fileSetOf = (files: Files): FileSet => ({

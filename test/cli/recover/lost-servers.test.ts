@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { confirmLost } from '../../../src/cli/recover/confirm-lost.ts';
-import { proposeNewSwarm, proposeSurvivor } from '../../../src/cli/recover/propose.ts';
 import { adoptedRecord } from '../../../src/controller/plan/lifecycle/adoption.ts';
+import { proposeNewSwarm, proposeSurvivor } from '../../../src/controller/plan/recovery/propose.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import { expand } from '../../../src/model/desired.ts';
 import type { UnreachableCause } from '../../../src/model/hosts/unreachable-cause.ts';

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer as createPort } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Interrupted } from '../../../src/cli/exit.ts';
+import { Interrupted } from '../../../src/base/exit.ts';
 import { RELAY_SCRIPT } from '../../../src/cli/tasks/dial-inside.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { TerminalCommands } from '../../../src/web/service/service-page.tsx';

@@ -1,0 +1,103 @@
+import { CliError } from '../../base/exit.ts';
+import { ok, type Result } from '../../base/result.ts';
+import { checkRebuild } from '../../doctor/swarm/check-rebuild.ts';
+import { checkSwarm } from '../../doctor/swarm/check-swarm.ts';
+import { withCommandTargets } from '../../doctor/swarm/command-targets.ts';
+import type { SwarmFinding } from '../../doctor/swarm/finding.ts';
+import { readRebuildInputs } from '../../doctor/swarm/rebuild-inputs.ts';
+import { withDisplacements } from '../../model/data/volume-locations.ts';
+import type { CheckedServer, SwarmInspection } from '../../model/hosts/check-up.ts';
+import type { SurveyOptions } from '../../model/hosts/survey.ts';
+import type { ClusterName, NodeId } from '../../model/ids.ts';
+import type { Paths } from '../../model/paths.ts';
+import { describeProblem, type Problem, refused } from '../../model/problem.ts';
+import type { ClusterDocument, Provider } from '../../providers/provider.ts';
+import { readStatus } from '../../report/status-files.ts';
+import type { CliContext } from '../context.ts';
+import { ownerOf } from '../files/owner.ts';
+
+export interface ExaminedSwarm {
+  readonly checkUp: SwarmInspection;
+  readonly findings: readonly SwarmFinding[];
+  readonly durationMs: number;
+}
+
+/** Checks a swarm, managed or not, given one of its managers or its cluster spec. Read-only. */
+export async function examineSwarm(
+  target: SurveyOptions | ClusterDocument,
+  paths: Paths,
+  context: CliContext,
+): Promise<ExaminedSwarm> {
+  const { clock } = context;
+  const startedAt = clock.monotonic();
+  const kind = 'spec' in target ? target.spec.spec.provider : 'hosts';
+  const status = 'spec' in target ? await readStatus(paths.status, target.spec.metadata.name) : null;
+  const provider = await context.provider(kind, await ownerOf(status, paths, context), paths);
+  try {
+    const checkUp = await collectSwarmInspection(target, provider, context);
+    if (!checkUp.ok) throw new CliError(describeProblem(checkUp.problem));
+    const cluster = 'spec' in target ? (target.spec.metadata.name as ClusterName) : null;
+    const findings = checkSwarm(checkUp.value, clock.now(), 'spec' in target ? target.spec : null).map((finding) =>
+      withCommandTargets(finding, checkUp.value.swarm, (machine, command) =>
+        cluster === null ? null : (provider.commandLineFor?.(cluster, machine, command) ?? null),
+      ),
+    );
+    if ('spec' in target) {
+      const inputs = await readRebuildInputs(target, paths.specs, context);
+      findings.push(...checkRebuild(target.spec, checkUp.value.swarm.services, status?.status ?? null, inputs));
+    }
+    return { checkUp: checkUp.value, findings, durationMs: clock.monotonic() - startedAt };
+  } finally {
+    await provider.close();
+  }
+}
+
+/** If the provider cannot run checks on the servers, falls back to what the managers report. */
+async function collectSwarmInspection(
+  target: SurveyOptions | ClusterDocument,
+  provider: Provider,
+  { clock, signal }: CliContext,
+): Promise<Result<SwarmInspection, Problem>> {
+  if (provider.checkUp) return provider.checkUp(target, signal);
+  if (!('spec' in target)) throw new Error('this provider cannot connect to a server');
+  const { observe } = await import('../../controller/observe.ts');
+  provider.registerSpec?.(target);
+  const cluster = target.spec.metadata.name as ClusterName;
+  const record = await provider.records.read(cluster, signal);
+  const storedRecord = record.ok ? record.value : null;
+  const ref = {
+    ...target,
+    cluster,
+    swarm: storedRecord?.swarmId ?? null,
+    ...(storedRecord && { images: storedRecord.images }),
+  };
+  const { swarm, infrastructure } = await observe(ref, record, provider, clock, signal);
+  if (!swarm.ok) return swarm;
+  if (swarm.value === null) return refused(`${cluster} has no swarm yet`);
+  const { members } = swarm.value;
+  const self = members.find(({ manager }) => manager?.leader)?.id ?? ('' as NodeId);
+  const machines = infrastructure.ok ? infrastructure.value.machines : [];
+  const networkReport = await provider.examineNetworks?.(cluster, machines, signal);
+  const {
+    networks = { servers: [], networks: [], services: [] },
+    faults = [],
+    findings = new Map(),
+  } = networkReport ?? {};
+  const servers = [...findings].map(([node, network]): CheckedServer => {
+    return { node, ssh: '', error: null, signs: null, network };
+  });
+  const localData = new Map(
+    machines.flatMap(({ engine, things: items }) => (engine?.nodeId && items ? [[engine.nodeId, items] as const] : [])),
+  );
+  const view = withDisplacements(swarm.value, storedRecord?.volumes);
+  return ok({
+    swarm: view,
+    self,
+    managedBy: null,
+    networks,
+    faults,
+    ports: networkReport?.ports ?? [],
+    servers,
+    things: localData,
+  });
+}

@@ -1,0 +1,26 @@
+import { badInput } from '../base/exit.ts';
+import type { Paths } from '../model/paths.ts';
+import {
+  allLocatedSpecs,
+  describeSpecLocation,
+  type LocatedSpec,
+  readSpecDirectory,
+  specsNamed,
+} from './spec-files.ts';
+
+/** Finds the spec of cluster `name`. Throws unless there is exactly one. */
+export async function findClusterSpec(name: string, { specs }: Paths): Promise<LocatedSpec> {
+  const files = await readSpecDirectory(specs);
+  const matches = specsNamed(files, name);
+  const [located] = matches;
+  if (located === undefined) {
+    const declaredNames = allLocatedSpecs(files).flatMap(({ document }) => document.name ?? []);
+    throw badInput(`no cluster spec declares ${name} in ${specs} (declared: ${declaredNames.join(', ') || 'none'})`);
+  }
+  if (matches.length > 1) {
+    throw badInput(
+      `${matches.length} cluster specs are called ${name}: ${matches.map(describeSpecLocation).join(', ')}; keep only one`,
+    );
+  }
+  return located;
+}

@@ -1,0 +1,55 @@
+import { readFile } from 'node:fs/promises';
+import { badInput, CliError } from '../base/exit.ts';
+import { replaceFile } from '../base/replace-file.ts';
+import { parseFile } from '../model/cluster-spec/parse.ts';
+import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
+import { specText } from '../model/cluster-spec/text.ts';
+import { formatValidationErrors } from './spec-files.ts';
+
+export interface SaveSpecOptions {
+  readonly path: string;
+  readonly shown: string;
+  /** The content before the edit. Null if the file must not exist yet. */
+  readonly before: string | null;
+  readonly after: string;
+  /** The cluster whose spec was edited. That spec must be valid afterwards. */
+  readonly name: string;
+}
+
+/** Writes an edited spec file, unless it has validation errors. */
+export async function saveSpec({ path, shown, before, after, name }: SaveSpecOptions): Promise<ClusterSpec> {
+  const spec = checkSpec(shown, after, name);
+  if (after === before) return spec;
+  const currentText = await readText(path);
+  if (currentText !== null && before === null) throw badInput(`${shown} already exists. Nothing was written.`);
+  if (currentText !== before)
+    throw new CliError(`${shown} changed while this command ran. Nothing was written: try again.`);
+  await replaceFile(path, after);
+  return spec;
+}
+
+/** Parses the text of a file and returns the spec of cluster `name`. Throws if it is invalid. */
+export function checkSpec(shown: string, text: string, name: string): ClusterSpec {
+  const { documents, complaints } = parseFile(shown, text);
+  const matching = documents.filter((document) => document.name === name);
+  // The parser reports an invalid name as null, so consider unnamed documents too.
+  const relevant = matching.length > 0 ? matching : documents.filter((document) => document.name === null);
+  const errors = [...complaints, ...relevant.flatMap((document) => document.complaints)];
+  if (errors.length > 0) throw badInput([...formatValidationErrors(errors), 'Nothing was written.'].join('\n'));
+  const spec = matching[0]?.spec;
+  if (!spec || matching.length > 1)
+    throw badInput(
+      `${shown}: after this change, ${matching.length} cluster specs would be named ${name}. Nothing was written.`,
+    );
+  return spec;
+}
+
+/** Null if the file does not exist. */
+async function readText(path: string): Promise<string | null> {
+  try {
+    return specText(await readFile(path));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  }
+}

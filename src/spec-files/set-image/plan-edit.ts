@@ -1,0 +1,113 @@
+import { readFile } from 'node:fs/promises';
+import { badInput } from '../../base/exit.ts';
+import { decodeText } from '../../base/text-file.ts';
+import { readEnvFile } from '../../controller/stacks/env-file.ts';
+import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
+import { suggestService } from '../../model/service/suggest-service.ts';
+import { setInText } from '../../yaml-edit/yaml-text.ts';
+import type { ComposeService } from './compose-services.ts';
+import { withVariable } from './env-edit.ts';
+import { interpolate, referencesIn, solveFor, withFallback } from './image-template.ts';
+
+export interface ImageEdit {
+  /** The image before the edit. */
+  readonly before: string;
+  /** The file to replace. Null if the service already has the image. */
+  readonly file: { readonly path: string; readonly text: string } | null;
+  /** Set if the service already has the image because of a variable in this env file. */
+  readonly envPath?: string;
+  /** The variable that is set in an env file, if any. */
+  readonly variable: string | null;
+  /** Other services that use that variable. */
+  readonly alsoAffects: readonly string[];
+}
+
+/** Computes the smallest edit after which the service has this image. Writes nothing. */
+export async function planImageEdit(
+  cluster: string,
+  services: readonly ComposeService[],
+  name: string,
+  image: string,
+): Promise<ImageEdit> {
+  const entries = services.filter((service) => service.name === name);
+  if (entries.length === 0) {
+    const known = [...new Set(services.map((service) => service.name))];
+    throw badInput(`the stacks of ${cluster} declare no service ${name}: ${suggestService(name, known)}`);
+  }
+  const service = entries.findLast(({ written }) => written.image !== undefined);
+  if (!service) throw badInput(`${name} has no image in its compose files`);
+  const template = String(service.written.image);
+  const unchanged = { file: null, variable: null, alsoAffects: [] };
+  const inCompose = (value: string) => {
+    const { key, path, text } = service;
+    const whole = { start: 0, end: text.length, name: null };
+    return { path, text: setInText(text, whole, ['services', key, 'image'], value).text };
+  };
+  if (referencesIn(template).length === 0)
+    return { ...unchanged, before: template, file: template === image ? null : inCompose(image) };
+
+  const env = await readEnv(service, template);
+  const values = env?.values ?? {};
+  const before = interpolate(template, values);
+  const isFromEnv = referencesIn(template).some((used) => used.name in values);
+  if (before === image) return { ...unchanged, before, ...(env && isFromEnv && { envPath: env.path }) };
+  const solution = solveFor(template, values, image);
+  if (!solution)
+    throw badInput(`${name} has the image ${template}, and changing one variable cannot make that ${image}`);
+  const { reference, value } = solution;
+  const variable = reference.name;
+  if (!env) {
+    if (reference.fallback === null)
+      throw badInput(
+        `the image of ${name} uses ${variable}, but its stack has no env file: set env in the cluster spec`,
+      );
+    return { ...unchanged, before, file: inCompose(withFallback(template, reference, value)) };
+  }
+  const text = withVariable(env.text, env.path, variable, value);
+  const edited = readEnvFile(Buffer.from(text), env.path);
+  if (interpolate(template, edited) !== image)
+    throw badInput(
+      `setting ${variable} in ${env.path} would not give ${name} the image ${image}: edit the file by hand`,
+    );
+  const changed = Object.keys(edited).filter((other) => edited[other] !== values[other]);
+  const inVolumes = services.find(
+    (other) =>
+      other.envPath === env.path && referencesIn(volumesTextOf(other)).some((used) => changed.includes(used.name)),
+  );
+  if (inVolumes)
+    throw badInput(
+      `${inVolumes.path} also uses ${variable} in volumes, so a service could start with an empty volume: give the image its own variable`,
+    );
+  const affected = services.filter(
+    (other) =>
+      other.name !== name &&
+      other.envPath === env.path &&
+      referencesIn(JSON.stringify(other.written)).some((used) => changed.includes(used.name)),
+  );
+  return {
+    before,
+    file: { path: env.path, text },
+    variable,
+    alsoAffects: [...new Set(affected.map((other) => other.name))],
+  };
+}
+
+const volumesTextOf = ({ written, volumes }: ComposeService): string => JSON.stringify([written.volumes, volumes]);
+
+/** Null if the stack has no env file. */
+async function readEnv({ name, envPath: path }: ComposeService, template: string) {
+  if (path === null) return null;
+  const source = `the image of ${name} is ${template}, and its variables come from ${path}`;
+  const alternative = 'write the image into the compose file instead';
+  const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
+    throw error.code === 'ENOENT'
+      ? badInput(`${source}, which does not exist here: commit that file, or ${alternative}`)
+      : error;
+  });
+  if (isSopsEncrypted(bytes)) throw badInput(`${source}, which is encrypted: edit it with sops, or ${alternative}`);
+  try {
+    return { path, text: decodeText(bytes), values: readEnvFile(bytes, path) };
+  } catch (error) {
+    throw badInput((error as Error).message);
+  }
+}

@@ -1,0 +1,85 @@
+import { execFile } from 'node:child_process';
+import { realpath } from 'node:fs/promises';
+import { basename, dirname, relative } from 'node:path';
+import { badInput } from '../../base/exit.ts';
+import { replaceFile } from '../../base/replace-file.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
+import { nameList } from '../../report/words.ts';
+import { findClusterSpec } from '../find-spec.ts';
+import { allLocatedSpecs, readSpecDirectory } from '../spec-files.ts';
+import { readComposeServices, stackFilesOf } from './compose-services.ts';
+import { planImageEdit } from './plan-edit.ts';
+
+export interface SetImageRequest {
+  readonly cluster: string;
+  readonly service: string;
+  readonly image: string;
+  /** Edit the file even if other stacks use it too. */
+  readonly shared: boolean;
+  /** Refuse a file that git does not track. */
+  readonly requireTracked?: boolean;
+}
+
+/** The grammar of github.com/distribution/reference: an optional registry, a path, an optional tag and digest. */
+const IMAGE_REFERENCE =
+  /^(?:(?:[a-zA-Z0-9][a-zA-Z0-9.-]*|\[[0-9a-fA-F:]+\])(?::\d+)?\/)?[a-z0-9]+(?:(?:[._/]|__|-+)[a-z0-9]+)*(?::\w[\w.-]{0,127})?(?:@[a-z0-9]+:[0-9a-f]{32,})?$/;
+
+/** Edits the one file that determines a service's image, and returns the lines that describe the change. */
+export async function setImage(
+  { cluster, service, image, shared, requireTracked }: SetImageRequest,
+  paths: Paths,
+  cwd: string,
+): Promise<readonly string[]> {
+  if (!IMAGE_REFERENCE.test(image))
+    throw badInput(`"${image}" is not an image reference: expected e.g. registry.example.com/shop/web:1.4.2`);
+  const place = await findClusterSpec(cluster, paths);
+  if (place.document.spec === null)
+    throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(place.file.path)}`);
+  const { before, file, envPath, variable, alsoAffects } = await planImageEdit(
+    cluster,
+    await readComposeServices(place),
+    service,
+    image,
+  );
+  const source = file?.path ?? envPath;
+  if (requireTracked && source !== undefined && !(await isTracked(source)))
+    throw badInput(
+      `${relative(cwd, source)} sets the image of ${service}, but git does not track that file, so a commit would omit the change. Set the image in a tracked file`,
+    );
+  if (file === null) return [`${service} already has the image ${image}.`];
+  const shown = relative(cwd, file.path);
+  const users = await stacksUsing(file.path, paths);
+  if (users.length > 1 && !shared)
+    throw badInput(
+      `${shown} is used by ${nameList(users)}, so all of them could change. Use a variable from a separate env file for each, or add --shared`,
+    );
+  await replaceFile(file.path, file.text);
+  return [
+    `${service}: ${before} → ${image} (${variable ? `${variable} in ` : ''}${shown})`,
+    ...(alsoAffects.length > 0 ? [`This also changes ${nameList(alsoAffects)}, through the same variable.`] : []),
+  ];
+}
+
+async function isTracked(path: string): Promise<boolean> {
+  const target = await realpath(path);
+  const args = ['--literal-pathspecs', 'ls-files', '--error-unmatch', '--', basename(target)];
+  return new Promise((resolve) => execFile('git', args, { cwd: dirname(target) }, (error) => resolve(error === null)));
+}
+
+/**
+ * The stacks that the file's content reaches in another cluster or under another name. Stacks of one cluster that share
+ * only an env file count once, because the output names their affected services.
+ */
+async function stacksUsing(path: string, { specs }: Paths): Promise<readonly string[]> {
+  const resolveLinks = (other: string): Promise<string> => realpath(other).catch(() => other);
+  const target = await resolveLinks(path);
+  const users = new Set<string>();
+  for (const place of allLocatedSpecs(await readSpecDirectory(specs)))
+    for (const { name, paths, envPath } of stackFilesOf(place)) {
+      if (envPath !== null && (await resolveLinks(envPath)) === target) users.add(`cluster ${place.document.name}`);
+      if ((await Promise.all(paths.map(resolveLinks))).includes(target))
+        users.add(`stack ${name} of ${place.document.name}`);
+    }
+  return [...users];
+}

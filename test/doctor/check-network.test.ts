@@ -1,0 +1,35 @@
+import { describe, expect, it } from 'vitest';
+import { checkSwarmNetwork } from '../../src/doctor/swarm/check-network.ts';
+import { diagnoseNetwork } from '../../src/model/network/diagnose.ts';
+import { aCheckUp } from '../support/network/check-ups.ts';
+import { readRecording, replay } from '../support/vm-lab/recordings.ts';
+
+function findingsFor(recording: string, edit?: (output: string) => string): readonly string[] {
+  const round = replay(readRecording(recording), edit);
+  const inspection = aCheckUp({ networks: round.swarm, servers: [], ...diagnoseNetwork(round) });
+  return checkSwarmNetwork(inspection).map(({ level, saw }) => `${level}: ${saw}`);
+}
+
+describe("the doctor's check of published ports", () => {
+  it('lists the ports that answered', () => {
+    expect(findingsFor('healthy')).toEqual([
+      'ok: published ports 8080 (web) and 8081 (edge) answer on vm1, vm2 and vm3',
+    ]);
+  });
+
+  it('warns of ports without a result', () => {
+    expect(findingsFor('healthy', (output) => output.replaceAll(/reply 10.77.0.12 .*/g, ''))).toEqual([
+      'ok: published ports 8080 (web) and 8081 (edge) answer on vm1 and vm3',
+      expect.stringMatching(/^warning: not verified on vm2 .*8080 \(web\) and 8081 \(edge\)/),
+    ]);
+  });
+
+  it("reports a fault as a problem, and an operator's firewall rule as a warning", () => {
+    expect([...findingsFor('forwarding')].sort()).toEqual([
+      'ok: published port 8081 (edge) answers on vm1 and vm3',
+      expect.stringMatching(/^trouble: the load balancer of the network ingress on vm3 /),
+      expect.stringMatching(/^trouble: vm2 does not forward packets to the published ports 8080 and 8081/),
+      expect.stringMatching(/^warning: port 8080 \(web\) on vm1 .* DOCKER-USER/),
+    ]);
+  });
+});
