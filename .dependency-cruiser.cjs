@@ -44,6 +44,30 @@ module.exports = {
       '^src/(?!base|model|report|services|providers/(provider|services|swarm/engine-services)[.])',
       'commands and the web UI both use them',
     ),
+    never(
+      'delivery-is-shared',
+      '^src/delivery',
+      '^src/(installer|providers/[^/]+/|controller/installed|web)',
+      'the managers, the AWS controller and a separate server all use it',
+    ),
+    never(
+      'installer-sees-ports',
+      '^src/installer',
+      '^src/(providers/[^/]+/|web)',
+      'it reaches servers through Servers',
+    ),
+    never(
+      'controller-reads-a-directory',
+      '^src/(controller|providers|simulation)',
+      '^src/(delivery|installer)',
+      'it does not know how its files arrive',
+    ),
+    never(
+      'daemon-is-no-command',
+      '^src/main/(installed/|run-skep|manage-clusters)',
+      '^src/cli',
+      'src/cli only parses arguments and prints',
+    ),
     never('page-is-no-command', '^src/web', '^src/cli', 'what both say is in report'),
     never(
       'plan-is-pure',

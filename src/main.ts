@@ -80,7 +80,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
     async provider(kind, owner, paths) {
       const { state, specs, table: stateTable } = paths;
       const provider = await buildProvider(kind, { ...deps, owner, state, stateTable, specs });
-      const { ignoreState } = await import('./cli/files/ignore-in-git.ts');
+      const { ignoreState } = await import('./controller/store/ignore-in-git.ts');
       // A provider creates the state directory when it first stores how to reach a machine.
       return { ...provider, close: () => provider.close().finally(() => ignoreState(paths)) };
     },

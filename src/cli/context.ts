@@ -2,12 +2,11 @@ import type { spawn } from 'node:child_process';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { Disk } from '../controller/store/disk.ts';
-import type { FleetName } from '../model/fleet-name.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
 import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
+import type { RunOptions } from '../model/run-options.ts';
 import type { SimulatedCluster, SimulationRequest } from '../model/status/simulation-report.ts';
-import type { WebAddress } from '../model/web-address.ts';
 import type { HostPreflight } from '../providers/host-preflight.ts';
 import type { ClusterDocument, NodeConnector, Provider } from '../providers/provider.ts';
 import type { Servers } from '../providers/servers.ts';
@@ -89,30 +88,7 @@ export interface SharedState {
   close(): Promise<void>;
 }
 
-export interface RunOptions {
-  readonly paths: Paths;
-  readonly owner: string;
-  readonly once: boolean;
-  readonly resyncMs: number;
-  readonly deletionGraceMs: number;
-  readonly maxDeletions: number;
-  readonly workers: number;
-  /** The file that lists the notification receivers. Undefined if there are none. */
-  readonly notifyFile?: string;
-  readonly logLevel: LogLevel;
-  readonly logFormat: 'json' | 'pretty';
-  /** Undefined if neither a name nor a URL was given. */
-  readonly fleet?: FleetName;
-  /** Logs go to `<state>/skep.log` instead of stderr, because the terminal shows the clusters. */
-  readonly logToFile: boolean;
-  /** The listen address of the web UI. Null disables the web UI. */
-  readonly web: WebAddress | null;
-}
-
 export interface AgentRunOptions {
   readonly cluster: string;
   readonly table: string;
 }
-
-export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
-export type LogLevel = (typeof LOG_LEVELS)[number];

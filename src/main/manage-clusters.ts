@@ -2,7 +2,6 @@ import { mkdir } from 'node:fs/promises';
 import process from 'node:process';
 import { type EventSink, fanOut } from '../base/events.ts';
 import { runProgram } from '../base/run-program.ts';
-import type { RunOptions } from '../cli/context.ts';
 import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
 import { type ControllerEnd, type ControllerOptions, runController } from '../controller/loop/controller.ts';
@@ -24,6 +23,7 @@ import { createLogins, loginsFingerprint } from '../controller/stacks/registry/r
 import { createStacks } from '../controller/stacks/stacks.ts';
 import type { StatusStore } from '../controller/store/status-files.ts';
 import type { ClusterName, ProviderKind } from '../model/ids.ts';
+import type { RunOptions } from '../model/run-options.ts';
 import type { ObserverAlert } from '../model/status/fleet-status.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { Metrics } from '../web/metrics.ts';

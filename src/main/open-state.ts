@@ -1,15 +1,15 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { EVENTS, type EventCode, type EventSink, levelsFrom } from '../base/events.ts';
-import type { RunOptions } from '../cli/context.ts';
-import { assertSqliteLoads } from '../cli/files/need-sqlite.ts';
 import type { ControllerOptions } from '../controller/loop/controller.ts';
 import { createFileLedger, type FileLedger } from '../controller/loop/file-ledger.ts';
 import { createHistory } from '../controller/store/history.ts';
 import { createInbox, enqueueIntent, type Inbox, isIntentPending } from '../controller/store/inbox.ts';
+import { assertSqliteLoads } from '../controller/store/need-sqlite.ts';
 import { readEvents } from '../controller/store/read-history.ts';
 import { createSqliteLease } from '../controller/store/sqlite-lease.ts';
 import { createStatusFiles, type StatusStore } from '../controller/store/status-files.ts';
+import type { RunOptions } from '../model/run-options.ts';
 import type { WebDependencies } from '../web/dependencies.ts';
 import type { TableStateDeps } from './table-state.ts';
 

@@ -6,7 +6,7 @@ import { type Server, serveOnLoopback } from '../base/loopback.ts';
 import type { Random } from '../base/random.ts';
 import { replaceFile } from '../base/replace-file.ts';
 import type { OpenRegionOptions } from '../cli/cloudformation/region.ts';
-import { assertSqliteLoads } from '../cli/files/need-sqlite.ts';
+import { assertSqliteLoads } from '../controller/store/need-sqlite.ts';
 import type { Engine } from '../docker/engine.ts';
 import { openRegion } from '../local-aws/region.ts';
 import { hasResources } from '../local-aws/services/cloudformation/records.ts';

@@ -1,9 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import { type EventSink, fanOut } from '../base/events.ts';
-import type { RunOptions } from '../cli/context.ts';
-import { ignoreInGit } from '../cli/files/ignore-in-git.ts';
 import type { ControllerEnd } from '../controller/loop/controller.ts';
 import type { LeaseTimes } from '../controller/loop/lease-times.ts';
+import { ignoreInGit } from '../controller/store/ignore-in-git.ts';
+import type { RunOptions } from '../model/run-options.ts';
 import { manageClusters } from './manage-clusters.ts';
 import { openState } from './open-state.ts';
 import type { ProviderDeps } from './provider-needs.ts';

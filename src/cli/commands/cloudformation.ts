@@ -4,10 +4,10 @@ import { basename, join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
+import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import type { Region } from '../cloudformation/region.ts';
 import { type AddCommand, type CommandSetup, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { ignoreState } from '../files/ignore-in-git.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
 import { outputOption, parseCount } from '../flags.ts';
 

@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
+import type { SettingFlags } from '../../delivery/settings.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parseDuration } from '../flags.ts';
-import { type SettingFlags, withSettingOptions } from '../install/setting-flags.ts';
+import { withSettingOptions } from '../install/setting-flags.ts';
 
 interface Flags extends PathFlags, SettingFlags {
   readonly archive?: readonly string[];
@@ -45,11 +46,11 @@ export const addInstall: AddCommand = ({ program, context, action }) => {
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       if (flags.branch !== undefined && flags.git === undefined) throw badInput('--branch requires --git');
-      if (flags.git !== undefined) assertGitUrl(flags.git);
+      if (flags.git !== undefined) (await import('../../delivery/git/source.ts')).assertGitUrl(flags.git);
       const [{ withServers }, { install }, { readSettings }] = await Promise.all([
         import('../install/open-servers.ts'),
         import('../install/install.ts'),
-        import('../install/settings.ts'),
+        import('../../delivery/settings.ts'),
       ]);
       const notifyFile = flags.notifyFile ?? context.env.SKEP_NOTIFY_FILE;
       const options = {
@@ -71,16 +72,4 @@ function parseMinReady(text: string): number {
   const ms = parseDuration(text);
   if (ms > MAX_MIN_READY_MS) throw new InvalidArgumentError('Allowed: up to 5m.');
   return ms;
-}
-
-/** The messages do not quote the URL, which may contain a token. */
-function assertGitUrl(url: string): void {
-  const parsed = url.includes('://') && URL.canParse(url) ? new URL(url) : null;
-  const isScpLike = !url.includes('://') && /^(\w[\w.-]*@)?\w[\w.-]*:[^:\s]\S*$/.test(url);
-  if (!isScpLike && !/^(ssh|https?|git):$/.test(parsed?.protocol ?? ''))
-    throw badInput('--git: expected an SSH or HTTPS URL, such as git@github.com:acme/clusters.git');
-  if (parsed?.password || (parsed?.username && parsed.protocol !== 'ssh:'))
-    throw badInput(
-      '--git: the URL contains credentials, which every user of a manager could read. Use an SSH URL with --git-key-file.',
-    );
 }

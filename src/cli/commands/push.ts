@@ -1,7 +1,8 @@
 import { EXIT } from '../../base/exit.ts';
+import type { SettingFlags } from '../../delivery/settings.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { type SettingFlags, withSettingOptions } from '../install/setting-flags.ts';
+import { withSettingOptions } from '../install/setting-flags.ts';
 
 interface Flags extends PathFlags, SettingFlags {
   readonly force?: true;
@@ -20,7 +21,7 @@ export const addPush: AddCommand = ({ program, context, action }) => {
       const [{ withServers }, { push }, { readSettings }] = await Promise.all([
         import('../install/open-servers.ts'),
         import('../install/push.ts'),
-        import('../install/settings.ts'),
+        import('../../delivery/settings.ts'),
       ]);
       const paths = pathsOf(flags, context);
       const options = { settings: await readSettings(flags, context.cwd), force: flags.force === true };

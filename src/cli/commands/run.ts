@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
+import { LOG_LEVELS, type LogLevel, type RunOptions } from '../../model/run-options.ts';
 import type { WebAddress } from '../../model/web-address.ts';
 import { type AddCommand, print } from '../command.ts';
-import { type CliContext, LOG_LEVELS, type LogLevel, type RunOptions } from '../context.ts';
+import type { CliContext } from '../context.ts';
 import { ownerToRunAs } from '../files/owner.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import {

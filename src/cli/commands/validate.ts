@@ -52,7 +52,7 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
       const results = await mapLimit(documents, MAX_CONCURRENCY, async (located) => {
         const root = roots.get(located.file) ?? specs;
         const { checkBackupSettings } = await import('../backup/check-settings.ts');
-        const { checkTrackedSecrets } = await import('../files/tracked-secrets.ts');
+        const { checkTrackedSecrets } = await import('../../spec-files/tracked-secrets.ts');
         return [
           await checkTemplateFile(located, root),
           await checkStackFiles(located, root, context),

@@ -43,7 +43,7 @@ export async function readLog(query: LogQuery, paths: Paths, context: CliContext
 async function fromHistory(path: string, { cluster, level, limit }: LogQuery): Promise<readonly LogEntry[]> {
   const [{ readEvents }, { assertSqliteLoads }] = await Promise.all([
     import('../../controller/store/read-history.ts'),
-    import('../files/need-sqlite.ts'),
+    import('../../controller/store/need-sqlite.ts'),
   ]);
   assertSqliteLoads();
   try {

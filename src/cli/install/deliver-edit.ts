@@ -1,9 +1,10 @@
+import { gitSourceIn } from '../../delivery/git/source.ts';
+import { readFileSet } from '../../installer/manager-files.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
-import { gitSourceIn, readFileSet } from './file-sets.ts';
 import { withServers } from './open-servers.ts';
 import { push } from './push.ts';
 

@@ -1,4 +1,5 @@
 import { badInput } from '../../base/exit.ts';
+import type { ServerAccess } from '../../installer/server-scripts.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -7,7 +8,6 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 import { installedClusters } from '../remote/installed-clusters.ts';
-import type { ServerAccess } from './server-scripts.ts';
 
 /** A cluster on the operator's own servers, as its local spec declares it. */
 export interface OpenServers extends ServerAccess {

@@ -1,24 +1,26 @@
 import { badInput, CliError } from '../../base/exit.ts';
+import { usesSops } from '../../delivery/cluster-files.ts';
+import { type FilesRequest, type PlannedFiles, planFiles } from '../../delivery/plan-files.ts';
+import { assertSopsKey } from '../../delivery/push.ts';
+import type { Settings } from '../../delivery/settings.ts';
+import { probeReachability, type Reachability, unreachedTargets } from '../../installer/access.ts';
+import { findCopies, type Managers } from '../../installer/find-copies.ts';
+import { checkGitAccess } from '../../installer/git-access.ts';
+import { readFileSet } from '../../installer/manager-files.ts';
+import { missingPrerequisites } from '../../installer/prerequisites.ts';
+import { findRelease, type Release, versionOfRelease } from '../../installer/release-source.ts';
+import { mergeRoutes, routesIn } from '../../installer/routes.ts';
+import { type ServerFacts, surveyServers } from '../../installer/survey.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
 import { PUSHED_PATHS, type Route } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
+import { withRunsOn } from '../../spec-files/runs-on.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { findCopies, type Managers } from '../remote/find-leader.ts';
-import { probeReachability, type Reachability, unreachedTargets } from './access.ts';
-import { usesSops } from './cluster-files.ts';
 import { assertNoOtherController, readRecord } from './cluster-record.ts';
-import { mergeRoutes, readFileSet, routesIn } from './file-sets.ts';
 import type { OpenServers } from './open-servers.ts';
-import { checkGitAccess, type FilesRequest, type PlannedFiles, planFiles } from './plan-files.ts';
-import { missingPrerequisites } from './prerequisites.ts';
-import { assertSopsKey } from './push.ts';
-import { findRelease, type Release, versionOfRelease } from './release-source.ts';
-import { withRunsOn } from './runs-on.ts';
-import type { Settings } from './settings.ts';
-import { type ServerFacts, surveyServers } from './survey.ts';
 
 export interface InstallRequest {
   /** Absolute. */

@@ -1,12 +1,5 @@
 import type { Command } from 'commander';
 
-export interface SettingFlags {
-  readonly notifyFile?: string;
-  readonly sopsKeyFile?: string;
-  readonly registryAuthFile?: string;
-  readonly gitKeyFile?: string;
-}
-
 export const withSettingOptions = (command: Command): Command =>
   command
     .option('--notify-file <file>', 'send this list of notification receivers to the managers')

@@ -1,28 +1,28 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
+import { ignoreState } from '../../controller/store/ignore-in-git.ts';
+import { removeKeys } from '../../installer/access.ts';
+import { findCopies } from '../../installer/find-copies.ts';
+import { readFileSet } from '../../installer/manager-files.ts';
+import { onEach, runOnServer } from '../../installer/server-scripts.ts';
+import { type ServerFacts, surveyServers } from '../../installer/survey.ts';
+import { assertLeaseIdle, localChanges, removeLease, serversOutsideSpec } from '../../installer/uninstall-checks.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { keyComment, LEASE_CONFIG_NAME, runsOnManagers } from '../../model/installed/layout.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
+import { withoutRunsOn } from '../../spec-files/runs-on.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { ignoreState } from '../files/ignore-in-git.ts';
 import { ownerToRunAs } from '../files/owner.ts';
-import { findCopies } from '../remote/find-leader.ts';
 import { mirroredFromFile } from '../remote/misrouted-request.ts';
-import { removeKeys } from './access.ts';
 import { clearManagingController } from './cluster-record.ts';
-import { readFileSet } from './file-sets.ts';
 import type { OpenServers } from './open-servers.ts';
-import { withoutRunsOn } from './runs-on.ts';
-import { onEach, runOnServer } from './server-scripts.ts';
-import { type ServerFacts, surveyServers } from './survey.ts';
-import { assertLeaseIdle, localChanges, removeLease, serversOutsideSpec } from './uninstall-checks.ts';
 
 export interface UninstallOptions {
   readonly skipUnreachable: boolean;

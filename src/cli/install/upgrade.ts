@@ -1,12 +1,12 @@
 import { CliError } from '../../base/exit.ts';
+import { type Copies, findCopies, type Managers } from '../../installer/find-copies.ts';
+import { type Release, versionOfRelease } from '../../installer/release-source.ts';
+import { failuresOf, runOnServer } from '../../installer/server-scripts.ts';
+import type { ServerFacts } from '../../installer/survey.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { type Copies, findCopies, type Managers } from '../remote/find-leader.ts';
-import { type Release, versionOfRelease } from './release-source.ts';
-import { failuresOf, runOnServer } from './server-scripts.ts';
-import type { ServerFacts } from './survey.ts';
 
 /** A manager and the release that it is to run, which is already unpacked there. */
 export interface Target {

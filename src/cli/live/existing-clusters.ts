@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { PROVIDER_KINDS } from '../../model/ids.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import { TRAITS } from '../../model/provider-traits.ts';
+import type { RunOptions } from '../../model/run-options.ts';
 import { readFleet } from '../../report/status-files.ts';
-import type { CliContext, RunOptions } from '../context.ts';
+import type { CliContext } from '../context.ts';
 
 /** The clusters known to exist. */
 export interface ExistingClusters {

@@ -1,11 +1,12 @@
 import { join, relative } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
+import type { RunOptions } from '../../model/run-options.ts';
 import { printable } from '../../report/printable.ts';
 import { readFleet } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
 import { print, printStderr } from '../command.ts';
-import type { CliContext, RunOptions } from '../context.ts';
+import type { CliContext } from '../context.ts';
 import { writeDemo } from '../demo.ts';
 import { drawLive } from '../live.ts';
 import { findExistingClusters } from './existing-clusters.ts';

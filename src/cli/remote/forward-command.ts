@@ -4,13 +4,13 @@ import { resolve } from 'node:path';
 import type { Command, Option } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { shellQuote } from '../../base/shell-quote.ts';
+import { onServer, WRAPPER } from '../../installer/server-scripts.ts';
 import { SKEP } from '../../model/commands.ts';
 import { INSTALLED_HOME } from '../../model/installed/layout.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../install/open-servers.ts';
-import { onServer, WRAPPER } from '../install/server-scripts.ts';
 import { waitForCopy } from './find-leader.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 

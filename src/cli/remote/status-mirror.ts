@@ -2,7 +2,10 @@ import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { ignoreState } from '../../controller/store/ignore-in-git.ts';
+import { type Copy, describeAbsence, findCopies, type Managers } from '../../installer/find-copies.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
@@ -11,9 +14,6 @@ import { printable } from '../../report/printable.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { ignoreState } from '../files/ignore-in-git.ts';
-import { parseJson } from '../install/survey.ts';
-import { type Copy, describeAbsence, findCopies, type Managers } from './find-leader.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 import { mirroredFromFile } from './misrouted-request.ts';
 

@@ -1,11 +1,12 @@
 import { badInput, EXIT } from '../../base/exit.ts';
+import { findCopies, type Managers } from '../../installer/find-copies.ts';
+import { onServer } from '../../installer/server-scripts.ts';
 import { installedLayout } from '../../model/installed/layout.ts';
 import { printable } from '../../report/printable.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { onServer } from '../install/server-scripts.ts';
 import { type Forwarding, forwardPort, PortUnavailableError } from '../tasks/forward-ports.ts';
-import { findCopies, type Managers, waitForCopy } from './find-leader.ts';
+import { waitForCopy } from './find-leader.ts';
 
 /** Where every copy serves the web UI, on loopback. */
 const WEB_PORT = 7537;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { gitSourceIn } from '../../cli/install/file-sets.ts';
-import { createGitClone } from '../../cli/install/git-clone.ts';
+import { createGitClone } from '../../delivery/git/clone.ts';
+import { gitSourceIn } from '../../delivery/git/source.ts';
 import { PUSHED_PATHS } from '../../model/installed/routes.ts';
 import type { LeaderTask } from './leader-tasks.ts';
 

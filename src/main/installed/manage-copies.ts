@@ -1,10 +1,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { usesSops } from '../../cli/install/cluster-files.ts';
-import { gitSourceIn, routesIn } from '../../cli/install/file-sets.ts';
-import { OWN_ROOT, OWN_TARGET, releaseInDirectory } from '../../cli/install/release-source.ts';
-import { type SyncOptions, type SyncResult, syncCopies } from '../../cli/install/sync-copies.ts';
+import { usesSops } from '../../delivery/cluster-files.ts';
+import { gitSourceIn } from '../../delivery/git/source.ts';
+import { OWN_ROOT, OWN_TARGET, releaseInDirectory } from '../../installer/release-source.ts';
+import { routesIn } from '../../installer/routes.ts';
+import { type SyncOptions, type SyncResult, syncCopies } from '../../installer/sync-copies.ts';
 import { destinationText } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filesOf } from '../../model/installed/file-set.ts';

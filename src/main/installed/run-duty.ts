@@ -1,5 +1,4 @@
 import { describeError, type EventSink } from '../../base/events.ts';
-import type { RunOptions } from '../../cli/context.ts';
 import { controllerRoles } from '../../controller/installed/controller-roles.ts';
 import type { Duty } from '../../controller/installed/copy-options.ts';
 import { commitOf, declaredFor, limitedPlanner, ownClusterOnly } from '../../controller/installed/duty-limits.ts';
@@ -12,6 +11,7 @@ import { PLANNER } from '../../controller/reconcile.ts';
 import type { FileSetStore } from '../../controller/store/file-sets.ts';
 import { fileSetId } from '../../model/installed/file-set.ts';
 import { SWARM_LEASE_PLACE } from '../../model/installed/layout.ts';
+import type { RunOptions } from '../../model/run-options.ts';
 import { readReceivers } from '../../notify/receivers.ts';
 import { targetOn } from '../../providers/hosts/installed/other-managers.ts';
 import { checkRevokedScript, KEY_REVOKED, revokeKeysScript } from '../../providers/hosts/installed/revoke-keys.ts';

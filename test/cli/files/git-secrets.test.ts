@@ -2,7 +2,7 @@ import { execSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { ignoreInGit } from '../../../src/cli/files/ignore-in-git.ts';
+import { ignoreInGit } from '../../../src/controller/store/ignore-in-git.ts';
 import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
 import { obey } from '../../support/obey.ts';
 import { createBench } from '../support/cli-context.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CliError } from '../../../src/base/exit.ts';
-import { assertSqliteLoads } from '../../../src/cli/files/need-sqlite.ts';
+import { assertSqliteLoads } from '../../../src/controller/store/need-sqlite.ts';
 
 const failing = (message: string, code?: string) => () => {
   throw Object.assign(new Error(message), code && { code });

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { authorizeKeys } from '../../../src/cli/install/access.ts';
-import { encodeFile } from '../../../src/cli/install/cluster-files.ts';
-import { routeFiles } from '../../../src/cli/install/file-sets.ts';
 import { publishFiles } from '../../../src/cli/install/install.ts';
 import type { OpenServers } from '../../../src/cli/install/open-servers.ts';
 import { currentFiles } from '../../../src/cli/install/plan-install.ts';
+import { encodeFile } from '../../../src/delivery/cluster-files.ts';
+import { authorizeKeys } from '../../../src/installer/access.ts';
+import { routeFiles } from '../../../src/installer/routes.ts';
 import {
   assertLeaseIdle,
   localChanges,
   removeLease,
   serversOutsideSpec,
-} from '../../../src/cli/install/uninstall-checks.ts';
+} from '../../../src/installer/uninstall-checks.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, type Files, layerDigest } from '../../../src/model/installed/file-set.ts';
 import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';

@@ -1,9 +1,9 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { decodeFile, encodeFile } from '../../../src/cli/install/cluster-files.ts';
-import { routeFiles } from '../../../src/cli/install/file-sets.ts';
 import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
+import { decodeFile, encodeFile } from '../../../src/delivery/cluster-files.ts';
+import { routeFiles } from '../../../src/installer/routes.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import type { Intent } from '../../../src/model/record.ts';

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
-import { encodeFile } from '../../../src/cli/install/cluster-files.ts';
-import { type ScriptName, scriptText } from '../../../src/cli/install/server-scripts.ts';
-import type { ServerFacts } from '../../../src/cli/install/survey.ts';
+import { encodeFile } from '../../../src/delivery/cluster-files.ts';
+import { type ScriptName, scriptText } from '../../../src/installer/server-scripts.ts';
+import type { ServerFacts } from '../../../src/installer/survey.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, layerDigest, type PublishRequest } from '../../../src/model/installed/file-set.ts';
 import type { Route } from '../../../src/model/installed/routes.ts';

@@ -1,12 +1,18 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { badInput } from '../../base/exit.ts';
-import type { Files } from '../../model/installed/file-set.ts';
-import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
-import { PUSHED_PATHS } from '../../model/installed/routes.ts';
-import { parseReceivers } from '../../notify/receivers.ts';
+import { badInput } from '../base/exit.ts';
+import type { Files } from '../model/installed/file-set.ts';
+import { FILE_SET_PATHS } from '../model/installed/layout.ts';
+import { PUSHED_PATHS } from '../model/installed/routes.ts';
+import { parseReceivers } from '../notify/receivers.ts';
 import { encodeFile } from './cluster-files.ts';
-import type { SettingFlags } from './setting-flags.ts';
+
+export interface SettingFlags {
+  readonly notifyFile?: string;
+  readonly sopsKeyFile?: string;
+  readonly registryAuthFile?: string;
+  readonly gitKeyFile?: string;
+}
 
 /** Files outside of the specs directory. skep sends one only if a flag names it; the managers keep it until the next. */
 const SETTINGS: readonly { flag: keyof SettingFlags; path: string; description: string }[] = [

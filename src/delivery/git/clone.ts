@@ -7,7 +7,7 @@ import { shellQuote } from '../../base/shell-quote.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
 import { readSpecDirectory, specsNamed, validationErrorsIn } from '../../spec-files/spec-files.ts';
-import { collectClusterFiles, decodeFile, encodeFile, projectPath } from './cluster-files.ts';
+import { collectClusterFiles, decodeFile, encodeFile, projectPath } from '../cluster-files.ts';
 
 /** Pipelines without access to the managers read the status files from this branch, if the repository has it. */
 const STATUS_BRANCH = 'refs/heads/skep-status';

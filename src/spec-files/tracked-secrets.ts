@@ -1,14 +1,14 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { readWithin } from '../../base/read-within.ts';
-import { runProgram } from '../../base/run-program.ts';
-import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
-import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
-import { passwordsIn } from '../../model/passwords.ts';
-import { printable } from '../../report/printable.ts';
-import { type SecretFile, secretFilesOf } from '../../spec-files/secret-files.ts';
-import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import type { CliContext } from '../context.ts';
+import type { Caller } from '../base/caller.ts';
+import { readWithin } from '../base/read-within.ts';
+import { runProgram } from '../base/run-program.ts';
+import { isSopsEncrypted } from '../controller/stacks/sops.ts';
+import { ON_CONTROLLER_HOST } from '../model/commands.ts';
+import { passwordsIn } from '../model/passwords.ts';
+import { printable } from '../report/printable.ts';
+import { type SecretFile, secretFilesOf } from './secret-files.ts';
+import type { LocatedSpec } from './spec-files.ts';
 
 const GIT_TIMEOUT_MS = 10_000;
 /** git-crypt and transcrypt leave plain text in the working tree, and store this in git. */
@@ -21,7 +21,7 @@ const ENCRYPTED_BY_FILTER = ['\0GITCRYPT', 'U2FsdGVk'];
 export async function checkTrackedSecrets(
   located: LocatedSpec,
   root: string,
-  context: CliContext,
+  context: Caller & { readonly cwd: string },
 ): Promise<{ readonly errors: readonly string[]; readonly warnings: readonly string[] }> {
   const read = (path: string): string => {
     const text = readWithin(root, located.file.path, path);
@@ -36,7 +36,10 @@ export async function checkTrackedSecrets(
   return { errors: [], warnings };
 }
 
-async function checkFile({ path, role, isEnvFile }: SecretFile, context: CliContext): Promise<string | null> {
+async function checkFile(
+  { path, role, isEnvFile }: SecretFile,
+  context: Caller & { readonly cwd: string },
+): Promise<string | null> {
   if (!isInRepository(dirname(path))) return null;
   const displayPath = relative(realpathSync(context.cwd), path);
   const env = { PATH: context.env.PATH ?? '', HOME: context.env.HOME ?? '' };

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
-import type { InstalledConfig } from '../../model/installed/layout.ts';
-import { knownHostsOf, type Route, sshConfigOf } from '../../model/installed/routes.ts';
+import type { InstalledConfig } from '../model/installed/layout.ts';
+import { knownHostsOf, type Route, sshConfigOf } from '../model/installed/routes.ts';
 import type { ManagerKey } from './access.ts';
 import type { Release } from './release-source.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';

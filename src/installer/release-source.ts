@@ -7,8 +7,8 @@ import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { badInput, CliError } from '../../base/exit.ts';
-import { lastLine } from '../../base/tail.ts';
+import { badInput, CliError } from '../base/exit.ts';
+import { lastLine } from '../base/tail.ts';
 
 /** A release of skep for one kind of server. */
 export interface Release {
@@ -31,7 +31,7 @@ export interface ReleaseRequest {
 }
 
 /** The directory with this skep's package.json. */
-export const OWN_ROOT = resolve(fileURLToPath(new URL('../../../', import.meta.url)));
+export const OWN_ROOT = resolve(fileURLToPath(new URL('../../', import.meta.url)));
 export const OWN_TARGET = `${process.platform}-${process.arch}`;
 
 /** The top level of a release. An installation directory may also have the user's own files, which must not be sent. */

@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { decodeFile } from '../../../src/cli/install/cluster-files.ts';
-import { createGitClone } from '../../../src/cli/install/git-clone.ts';
-import type { Files } from '../../../src/model/installed/file-set.ts';
-import { createBench } from '../support/cli-context.ts';
-import { specOf } from '../support/fake-managers.ts';
-import { put } from '../support/status-builder.ts';
+import { decodeFile } from '../../src/delivery/cluster-files.ts';
+import { createGitClone } from '../../src/delivery/git/clone.ts';
+import type { Files } from '../../src/model/installed/file-set.ts';
+import { createBench } from '../cli/support/cli-context.ts';
+import { specOf } from '../cli/support/fake-managers.ts';
+import { put } from '../cli/support/status-builder.ts';
 
 const SPEC = specOf('prod', '  stacks: [{name: shop, compose: [shop.yaml]}]\n');
 

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
-import { createInbox, type PendingIntent } from '../../controller/store/inbox.ts';
-import type { Paths } from '../../model/paths.ts';
-import type { CliContext } from '../context.ts';
+import type { Clock } from '../base/clock.ts';
+import { createInbox, type PendingIntent } from '../controller/store/inbox.ts';
+import type { Paths } from '../model/paths.ts';
 import { onServer, type ServerAccess, WRAPPER } from './server-scripts.ts';
 
 /** Requests in this computer's inbox, which no installed copy reads. */
@@ -25,7 +25,7 @@ export async function deliverQueuedRequests(
   { cluster, servers, signal }: ServerAccess,
   machine: string,
   paths: Paths,
-  { clock }: CliContext,
+  { clock }: { readonly clock: Clock },
 ): Promise<void> {
   for (const pending of await queuedRequests(cluster, paths)) {
     if (isTakeover(pending) && (pending.intent.until ?? 0) > clock.now()) {

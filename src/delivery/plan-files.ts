@@ -1,18 +1,15 @@
-import { Readable } from 'node:stream';
-import { badInput } from '../../base/exit.ts';
-import { parseFile } from '../../model/cluster-spec/parse.ts';
-import type { Files } from '../../model/installed/file-set.ts';
-import { type GitSource, PUSHED_PATHS } from '../../model/installed/routes.ts';
-import type { Paths } from '../../model/paths.ts';
-import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import type { CliContext } from '../context.ts';
+import type { Caller } from '../base/caller.ts';
+import { badInput } from '../base/exit.ts';
+import { parseFile } from '../model/cluster-spec/parse.ts';
+import type { Files } from '../model/installed/file-set.ts';
+import { type GitSource, PUSHED_PATHS } from '../model/installed/routes.ts';
+import type { Paths } from '../model/paths.ts';
+import { withoutRunsOn } from '../spec-files/runs-on.ts';
+import type { LocatedSpec } from '../spec-files/spec-files.ts';
 import { collectClusterFiles, decodeFile, encodeFile, filterFiles, projectPath, specsPath } from './cluster-files.ts';
-import { gitSourceIn } from './file-sets.ts';
-import { describeGitSource, type RemoteFiles, readRemoteFiles, sshHostOf } from './local-git.ts';
-import type { OpenServers } from './open-servers.ts';
+import { gitSourceIn, sshHostOf } from './git/source.ts';
+import { describeGitSource, type RemoteFiles, readRemoteFiles } from './git/work-tree.ts';
 import { projectFilesToPush } from './push.ts';
-import { withoutRunsOn } from './runs-on.ts';
-import { failuresOf, runOnServer } from './server-scripts.ts';
 
 export interface FilesRequest {
   /** The spec as the installation will save it. */
@@ -34,13 +31,13 @@ export interface PlannedFiles {
   readonly remote: RemoteFiles | null;
 }
 
-export async function planFiles(request: FilesRequest, paths: Paths, context: CliContext): Promise<PlannedFiles> {
+export async function planFiles(request: FilesRequest, paths: Paths, caller: Caller): Promise<PlannedFiles> {
   const { located, pushed, settings } = request;
   if (request.git === null) {
-    const project = pushed === null ? await projectFilesToPush(request, {}, false, paths, context) : null;
+    const project = pushed === null ? await projectFilesToPush(located, {}, false, paths, caller) : null;
     return { project, settings, git: gitSourceIn(pushed ?? {}), remote: null };
   }
-  const git = await describeGitSource(paths.specs, request.git.url, request.git.branch, context);
+  const git = await describeGitSource(paths.specs, request.git.url, request.git.branch, caller);
   if (sshHostOf(git.url) !== null && !(PUSHED_PATHS.gitKey in { ...pushed, ...settings }))
     throw badInput(
       `The managers need a deploy key for ${git.url}. Create one with ssh-keygen -t ed25519 -N '' -f FILE, add FILE.pub to the repository with read access, and pass --git-key-file FILE.`,
@@ -49,8 +46,8 @@ export async function planFiles(request: FilesRequest, paths: Paths, context: Cl
   const before = gitSourceIn(pushed ?? {});
   if (before?.url === git.url && before.branch === git.branch && before.path === git.path)
     return { project: null, settings: withGit, git, remote: null };
-  const project = await projectFilesToPush(request, pushed ?? {}, true, paths, context);
-  const remote = await committedFiles(located, project, git, paths, context);
+  const project = await projectFilesToPush(located, pushed ?? {}, true, paths, caller);
+  const remote = await committedFiles(located, project, git, paths, caller);
   return { project, settings: withGit, git, remote };
 }
 
@@ -60,11 +57,11 @@ async function committedFiles(
   ignored: Files,
   git: GitSource,
   { specs }: Paths,
-  context: CliContext,
+  caller: Caller,
 ): Promise<RemoteFiles> {
   const { files, missing } = collectClusterFiles(located, specs, ignored);
   const tracked = filterFiles(files, (path) => !(path in ignored));
-  const remote = await readRemoteFiles(specs, git, Object.keys(tracked), context);
+  const remote = await readRemoteFiles(specs, git, Object.keys(tracked), caller);
   const specFile = projectPath(specs, located.file.path);
   const name = located.document.name ?? '';
   // The installation itself adds spec.controller, and the file may also declare other clusters.
@@ -80,18 +77,4 @@ async function committedFiles(
       `These files differ from the branch ${git.branch} of ${git.url}: ${different.map(specsPath).join(', ')}. Commit and push them, or pull. Nothing was changed.`,
     );
   return { commit: remote.commit, files: tracked };
-}
-
-/** One line for each manager that cannot read the repository. */
-export async function checkGitAccess(
-  opened: OpenServers,
-  managers: readonly string[],
-  { url, branch, knownHosts }: GitSource,
-  key: string | undefined,
-): Promise<readonly string[]> {
-  const variables = { URL: url, BRANCH: branch, KNOWN_HOSTS: knownHosts };
-  const failures = await failuresOf(managers, (name) =>
-    runOnServer(opened, name, 'check-git', variables, { input: Readable.from([decodeFile(key)]) }),
-  );
-  return failures.map((failure) => failure.replace(': ', `: cannot read ${url}: `));
 }

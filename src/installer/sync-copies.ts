@@ -1,6 +1,6 @@
-import { CliError } from '../../base/exit.ts';
-import type { InstalledConfig } from '../../model/installed/layout.ts';
-import type { Route } from '../../model/installed/routes.ts';
+import { CliError } from '../base/exit.ts';
+import type { InstalledConfig } from '../model/installed/layout.ts';
+import type { Route } from '../model/installed/routes.ts';
 import {
   authorizeKeys,
   type ManagerKey,

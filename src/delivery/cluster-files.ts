@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
-import { badInput } from '../../base/exit.ts';
-import { decodeText } from '../../base/text-file.ts';
-import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
-import { parseFile } from '../../model/cluster-spec/parse.ts';
-import type { Files } from '../../model/installed/file-set.ts';
-import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
-import { referencedFilesOf } from '../../spec-files/secret-files.ts';
-import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import { documentSpans } from '../../yaml-edit/yaml-text.ts';
+import { badInput } from '../base/exit.ts';
+import { decodeText } from '../base/text-file.ts';
+import { isSopsEncrypted } from '../controller/stacks/sops.ts';
+import { parseFile } from '../model/cluster-spec/parse.ts';
+import type { Files } from '../model/installed/file-set.ts';
+import { FILE_SET_PATHS } from '../model/installed/layout.ts';
+import { referencedFilesOf } from '../spec-files/secret-files.ts';
+import type { LocatedSpec } from '../spec-files/spec-files.ts';
+import { documentSpans } from '../yaml-edit/yaml-text.ts';
 
 /** One cluster's share of a specs directory. All paths are those of a file set: `project/…`. */
 export interface ClusterFiles {

@@ -1,13 +1,13 @@
-import { CliError } from '../../base/exit.ts';
-import { SKEP } from '../../model/commands.ts';
-import { type FileSet, filesOf } from '../../model/installed/file-set.ts';
-import { LEASE_CONFIG_NAME } from '../../model/installed/layout.ts';
-import type { Paths } from '../../model/paths.ts';
-import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import type { CliContext } from '../context.ts';
-import type { Copy } from '../remote/find-leader.ts';
-import { collectClusterFiles, describeChanges, filterFiles, isProjectPath } from './cluster-files.ts';
-import { routesIn } from './file-sets.ts';
+import type { Clock } from '../base/clock.ts';
+import { CliError } from '../base/exit.ts';
+import { collectClusterFiles, describeChanges, filterFiles, isProjectPath } from '../delivery/cluster-files.ts';
+import { SKEP } from '../model/commands.ts';
+import { type FileSet, filesOf } from '../model/installed/file-set.ts';
+import { LEASE_CONFIG_NAME } from '../model/installed/layout.ts';
+import type { Paths } from '../model/paths.ts';
+import type { LocatedSpec } from '../spec-files/spec-files.ts';
+import type { Copy } from './find-copies.ts';
+import { routesIn } from './routes.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';
 
 /** What an uninstallation would miss if it relied on the local files alone. */
@@ -51,7 +51,11 @@ const stillRunning = (cluster: string): CliError =>
   );
 
 /** Call after all known units have stopped. */
-export async function assertLeaseIdle(access: ServerAccess, manager: string, { clock }: CliContext): Promise<void> {
+export async function assertLeaseIdle(
+  access: ServerAccess,
+  manager: string,
+  { clock }: { readonly clock: Clock },
+): Promise<void> {
   const before = await leaseVersion(access, manager);
   if (before === '') return;
   await clock.sleep(LEASE_WATCH_MS, access.signal);
@@ -59,7 +63,11 @@ export async function assertLeaseIdle(access: ServerAccess, manager: string, { c
 }
 
 /** Removes the lease, and observes that nothing recreates it. */
-export async function removeLease(access: ServerAccess, manager: string, { clock }: CliContext): Promise<void> {
+export async function removeLease(
+  access: ServerAccess,
+  manager: string,
+  { clock }: { readonly clock: Clock },
+): Promise<void> {
   await runOnServer(access, manager, 'remove-lease', { NAME: LEASE_CONFIG_NAME });
   await clock.sleep(LEASE_RECREATION_MS, access.signal);
   if ((await leaseVersion(access, manager)) !== '') throw stillRunning(access.cluster);

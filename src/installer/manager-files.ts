@@ -1,27 +1,16 @@
 import { Readable } from 'node:stream';
-import { badInput, CliError } from '../../base/exit.ts';
-import { SKEP } from '../../model/commands.ts';
+import { badInput, CliError } from '../base/exit.ts';
+import { parseJson } from '../base/parse-json.ts';
+import { SKEP } from '../model/commands.ts';
 import {
   type FileSet,
-  type Files,
   fileSetSchema,
   MAX_FILE_SET_BYTES,
   type PublishRequest,
   type PublishResult,
-} from '../../model/installed/file-set.ts';
-import { installedLayout } from '../../model/installed/layout.ts';
-import {
-  type GitSource,
-  gitSourceSchema,
-  knownHostsOf,
-  PUSHED_PATHS,
-  type Route,
-  routesSchema,
-  sshConfigOf,
-} from '../../model/installed/routes.ts';
-import { decodeFile, encodeFile } from './cluster-files.ts';
+} from '../model/installed/file-set.ts';
+import { installedLayout } from '../model/installed/layout.ts';
 import { onServer, type ServerAccess, WRAPPER } from './server-scripts.ts';
-import { parseJson } from './survey.ts';
 
 /** Reads and publishes file sets through the copy on a manager. */
 
@@ -58,35 +47,4 @@ export async function publishLayer(access: ServerAccess, machine: string, reques
       ? `A push by ${author} arrived first. Nothing was sent: try again.`
       : `${machine} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}`,
   );
-}
-
-export const routesIn = (files: Files): readonly Route[] =>
-  parseJson(routesSchema, decodeFile(files[PUSHED_PATHS.routes])) ?? [];
-
-export const gitSourceIn = (files: Files): GitSource | null =>
-  parseJson(gitSourceSchema, decodeFile(files[PUSHED_PATHS.git]));
-
-export const routeFiles = (routes: readonly Route[]): Files => ({
-  [PUSHED_PATHS.routes]: encodeFile(JSON.stringify(routes)),
-  [PUSHED_PATHS.sshConfig]: encodeFile(sshConfigOf(routes)),
-  [PUSHED_PATHS.knownHosts]: encodeFile(knownHostsOf(routes)),
-});
-
-/** How long the leader keeps trying to clean up a server that was removed from the spec. */
-const REMOVED_ROUTE_RETENTION_MS = 7 * 24 * 3_600_000;
-
-/** Updates the routes for the servers that the spec lists now. `fresh` takes precedence over `previous`. Pure. */
-export function mergeRoutes(
-  previous: readonly Route[],
-  fresh: readonly Route[],
-  declared: readonly string[],
-  now: number,
-): readonly Route[] {
-  const kept = previous
-    .filter(({ name }) => fresh.every((route) => route.name !== name))
-    .flatMap(({ removedAt, ...route }): Route[] => {
-      if (declared.includes(route.name)) return [route];
-      return now - (removedAt ?? now) < REMOVED_ROUTE_RETENTION_MS ? [{ ...route, removedAt: removedAt ?? now }] : [];
-    });
-  return [...fresh, ...kept].sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -1,7 +1,8 @@
-import { CliError } from '../../base/exit.ts';
-import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
-import { type InstalledConfig, installedConfigSchema } from '../../model/installed/layout.ts';
-import { type Route, routeSchema } from '../../model/installed/routes.ts';
+import { CliError } from '../base/exit.ts';
+import { parseJson } from '../base/parse-json.ts';
+import type { HostEntry } from '../model/cluster-spec/hosts-schema.ts';
+import { type InstalledConfig, installedConfigSchema } from '../model/installed/layout.ts';
+import { type Route, routeSchema } from '../model/installed/routes.ts';
 import { failuresOf, runOnServer, type ScriptOutput, type ServerAccess } from './server-scripts.ts';
 
 /** What survey.sh found on a server. */
@@ -106,13 +107,4 @@ function factsOf({ name, ssh, address }: Machine, { value, values }: ScriptOutpu
             releases: values('release'),
           },
   };
-}
-
-/** Null if the text is not JSON, or does not match the schema. */
-export function parseJson<T>(schema: { parse(value: unknown): T }, text: string): T | null {
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    return null;
-  }
 }

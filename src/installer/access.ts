@@ -1,7 +1,7 @@
-import { CliError } from '../../base/exit.ts';
-import { parseDestination } from '../../model/cluster-spec/ssh-destination.ts';
-import { keyComment } from '../../model/installed/layout.ts';
-import { authorizedKeyOf, type Route } from '../../model/installed/routes.ts';
+import { CliError } from '../base/exit.ts';
+import { parseDestination } from '../model/cluster-spec/ssh-destination.ts';
+import { keyComment } from '../model/installed/layout.ts';
+import { authorizedKeyOf, type Route } from '../model/installed/routes.ts';
 import { failuresOf, onEach, runOnServer, type ServerAccess } from './server-scripts.ts';
 
 /** The managers' SSH access to the servers. */

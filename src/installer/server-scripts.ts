@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import type { Readable } from 'node:stream';
-import { CliError } from '../../base/exit.ts';
-import { shellQuote } from '../../base/shell-quote.ts';
-import type { Servers } from '../../providers/servers.ts';
+import { CliError } from '../base/exit.ts';
+import { shellQuote } from '../base/shell-quote.ts';
+import type { Servers } from '../providers/servers.ts';
 
-const DIRECTORY = new URL('../../../programs/controller/', import.meta.url);
+const DIRECTORY = new URL('../../programs/controller/', import.meta.url);
 const SOURCE_COMMON = /^\. .*common\.sh"$/m;
 const MINUTE = 60_000;
 
