@@ -41,10 +41,19 @@ export const MAX_LOGGED_TASKS = 32;
 export const OVERLAP_LINES = 100;
 const MAX_CONCURRENT_READS = 4;
 const EXCERPT_LINES = 20;
+/** The lines that are searched for the cause of a crash, which a long stack trace may follow. */
+const SEARCHED_LINES = 300;
 
-/** Colors and cursor movements, which many programs log. */
+/** Colors, cursor movements, keypad modes and character sets. Sequences that carry text stay visible, escaped. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it matches ANSI escape sequences
-const ANSI_SEQUENCE = /\u001b\[[0-9;?]*[A-Za-z]/g;
+const ANSI_SEQUENCE = /\u001b(\[[0-?]*[ -/]*[@-~]|[ -/]+[0-~]|[78=>DEMc])/g;
+
+/** A progress bar redraws its line after each carriage return, and a terminal shows only the last version. */
+const asDisplayed = (text: string): string =>
+  text
+    .replace(ANSI_SEQUENCE, '')
+    .split('\r')
+    .findLast((part) => part !== '') ?? '';
 
 /** The text has no control characters, so it is safe for a terminal. HTML must still be escaped. */
 export const toLogLine = (
@@ -52,7 +61,7 @@ export const toLogLine = (
   entry: Omit<LogLine, 'task' | 'taskId' | 'node'>,
 ): LogLine => ({
   ...entry,
-  text: printable(entry.text.replace(ANSI_SEQUENCE, '').replaceAll('\t', '    ')),
+  text: printable(asDisplayed(entry.text).replaceAll('\t', '    ')),
   task: name,
   taskId: id,
   node,
@@ -139,10 +148,10 @@ export async function readFailureOutput(
   const container = { node, containerId };
   let lines: readonly LogLine[] = [];
   const collect = (entries: readonly LogEntry[]): void => {
-    lines = [...lines, ...entries.map((entry) => toLogLine(task, entry))].slice(-EXCERPT_LINES);
+    lines = [...lines, ...entries.map((entry) => toLogLine(task, entry))].slice(-SEARCHED_LINES);
   };
   const [read, state] = await Promise.all([
-    access.services.logs(clusterOf(access), container, { tail: EXCERPT_LINES, follow: false }, collect, signal),
+    access.services.logs(clusterOf(access), container, { tail: SEARCHED_LINES, follow: false }, collect, signal),
     task.unhealthy && access.services.containerState(clusterOf(access), container, signal),
   ]);
   const hasCrashed = !task.oomKilled && !task.unhealthy && task.exitCode !== 0;
@@ -150,5 +159,17 @@ export async function readFailureOutput(
   const problem = read.ok ? [] : [`cannot read this log: ${describeProblem(read.problem)}`];
   const notes = problem.map((text) => toLogLine(task, { at: access.clock.now(), stream: 'skep', text }));
   const output = state?.ok ? state.value.healthCheckOutput : null;
-  return { lines: [...lines, ...notes], healthCheckOutput: output && printable(output), hint };
+  const excerpt = excerptOf(task, lines, hint);
+  return { lines: [...excerpt, ...notes], healthCheckOutput: output && printable(output), hint };
+}
+
+/** The last lines. If the hinted line is older, half of the excerpt starts there. */
+function excerptOf(task: TaskDetail, lines: readonly LogLine[], hint: LogHint | null): readonly LogLine[] {
+  const start = lines.findLastIndex(({ text }) => text === hint?.line);
+  const first = lines[start];
+  const omitted = lines.length - start - EXCERPT_LINES;
+  if (!first || omitted <= 0) return lines.slice(-EXCERPT_LINES);
+  const half = EXCERPT_LINES / 2;
+  const note = toLogLine(task, { at: first.at, stream: 'skep', text: `lines omitted: ${omitted}` });
+  return [...lines.slice(start, start + half), note, ...lines.slice(-half)];
 }

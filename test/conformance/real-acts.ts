@@ -28,6 +28,15 @@ export function realActs(engine: RealEngine): OutsideActs {
       const spec = ['--name', name, '--replicas', String(replicas), '--label', 'team=ops', '--env', 'A=1'];
       await engine.inNode(via, 'service', 'create', ...options, ...spec, SERVICE_IMAGE, 'sleep', '100000');
     },
+    async deployExitingService(_, via, name, exit) {
+      const options = ['--detach', '--no-resolve-image', '--stop-grace-period', '1s', '--limit-memory', '64M'];
+      const restart = ['--restart-condition', 'on-failure', '--restart-delay', '1h'];
+      const interval = exit === 'failed health check' ? '200ms' : '1h';
+      const check = ['--health-cmd', 'false', '--health-interval', interval];
+      const script = { crash: 'exit 1', success: 'exit 0', 'failed health check': 'sleep 100000' }[exit];
+      const spec = ['--name', name, '--label', 'com.docker.stack.namespace=exits', SERVICE_IMAGE, 'sh', '-c', script];
+      await engine.inNode(via, 'service', 'create', ...options, ...restart, ...check, ...spec);
+    },
     removeService: async (_, via, name) => void (await engine.inNode(via, 'service', 'rm', name)),
     specOf: async (_, via, name) =>
       JSON.parse(await engine.inNode(via, 'service', 'inspect', '--format', '{{json .Spec}}', name)),

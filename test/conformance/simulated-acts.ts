@@ -1,5 +1,6 @@
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import { createActions } from '../../src/providers/simulated/actions.ts';
+import { createActions, type NewService } from '../../src/providers/simulated/actions.ts';
+import { NON_ZERO_EXIT } from '../../src/providers/simulated/workload.ts';
 import type { WorldStore } from '../../src/providers/simulated/world-store.ts';
 import { must, type OutsideActs } from './subject.ts';
 
@@ -18,6 +19,15 @@ export function simulatedActs(worlds: WorldStore): OutsideActs {
     removeNetwork: async ({ cluster }) => must(await acts.damageInfrastructure(cluster, 'the network is missing')),
     deployService: async ({ cluster }, _, wish) =>
       must(await acts.deployService(cluster, { ...wish, updateOrder: 'start-first' })),
+    async deployExitingService({ cluster }, _, name, exit) {
+      const failure = exit === 'crash' ? NON_ZERO_EXIT : 'task: non-zero exit (137): dockerexec: unhealthy container';
+      const behavior: Partial<NewService> =
+        exit === 'success'
+          ? { stack: { program: name, endsAfterMs: 100 } }
+          : { stack: { program: name, failure }, broken: true };
+      const labels = { 'com.docker.stack.namespace': 'exits' };
+      must(await acts.deployService(cluster, { name, replicas: 1, restart: 'on-failure', labels, ...behavior }));
+    },
     removeService: async ({ cluster }, _, name) => must(await acts.removeService(cluster, name)),
     async specOf({ cluster }, _, name) {
       const services = worlds.read(cluster)?.swarms.flatMap((swarm) => swarm.services);

@@ -6,6 +6,8 @@ import type { Problem } from '../../src/model/problem.ts';
 import type { MachineRequest } from '../../src/model/step.ts';
 import type { ClusterRef, Provider } from '../../src/providers/provider.ts';
 
+export type TaskExit = 'crash' | 'success' | 'failed health check';
+
 /** What nature and people do behind the provider's back. */
 export interface OutsideActs {
   /** The machine's power goes. */
@@ -16,6 +18,8 @@ export interface OutsideActs {
   removeNetwork(ref: ClusterRef): Promise<void>;
   /** Somebody deploys a service that starts its tasks first when it is updated, through this manager. */
   deployService(ref: ClusterRef, via: MachineId, service: { name: string; replicas: number }): Promise<void>;
+  /** Deploys one task of a stack, with a health check, a memory limit and `condition: on-failure`, that soon exits. */
+  deployExitingService(ref: ClusterRef, via: MachineId, name: string, exit: TaskExit): Promise<void>;
   removeService(ref: ClusterRef, via: MachineId, name: string): Promise<void>;
   /** All that a service's document says, as the swarm itself keeps it. */
   specOf(ref: ClusterRef, via: MachineId, name: string): Promise<unknown>;

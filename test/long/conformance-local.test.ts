@@ -12,6 +12,7 @@ import { realActs } from '../conformance/real-acts.ts';
 import { recordsConformance } from '../conformance/records-conformance.ts';
 import { eventuallyBy, machinesOf, must, type Subject, signal } from '../conformance/subject.ts';
 import { swarmConformance } from '../conformance/swarm-conformance.ts';
+import { taskConformance } from '../conformance/task-conformance.ts';
 import { NODE_FLAGS, NODE_IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
 
 interface Case {
@@ -48,6 +49,7 @@ for (const each of CASES) {
   infrastructureConformance(each.name, makeSubject);
   recordsConformance(each.name, makeSubject);
   swarmConformance(each.name, makeSubject);
+  taskConformance(each.name, makeSubject);
   afterAll(async () => {
     await (await started)?.down();
   });
@@ -69,6 +71,11 @@ function aSubject(engine: RealEngine, { image }: Case, nextNetwork: () => number
   };
   const provider = newProvider('same');
   const acts = realActs(engine);
+  async function loadImage(ref: ClusterRef): Promise<void> {
+    for (const { id } of await machinesOf(provider, ref)) {
+      must(await provider.infrastructure.loadImage(ref, id, SERVICE_IMAGE, signal));
+    }
+  }
   return {
     provider,
     ref(name) {
@@ -79,12 +86,8 @@ function aSubject(engine: RealEngine, { image }: Case, nextNetwork: () => number
     eventually: eventuallyBy(sleep as (ms: number) => Promise<void>, 100),
     newProvider,
     ...acts,
-    async deployService(ref, via, service) {
-      for (const { id } of await machinesOf(provider, ref)) {
-        must(await provider.infrastructure.loadImage(ref, id, SERVICE_IMAGE, signal));
-      }
-      await acts.deployService(ref, via, service);
-    },
+    deployService: (ref, ...rest) => loadImage(ref).then(() => acts.deployService(ref, ...rest)),
+    deployExitingService: (ref, ...rest) => loadImage(ref).then(() => acts.deployExitingService(ref, ...rest)),
     async cleanup() {
       await Promise.all(providers.map((provider) => provider.close()));
       for (const cluster of refs.keys()) await removeAll(engine, cluster);

@@ -54,7 +54,7 @@ function aSubject(): Subject {
     eventually: eventuallyBy(sleep as (ms: number) => Promise<void>, 100),
     newProvider,
     ...{ killMachine: never, harmMachine: never, removeNetwork: never },
-    ...{ deployService: never, removeService: never, specOf: never },
+    ...{ deployService: never, deployExitingService: never, removeService: never, specOf: never },
     async cleanup() {
       await Promise.all(providers.map((provider) => provider.close()));
       rmSync(directory, { recursive: true });

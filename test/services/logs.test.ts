@@ -3,7 +3,7 @@ import { fail, ok } from '../../src/base/result.ts';
 import type { LogEntry, TaskDetail } from '../../src/model/service/inspection.ts';
 import type { Services } from '../../src/providers/services.ts';
 import { followLogs } from '../../src/services/follow-logs.ts';
-import { type LogLine, type LogRequest, MAX_LOG_LINES, readLogs } from '../../src/services/logs.ts';
+import { type LogLine, type LogRequest, MAX_LOG_LINES, readFailureOutput, readLogs } from '../../src/services/logs.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { anInspection, aTask, CRASHED } from '../model/service/support.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
@@ -55,6 +55,7 @@ function aService(tasks: TaskDetail[]) {
       const read = await readLogs(access, 'web', request, stop.signal);
       return read.ok ? read.value.map(({ text }) => text) : read.problem;
     },
+    failureOutput: () => readFailureOutput(access, aTask(1, CRASHED), stop.signal),
     follow: (request: LogRequest, onLines: Parameters<typeof followLogs>[3] = (more) => void lines.push(...more)) =>
       followLogs(access, 'web', request, onLines, stop.signal).catch(() => 'aborted'),
   };
@@ -165,5 +166,21 @@ describe('following logs', () => {
     service.stop.abort();
     expect(await following).toBe('aborted');
     expect(service.state.open).toBe(0);
+  });
+});
+
+describe('the output of a failed task', () => {
+  it('includes an error that a long stack trace follows', async () => {
+    const service = aService([aTask(1, CRASHED)]);
+    service.write(1, ['starting', 'Error: no config', ...Array(100).fill('\tat run (app.js:1:2)'), 'Node.js v20']);
+    const { hint, lines } = await service.failureOutput();
+    expect(hint?.line).toBe('Error: no config');
+    expect([0, 10, 20].map((index) => lines[index]?.text)).toEqual([hint?.line, 'lines omitted: 82', 'Node.js v20']);
+  });
+
+  it('reads as it did on a terminal', async () => {
+    const service = aService([aTask(1, CRASHED)]);
+    service.write(1, ['\u001b[?1h\u001b=\u001b(B\u001b[mready\u001b>\r', '10%\r50%\r\u001b[K100%\r\u001b[K']);
+    expect((await service.failureOutput()).lines.map(({ text }) => text)).toEqual(['ready', '100%']);
   });
 });

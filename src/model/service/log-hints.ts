@@ -37,16 +37,50 @@ const KNOWN_ERRORS: readonly (readonly [pattern: RegExp, meaning: string, nextSt
 ];
 
 const ERROR_WORD = /\b(fatal|panic|emerg|critical|error|exception)\b/i;
+/** Such as `KeyError` or `NullPointerException`. */
+const ERROR_CLASS = /[a-z](Error|Exception)\b/;
+/** A failure that the program expects to overcome. */
+const WARNING = /\b(warn(ing)?|retry(ing)?|waiting)\b/i;
+/** An error line that only announces the exit. The cause is in the error before it. */
+const EXIT_ANNOUNCEMENT =
+  /\b(exit(s|ing|ed)?|abort(ing|ed)|giving up|shutting down|terminating|(command|startup) failed)\b|^npm (error|ERR!)/i;
+/** The stack frames of JavaScript, Java and .NET; Python; Ruby; PHP; Rust; and Go, which prints two lines for each. */
+const STACK_FRAME = new RegExp(
+  [
+    /^\s+(at |\.\.\. \d+ )/,
+    /^\s+File ".*", line \d+/,
+    /^(\s+from )?\S+:\d+:in \S+( \S+')?$/,
+    /^#\d+ /,
+    /^\s+\d+: \S/,
+    /^\s+\S+\.(go|s):\d+|^([\w./-]+\.\S+|panic)\(.*\)$|^created by |^goroutine \d+ /,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+);
+/** An error that is followed by more ordinary lines than this did not stop the program. */
+const MAX_MESSAGES = 20;
+
+const knownErrorOf = (line: string) => KNOWN_ERRORS.find(([pattern]) => pattern.test(line));
 
 /**
- * Picks the line that most likely explains a crash. Null if none looks like an error.
+ * Picks the line that most likely explains a crash: the last error, or the one before it if the last only announces the
+ * exit. Null if no line looks like an error.
  * @param lines the last lines of the failed task, oldest first
  */
 export function logHintOf(lines: readonly string[]): LogHint | null {
-  for (const [pattern, meaning, nextStep] of KNOWN_ERRORS) {
-    const line = lines.findLast((text) => pattern.test(text));
-    if (line !== undefined) return { line, meaning, nextStep };
-  }
-  const line = lines.findLast((text) => ERROR_WORD.test(text));
-  return line === undefined ? null : { line, meaning: null, nextStep: null };
+  const newestFirst = lines
+    .filter((line) => line.trim() !== '' && !STACK_FRAME.test(line))
+    .slice(-MAX_MESSAGES)
+    .reverse();
+  const last = newestFirst.findIndex((line, index) => isError(line) && (index === 0 || !isWarning(line)));
+  if (last < 0) return null;
+  const cause = newestFirst.slice(last).find((line) => knownErrorOf(line) || !EXIT_ANNOUNCEMENT.test(line));
+  const line = cause !== undefined && isError(cause) ? cause : (newestFirst[last] ?? '');
+  const [, meaning = null, nextStep = null] = knownErrorOf(line) ?? [];
+  return { line, meaning, nextStep };
 }
+
+const isError = (line: string): boolean =>
+  ERROR_WORD.test(line) || ERROR_CLASS.test(line) || knownErrorOf(line) !== undefined;
+
+const isWarning = (line: string): boolean => WARNING.test(line) && !/\b(fatal|panic|emerg|critical)\b/i.test(line);

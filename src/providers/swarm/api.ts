@@ -154,11 +154,14 @@ export interface ApiTask {
 }
 
 export interface ApiContainer {
-  readonly Config?: { readonly Tty?: boolean };
+  /** `Healthcheck` includes what the container inherits from its image. */
+  readonly Config?: { readonly Tty?: boolean; readonly Healthcheck?: { readonly Retries?: number } | null };
   readonly State: {
     readonly OOMKilled?: boolean;
     readonly Health?: {
+      /** `unhealthy` for every stopped container. Use `healthCheckResultOf`. */
       readonly Status: 'none' | 'starting' | 'healthy' | 'unhealthy';
+      readonly FailingStreak?: number;
       readonly Log?: readonly { readonly ExitCode: number; readonly Output: string }[] | null;
     } | null;
   };

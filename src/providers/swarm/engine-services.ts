@@ -13,6 +13,7 @@ import type { LogEntry, ServiceInspection, TaskUsage } from '../../model/service
 import type { Provider } from '../provider.ts';
 import type { ContainerRef, Services } from '../services.ts';
 import type { ApiContainer, ApiNode, ApiService, ApiTask } from './api.ts';
+import { healthCheckResultOf } from './exit-health.ts';
 import { updateService, withRestartUpdate } from './service-updates.ts';
 import { parseService } from './service-view.ts';
 import { completedReplicasOf, monitorMsOf } from './stack-facts.ts';
@@ -117,11 +118,12 @@ export function createEngineServices(
       }),
     containerState: (cluster, container, signal) =>
       onNode(cluster, container, signal, async (engine, path) => {
-        const { State } = await engine.call<ApiContainer>({ method: 'GET', path: `${path}/json` }, signal);
+        const inspected = await engine.call<ApiContainer>({ method: 'GET', path: `${path}/json` }, signal);
+        const { State } = inspected;
         const failed = State.Health?.Log?.findLast(({ ExitCode }) => ExitCode !== 0);
         return {
           oomKilled: State.OOMKilled === true,
-          unhealthy: State.Health?.Status === 'unhealthy',
+          unhealthy: healthCheckResultOf(inspected) === 'unhealthy',
           healthCheckOutput: failed ? oneLine(failed.Output) || `no output, exit code ${failed.ExitCode}` : null,
         };
       }),

@@ -24,6 +24,8 @@ const INSPECT_TIMEOUT_MS = 1_000;
 const MAX_CONCURRENT_INSPECTS = 8;
 /** Enough for the task history of a few hundred replicas. */
 const MAX_CACHE_ENTRIES = 1_000;
+/** Docker's default for `healthcheck.retries`. */
+const DEFAULT_RETRIES = 3;
 /** The container has no health check, or the result is no longer available. */
 const NONE: ExitHealth = { status: 'none' };
 
@@ -66,6 +68,16 @@ export function createExitHealthReader({ engineOf }: Pick<SwarmOptions, 'engineO
     };
 }
 
-function parseExitHealth({ State: { Health, OOMKilled } }: ApiContainer): ExitHealth {
-  return { status: Health?.Status ?? 'none', ...(OOMKilled && { oomKilled: true }) };
+function parseExitHealth(container: ApiContainer): ExitHealth {
+  return { status: healthCheckResultOf(container), ...(container.State.OOMKilled && { oomKilled: true }) };
+}
+
+/**
+ * The result of a container's health check, or its last result if the container has stopped. Docker overwrites the
+ * status with `unhealthy` whenever a container stops, so that status counts only if enough probes failed in a row.
+ */
+export function healthCheckResultOf({ Config, State: { Health } }: ApiContainer): ExitHealth['status'] {
+  if (Health?.Status !== 'unhealthy') return Health?.Status ?? 'none';
+  if ((Health.FailingStreak ?? 0) >= (Config?.Healthcheck?.Retries || DEFAULT_RETRIES)) return 'unhealthy';
+  return Health.Log?.some(({ ExitCode }) => ExitCode === 0) ? 'healthy' : 'starting';
 }

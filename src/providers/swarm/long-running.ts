@@ -7,6 +7,8 @@ import type { ExitHealthByTask } from './exit-health.ts';
 
 /** No migration runs this long. */
 const MAX_ONE_SHOT_MS = 86_400_000;
+/** A migration usually runs the application's image, and may pass that image's health check while it runs. */
+const MAX_HEALTHY_ONE_SHOT_MS = 300_000;
 /** Labels that give a reverse proxy the service's port: Traefik, Docker Flow Proxy, Caddy. */
 const PROXY_LABEL = /(\.port|\breverse_proxy)$/;
 
@@ -34,6 +36,7 @@ export function isLongRunning(
     Object.keys(spec.Labels ?? {}).some((name) => PROXY_LABEL.test(name));
   if (restartConditionOf(spec) === 'any' || servesTraffic || healthStatus === 'unhealthy') return true;
   if (restartConditionOf(spec) === 'none') return false;
-  const ranLong = Date.parse(Status.Timestamp) - Date.parse(CreatedAt) > MAX_ONE_SHOT_MS;
-  return ranLong || (healthStatus === undefined ? hasHealthCheck(spec) : healthStatus === 'healthy');
+  const ranMs = Date.parse(Status.Timestamp) - Date.parse(CreatedAt);
+  if (healthStatus === 'healthy') return hasHealthCheck(spec) || ranMs > MAX_HEALTHY_ONE_SHOT_MS;
+  return ranMs > MAX_ONE_SHOT_MS || (healthStatus === undefined && hasHealthCheck(spec));
 }

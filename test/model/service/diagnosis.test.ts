@@ -80,7 +80,41 @@ describe('the diagnosis', () => {
     expect(`${cause.message}; ${cause.nextStep}`).toContain(text);
   });
 
-  it('prefers a well-known error in the log to a later generic one', () => {
+  const frames = (frame: string): string[] => Array(30).fill(frame);
+  const RETRYING = 'waiting for db: connection refused, retrying';
+  it.each<[string, string | undefined, readonly string[], readonly string[]]>([
+    ['after an old warning', 'FATAL: SECRET_KEY_BASE is not set', [RETRYING, 'connected to db'], []],
+    ['directly after a warning', 'FATAL: SECRET_KEY_BASE is not set', [RETRYING], []],
+    ['after an old error', 'error: exiting', ['error: connection refused', 'connected to db'], []],
+    ['before the program gives up', RETRYING, [], ['FATAL: giving up']],
+    ['before npm reports the exit', 'Error: no config', [], ['npm error code 1', 'npm error command failed']],
+    ['in Node.js', 'TypeError: a is not a function', [], frames('    at Object.error (/app/error.js:1:2)')],
+    [
+      'in Java',
+      'Caused by: java.net.ConnectException: Connection refused',
+      ['Exception in thread "main" java.lang.IllegalStateException'],
+      [...frames('    at org.shop.error.Handler.run(Handler.java:7)'), '    ... 12 more'],
+    ],
+    ['in Python', "KeyError: 'URL'", ['  File "/app/error.py", line 3, in <module>'], []],
+    ['in Ruby', "app.rb:3:in 'Kernel#fetch': no key (KeyError)", [], frames("    from /app/error.rb:9:in 'Shop#run'")],
+    [
+      'in Go',
+      'panic: assignment to entry in nil map',
+      [],
+      [
+        'goroutine 1 [running]:',
+        'panic({0x45, 0xc0})',
+        ...frames('main.(*Shop).Error(0xc0)'),
+        '    /app/error.go:12 +0x1d',
+      ],
+    ],
+    ['that the program overcame', undefined, [RETRYING, 'connected to db'], []],
+    ['that is long past', undefined, ['error: cache miss'], frames('GET / 200')],
+  ])('quotes the right error of a log, for an error %s', (_, line, before, after) =>
+    expect(logHintOf([...before, ...(line ? [line] : []), ...after])?.line).toBe(line),
+  );
+
+  it('prefers a well-known error in the log to the announcement of the exit', () => {
     expect(logHintOf(["Access denied for user 'shop'", 'error: exiting'])).toMatchObject({
       line: "Access denied for user 'shop'",
     });

@@ -11,6 +11,7 @@ import { recordsConformance } from '../../conformance/records-conformance.ts';
 import { simulatedActs } from '../../conformance/simulated-acts.ts';
 import { eventuallyBy, type Subject } from '../../conformance/subject.ts';
 import { swarmConformance } from '../../conformance/swarm-conformance.ts';
+import { taskConformance } from '../../conformance/task-conformance.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aRef } from '../../support/planner/builders.ts';
 
@@ -37,6 +38,7 @@ function makeSubject(at: 'memory' | 'files'): Subject {
 for (const at of ['memory', 'files'] as const) {
   infrastructureConformance(`simulated worlds in ${at}`, () => makeSubject(at));
   swarmConformance(`simulated worlds in ${at}`, () => makeSubject(at));
+  taskConformance(`simulated worlds in ${at}`, () => makeSubject(at));
   recordsConformance(`simulated worlds in ${at}`, () => makeSubject(at));
 }
 

@@ -64,6 +64,10 @@ describe('exited tasks recorded from a real engine', () => {
     expect(factsOf(serviceOf('migrate'), null)).toMatchObject({ done: 1 });
   });
 
+  it.each(['starting', 'healthy'] as const)("count as completed if their image's health check was %s", (status) =>
+    expect(factsOf(serviceOf('migrate'), new Map([[endOf('migrate').ID, { status }]]))).toMatchObject({ done: 1 }),
+  );
+
   it.each<[string, { readonly Labels?: Readonly<Record<string, string>>; readonly at?: string }, number]>([
     ['behind a proxy', { Labels: { 'traefik.http.services.web.loadbalancer.server.port': '8080' } }, 0],
     ['that ran for an hour', { at: '2026-12-22T23:00:00Z' }, 1],
@@ -84,6 +88,7 @@ describe('the health of an exited container', () => {
   const machines = [{ id: 'w1', engine: { nodeId: task.NodeID } }] as unknown as readonly Machine[];
   const Health = {
     Status: 'unhealthy',
+    FailingStreak: 3,
     Log: [
       { ExitCode: 0, Output: '' },
       { ExitCode: 1, Output: `${SAID}\n` },
@@ -108,6 +113,21 @@ describe('the health of an exited container', () => {
     expect([await look(), await look()]).toEqual(Array(2).fill({ status: 'unhealthy' }));
     expect(left).toHaveLength(1);
   });
+
+  it.each<[string, number, number | undefined, readonly number[], ExitHealth['status']]>([
+    ['before the first probe', 0, undefined, [], 'starting'],
+    ['while its probes failed in the start period', 0, undefined, [1, 1, 1, 1], 'starting'],
+    ['while it was healthy', 0, undefined, [0, 0], 'healthy'],
+    ['after fewer failures than its retries', 4, 5, [0, 1, 1, 1, 1], 'healthy'],
+    ['after as many failures as its retries', 1, 1, [0, 1], 'unhealthy'],
+  ])(
+    'is the last result of the check, for a container that stopped %s',
+    async (_, FailingStreak, Retries, codes, status) => {
+      const Log = codes.map((ExitCode) => ({ ExitCode, Output: '' }));
+      const container = { Config: { Healthcheck: { Retries } }, State: { Health: { ...Health, FailingStreak, Log } } };
+      expect(await asked([container]).look()).toEqual({ status });
+    },
+  );
 
   it('is fetched again if the node was unreachable, but not if the container no longer exists', async () => {
     const { left, look } = asked([new Error('no answer'), new EngineError(404, 'No such container'), 'never']);
