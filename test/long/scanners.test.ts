@@ -44,6 +44,7 @@ describe('checkov', () => {
       'CKV_AWS_119 Table',
       // Of both versions of the base template.
       ...['CKV_AWS_158 Logs', 'CKV_AWS_158 Logs'],
+      ...['CKV_AWS_18 Bucket', 'CKV_AWS_21 Bucket'],
       ...['CKV_AWS_23 Outside', 'CKV_AWS_23 Outside'],
     ]);
     expect(stay.filter(({ check_result }) => check_result.suppress_comment.length < 20)).toEqual([]);

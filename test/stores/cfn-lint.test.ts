@@ -9,7 +9,7 @@ import { aBalancer } from '../support/aws/a-balancer.ts';
 import { where } from '../support/aws/stand-ins.ts';
 
 const run = promisify(execFile);
-const SHIPPED = ['account', 'base', 'pool', 'base-2', 'pool-2'];
+const SHIPPED = ['account', 'base', 'pool', 'base-2', 'pool-2', 'controller'];
 
 // All at once: a start of cfn-lint takes more than a template.
 it('cfn-lint passes the shipped templates, and load balancer templates with no ports, one of each kind, and 50', async () => {

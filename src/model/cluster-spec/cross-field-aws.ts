@@ -1,3 +1,4 @@
+import { bucketInUrl } from '../aws-controller.ts';
 import { CREATED_ZONE_COUNT, DEFAULT_CIDR, MAX_INGRESS, machinesPerZone } from './aws-network.ts';
 import { bytesOf, MAX_PARAMETER_BYTES, USER_DATA_BUDGET_BYTES } from './aws-schema.ts';
 import { validateBalancer } from './cross-field-aws-balancer.ts';
@@ -22,6 +23,7 @@ export function validateAws(root: Located, reportAt: ReportErrorAt): void {
   if (externalId && textsAt(root, [...BLOCK, 'roleArn']).length === 0) reportAt(externalId.path, 'requires roleArn');
   if (nodeAt(root, BACKUPS) !== null && nodeAt(root, [...BLOCK, 'access', 'ssh']) === null)
     reportAt(BACKUPS, 'requires spec.aws.access.ssh, because skep runs backups on the instances over SSH');
+  validateControllerInstance(root, reportAt);
   validateTags(root, reportAt);
   validateTemplateFields(root, reportAt);
   if (nodeAt(root, [...BLOCK, 'template']) !== null) return; // the template defines everything else
@@ -35,6 +37,18 @@ export function validateAws(root: Located, reportAt: ReportErrorAt): void {
   validateBalancer(root, reportAt);
   validateEngineConfig(root, reportAt);
   validateUserDataSize(root, reportAt);
+}
+
+function validateControllerInstance(root: Located, reportAt: ReportErrorAt): void {
+  if (nodeAt(root, ['spec', 'controller', 'runsOn'])?.value !== 'Instance') return;
+  for (const key of ['roleArn', 'template'])
+    if ((nodeAt(root, [...BLOCK, key])?.value ?? null) !== null)
+      reportAt([...BLOCK, key], 'cannot be combined with spec.controller.runsOn: Instance');
+  const bucket = bucketInUrl(textsAt(root, [...BLOCK, 'agent', 'source'])[0]?.text ?? '');
+  const [repository] = textsAt(root, [...BACKUPS, 'to']);
+  const isInBucket = repository?.text.split(/[/:]/).some((part) => part === bucket || part.startsWith(`${bucket}.s3`));
+  if (repository && isInBucket)
+    reportAt(repository.path, "is in the controller's bucket, which is deleted with the cluster: use another bucket");
 }
 
 function validateImage(root: Located, reportAt: ReportErrorAt): void {

@@ -43,7 +43,10 @@ function validateCare(root: Located, provider: ProviderKind, reportAt: ReportErr
 
 function validateController(root: Located, provider: ProviderKind, reportAt: ReportErrorAt): void {
   const controller = ['spec', 'controller'];
-  if (!usesExistingMachines(provider) && nodeAt(root, controller) !== null)
+  const runsOn = [...controller, 'runsOn'];
+  if (nodeAt(root, runsOn)?.value === 'Instance') {
+    if (provider !== 'aws') reportAt(runsOn, 'Instance applies only to provider aws');
+  } else if (!usesExistingMachines(provider) && nodeAt(root, controller) !== null)
     reportAt(controller, 'applies only to existing servers (provider hosts)');
 }
 

@@ -262,13 +262,13 @@ export const clusterSpecSchema = z.strictObject({
       controller: z
         .strictObject({
           runsOn: z
-            .enum(['Managers'])
+            .enum(['Managers', 'Instance'])
             .describe(
-              "Managers: skep is installed on the swarm's managers, and no other controller manages the cluster",
+              "Managers (hosts): skep is installed on the swarm's managers. Instance (aws): it runs on the instance that skep create launched. No other controller manages the cluster",
             ),
         })
         .optional()
-        .describe('Where the controller runs. Only on hosts. Unset: wherever you start skep run'),
+        .describe('Where the controller runs. Only on hosts and aws. Unset: wherever you start skep run'),
       maintenance: maintenanceSchema.prefault({}).describe('Maintenance windows: when skep may remove healthy nodes'),
       aws: awsSchema.optional().describe('AWS settings. Required when provider is aws'),
       cloud: cloudSchema.optional().describe('Required on cloud: machines that a plugin creates and deletes'),

@@ -1,3 +1,4 @@
+import { INSTANCE_LEASE_PLACE, runsOnInstance } from '../../../model/aws-controller.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { Declared } from '../../../model/declared.ts';
 import type { Hold } from '../../../model/hold.ts';
@@ -5,6 +6,13 @@ import { isSwarmLeasePlace, runsOnManagers } from '../../../model/installed/layo
 import { describeProblem, type Problem } from '../../../model/problem.ts';
 import type { ClusterRecord, ManagingController } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
+
+const MANAGED_BY_INSTANCE: Hold = {
+  reason: 'ManagedElsewhere',
+  what: 'all changes',
+  why: 'its controller runs on its own EC2 instance (spec.controller.runsOn: Instance)',
+  release: 'stop this controller, or run it with a specs directory and an owner ID of its own',
+};
 
 /**
  * safety.md 8: if a newer skep or a controller with a different lease wrote the record, skep only observes the cluster.
@@ -27,6 +35,7 @@ export function otherWriter(
     const release = `stop this controller; only if those managers are permanently lost, run here: ${SKEP.resume(record.cluster)}`;
     return { reason: 'ManagedElsewhere', what, why, release, ask: 'resume' };
   }
+  if (isElsewhere(record, facts.keeper) && record.keeper?.place === INSTANCE_LEASE_PLACE) return MANAGED_BY_INSTANCE;
   if (record.term > facts.term || (isElsewhere(record, facts.keeper) && !facts.takesOver)) {
     const why = `another skep controller manages it${record.keeper ? `: ${describeController(record.keeper)}` : ''}`;
     const release = `stop this controller; or stop the other one, then run here: ${SKEP.resume(record.cluster)}`;
@@ -35,10 +44,11 @@ export function otherWriter(
   return null;
 }
 
-/** A controller outside the swarm only observes a cluster whose spec assigns it to the managers. */
+/** A controller outside the swarm only observes a cluster whose spec assigns it to the managers or to an instance. */
 export function assignedToManagers(declared: Declared, { keeper }: Pick<PlanFacts, 'keeper'>): Hold | null {
   if (declared.kind !== 'document' || keeper === undefined || isSwarmLeasePlace(keeper.place)) return null;
   const { spec } = declared.desired;
+  if (runsOnInstance(spec)) return keeper.place === INSTANCE_LEASE_PLACE ? null : MANAGED_BY_INSTANCE;
   if (!runsOnManagers(spec)) return null;
   return {
     reason: 'ManagedElsewhere',
