@@ -70,6 +70,7 @@ function itemsOf(snapshots: readonly Snapshot[]) {
   const good = new Set(goodSnapshots(snapshots));
   const stateOf = (snapshot: Snapshot) => {
     if (good.has(snapshot)) return 'good';
+    if (snapshot.bytes === 0 && snapshot.way === 'files' && !snapshot.marks.includes(TAG.incomplete)) return 'empty';
     return isRestorable(snapshot) ? 'suspect' : 'unusable';
   };
   return snapshots.map((snapshot) => ({

@@ -1,5 +1,5 @@
 import { fail, ok, type Result } from '../../base/result.ts';
-import { goodSnapshots, isRestorable, type Snapshot } from '../../model/data/snapshot.ts';
+import { defaultSnapshot, goodSnapshots, isRestorable, type Snapshot } from '../../model/data/snapshot.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { ServiceBackup } from '../backup/service-backup.ts';
 import type { RestoreFlags } from './flags.ts';
@@ -21,7 +21,7 @@ export async function chooseSnapshot(
 ): Promise<Result<SnapshotChoice, string>> {
   const latest = notRestored ?? lastGood;
   const isForeign = fromCluster !== undefined || fromService !== undefined;
-  if (latest && at === undefined && !isForeign)
+  if (latest?.bytes && at === undefined && !isForeign)
     return ok({ snapshot: { ...latest, at: Date.parse(latest.at), service, marks: [] }, isSuspect: false });
   const source = fromService ?? service;
   const subject = fromCluster === undefined ? source : `${source} in cluster ${fromCluster}`;
@@ -36,7 +36,7 @@ export async function chooseSnapshot(
   // Lists show whole seconds, and a time copied from a list must select that backup.
   const snapshot =
     at === undefined
-      ? good.at(-1)
+      ? defaultSnapshot(serviceSnapshots)
       : serviceSnapshots.findLast((candidate) => Math.floor(candidate.at / 1_000) * 1_000 <= at);
   if (!snapshot) return fail(`the oldest backup of ${subject} is from ${formatUtcTime(oldest.at)}`);
   if (way !== undefined && snapshot.way !== way)

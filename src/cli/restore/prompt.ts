@@ -39,7 +39,7 @@ export function restoreSteps(
 function stepsOf(
   cluster: string,
   { backup, snapshot, isSuspect, to }: PlannedRestore,
-  { fromCluster, fromService, lostNode }: RestoreFlags,
+  { at, fromCluster, fromService, lostNode }: RestoreFlags,
   now: number,
 ): readonly string[] {
   const { service, node, state } = backup;
@@ -47,7 +47,12 @@ function stepsOf(
   const isForeign = fromCluster !== undefined || fromService !== undefined;
   const source = isForeign ? ` of ${snapshot.service} in cluster ${fromCluster ?? cluster}` : '';
   const suspect = isSuspect ? '. This backup is suspect: it has less than half the size of the previous good one' : '';
-  const restore = `Restore ${service} on ${to} from the backup${source} taken at ${time} (${ago(snapshot.at, now)}, ${formatByteSize(snapshot.bytes)})${suspect}`;
+  const [newest = ''] = backup.restorable ?? [];
+  const newer =
+    at === undefined && !isForeign && Date.parse(newest) > snapshot.at
+      ? `. The newest backup, of ${formatUtcTime(Date.parse(newest))}, is not the default because it may lack data or precede a restore: --at selects it`
+      : '';
+  const restore = `Restore ${service} on ${to} from the backup${source} taken at ${time} (${ago(snapshot.at, now)}, ${formatByteSize(snapshot.bytes)})${suspect}${newer}`;
   const loss = isForeign ? `${service} loses all its current data` : `${service} loses all changes made after ${time}`;
   if (state === 'AwaitingRestore')
     return [restore, `Start ${describeAffectedServices(backup)}. Changes made after ${time} are lost`];
@@ -76,4 +81,5 @@ export const undoSteps = (backup: ServiceBackup, restoredFrom: number): readonly
 export const emptySteps = (cluster: string, backup: ServiceBackup): readonly string[] => [
   `Start ${describeAffectedServices(backup)} with empty volumes`,
   `Keep the existing backups in the repository. To list them, run: ${SKEP.listBackups(cluster, backup.service)}`,
+  `Keep the last of them as the default for a restore, until you accept the new data with: ${SKEP.backUp(cluster, backup.service)}`,
 ];

@@ -39,8 +39,10 @@ const serviceSchema = z.object({
   good: optional(recordedSnapshotSchema),
   /** The last backup, if it is much smaller than the last good one. Nothing is pruned meanwhile. */
   shrunk: optional(recordedSnapshotSchema),
-  /** An operator restored the service or started it empty, so the next backup may be much smaller. */
-  acceptsNextSize: flag,
+  /** When a restore or an undo replaced the data. Omitted once a good backup has followed. */
+  swappedAt: optional(z.number()),
+  /** The backup of the data that was swapped in then. It takes the place of `good`: see `lastGoodOf`. */
+  swappedIn: optional(recordedSnapshotSchema),
   /** Why the last attempt failed, and how many failed in a row. */
   failed: optional(z.object({ at: z.number(), why: z.string(), count: z.int() })),
   /** The last successful restore test, with the row counts of the largest tables. */
@@ -82,7 +84,15 @@ const serviceSchema = z.object({
    * the replaced data. Without `node`, skep 0.6 did the restore.
    */
   aside: optional(
-    z.object({ mark: z.string(), from: z.number(), node: optional(z.string()), replaced: optional(ids) }),
+    z.object({
+      mark: z.string(),
+      from: z.number(),
+      node: optional(z.string()),
+      replaced: optional(ids),
+      /** The last good backup of the replaced data, and its `notRestored`. An undo brings them back. */
+      good: optional(recordedSnapshotSchema),
+      notRestored: optional(recordedSnapshotSchema),
+    }),
   ),
   /** The node on which a swap was interrupted and could not be completed. Only a restore starts the service again. */
   halfSwappedOn: optional(z.string()),
@@ -114,6 +124,9 @@ export const backupsRecordSchema = z.object({
 export type BackupsRecord = Readonly<z.output<typeof backupsRecordSchema>>;
 export type ServiceBackupRecord = Readonly<z.output<typeof serviceSchema>>;
 export type RecordedSnapshot = Readonly<z.output<typeof recordedSnapshotSchema>>;
+
+/** The last good backup of the data that the service has now. */
+export const lastGoodOf = ({ swappedIn, good }: ServiceBackupRecord): RecordedSnapshot | undefined => swappedIn ?? good;
 
 /** The state of one service's backups, as the planner evaluates it. `backup-status.ts` describes the fields. */
 export interface BackupState {

@@ -26,8 +26,16 @@ export const TAG = {
   swarm: (id: string): string => `swarm=${id}`,
   /** The host name of the node that the data came from. */
   node: (hostname: string): string => `node=${hostname}`,
-  /** The snapshot counts as good even if it is much smaller than the previous one. */
+  /** A named volume of the service. Identifies its backups after the stack is renamed. */
+  volume: (name: string): string => `volume=${name}`,
+  /** An operator accepted a smaller size. Without `expectedBytes`, as skep 0.7 wrote it, any size counts as good. */
   accepted: 'size-accepted',
+  /** The size that the snapshot is compared with, in place of the size of the previous good one. */
+  expectedBytes: (bytes: number | ''): string => `expected-bytes=${bytes}`,
+  /** The snapshot that was restored since the previous good backup. */
+  restored: (id: string): string => `restored=${id}`,
+  /** The last backup of data that the service started without. Nobody had accepted the new data yet. */
+  notRestored: (id: string): string => `not-restored=${id}`,
   /** A copy that a move made of files in use. It is not a backup. */
   moving: 'moving',
   /** restic could not read every file, and the repository refused to remove the snapshot. It is not a backup. */
@@ -43,6 +51,12 @@ export const swarmOf = (snapshot: Pick<Snapshot, 'marks'>): string | null => tag
 /** Null for snapshots of skep 0.6, which did not tag them. */
 export const nodeOf = (snapshot: Pick<Snapshot, 'marks'>): string | null => tagValue(snapshot, TAG.node(''));
 
+/** Null if the snapshot is compared with the previous good one. */
+export function expectedBytesOf(snapshot: Pick<Snapshot, 'marks'>): number | null {
+  const value = tagValue(snapshot, TAG.expectedBytes(''));
+  return value === null ? null : Number(value);
+}
+
 /** Whether the snapshot is a complete backup with content. */
 export const isRestorable = ({ marks, bytes }: Snapshot): boolean =>
   bytes > 0 && !marks.includes(TAG.moving) && !marks.includes(TAG.incomplete);
@@ -57,9 +71,23 @@ export const hasShrunk = (bytes: number, lastGoodBytes: number): boolean => byte
 export function goodSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
   const good: Snapshot[] = [];
   for (const snapshot of snapshots.filter(isRestorable).sort((a, b) => a.at - b.at)) {
-    const previous = good.at(-1);
-    if (!previous || snapshot.marks.includes(TAG.accepted) || !hasShrunk(snapshot.bytes, previous.bytes))
-      good.push(snapshot);
+    const previousBytes = snapshot.marks.includes(TAG.accepted) ? 0 : (good.at(-1)?.bytes ?? 0);
+    if (!hasShrunk(snapshot.bytes, expectedBytesOf(snapshot) ?? previousBytes)) good.push(snapshot);
   }
   return good;
+}
+
+/**
+ * The snapshot that a restore uses by default, among those of one service. It is the last good one, unless the service
+ * has run without its data since an earlier one, or no good backup has followed the restore of an earlier one.
+ */
+export function defaultSnapshot(snapshots: readonly Snapshot[]): Snapshot | undefined {
+  const good = new Set(goodSnapshots(snapshots));
+  const namedBy = (snapshot: Snapshot, prefix: string) => snapshots.find(({ id }) => id === tagValue(snapshot, prefix));
+  const choiceOf = (snapshot: Snapshot) =>
+    namedBy(snapshot, TAG.notRestored('')) ?? (good.has(snapshot) ? snapshot : namedBy(snapshot, TAG.restored('')));
+  return snapshots
+    .toSorted((a, b) => a.at - b.at)
+    .map(choiceOf)
+    .findLast((choice) => choice !== undefined);
 }

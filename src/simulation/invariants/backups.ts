@@ -28,12 +28,16 @@ export const S28: Invariant = (trace) =>
     return complete && removed.includes(complete) ? violation('the last complete backup is removed') : [];
   });
 
-/** A backup with less than half the size of the last complete one is not complete, unless an operator accepted it. */
+/**
+ * A backup with less than half the size of the last complete one is not complete, unless an operator accepted or
+ * restored a backup of about that size.
+ */
 function lastComplete(backups: readonly WorldCopy[]): WorldCopy | undefined {
   let last: WorldCopy | undefined;
-  for (const backup of backups)
-    if (backup.bytes > 0 && (backup.bytes * 2 >= (last?.bytes ?? 0) || backup.marks?.includes('size-accepted')))
-      last = backup;
+  for (const backup of backups) {
+    const expected = backup.marks?.find((tag) => tag.startsWith('expected-bytes='))?.split('=')[1];
+    if (backup.bytes * 2 >= Number(expected ?? last?.bytes ?? 0)) last = backup;
+  }
   return last;
 }
 

@@ -1,5 +1,5 @@
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { goodSnapshots, type Snapshot } from '../../../model/data/snapshot.ts';
+import { defaultSnapshot, type Snapshot } from '../../../model/data/snapshot.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { DeclaredStack, DesiredService } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
@@ -39,7 +39,7 @@ export function backupAvailabilityOf(
   if (!last || now - last.at > maxAgeMs) return { kind: 'unknown' };
   if (!last.result.ok) return { kind: 'error', problem: last.result.problem };
   const snapshots = last.result.value.snapshots.filter((snapshot) => snapshot.service === service);
-  const snapshot = goodSnapshots(snapshots).at(-1);
+  const snapshot = defaultSnapshot(snapshots);
   return snapshot ? { kind: 'backup', snapshot, all: snapshots } : { kind: 'none' };
 }
 

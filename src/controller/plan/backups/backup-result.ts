@@ -1,8 +1,10 @@
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
-import type { RecordedSnapshot, ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { BackupOperation } from '../../../model/data/operation.ts';
 import {
+  defaultSnapshot,
+  expectedBytesOf,
   goodSnapshots,
   hasShrunk,
   isRestorable,
@@ -39,34 +41,38 @@ export function afterBackup(
   const comparable = declared.restoreBeforeStart
     ? earlier
     : earlier.filter((snapshot) => isFromThisSwarm(snapshot, previous));
-  const lastGood = goodSnapshots(comparable).at(-1);
-  const baseline = previous.good ?? (lastGood && toRecordedSnapshot(lastGood));
-  const isNewSwarm =
-    !previous.good && lastGood !== undefined && !isFromThisSwarm(lastGood, previous) && !previous.acceptsNextSize;
+  const inRepository = goodSnapshots(comparable).at(-1);
+  const good = previous.good ?? (inRepository && toRecordedSnapshot(inRepository));
+  const lost = lastGoodOf(previous) ? undefined : defaultSnapshot(comparable);
   const listed = {
+    ...(lost && !isFromThisSwarm(lost, previous) && { notRestored: toRecordedSnapshot(lost) }),
     ...withoutWarnings(previous),
     ...warningFieldsOf(result, earlier, previous, now),
     kept: listOf(snapshots),
-    ...(baseline && { good: baseline }),
-    ...(isNewSwarm && { notRestored: toRecordedSnapshot(lastGood) }),
+    ...(good && { good }),
   };
-  if (made.bytes === 0) return withFailedBackup(listed, 'the snapshot is empty', now);
+  const baselineBytes = lastGoodOf(listed)?.bytes ?? 0;
+  // A volume that has never had a file has nothing to lose.
+  if (made.bytes === 0 && (baselineBytes > 0 || made.way !== 'files'))
+    return withFailedBackup(listed, 'the snapshot is empty', now);
 
-  const { failed: _, shrunk: __, acceptsNextSize: ___, notRestored, ...rest } = listed;
-  const entry = {
+  const { failed: _, shrunk: __, ...rest } = listed;
+  const completed = {
     ...rest,
-    ...(notRestored !== undefined && !operation.request && { notRestored }),
     tookMs: now - operation.startedAt,
     scheduledAt: operation.isScheduled ? operation.startedAt : (previous.scheduledAt ?? operation.startedAt),
   };
-  if (baseline && hasShrunk(made.bytes, baseline.bytes) && !made.marks.includes(TAG.accepted))
-    return { ...entry, shrunk: toRecordedSnapshot(made) };
+  if (hasShrunk(made.bytes, expectedBytesOf(made) ?? baselineBytes))
+    return { ...completed, shrunk: toRecordedSnapshot(made) };
+  const { swappedAt, swappedIn, notRestored, ...current } = completed;
+  // An operator accepts the new data by requesting a backup of it.
+  const entry = { ...current, ...(notRestored !== undefined && !operation.request && { notRestored }) };
   const withGoodSnapshot = { ...entry, good: toRecordedSnapshot(made) };
   const expired = operation.isScheduled ? expiredSnapshots(snapshots, withGoodSnapshot, declared.keep, now) : [];
   return expired.length > 0 ? { ...withGoodSnapshot, expired } : withGoodSnapshot;
 }
 
-function toRecordedSnapshot(snapshot: Snapshot): RecordedSnapshot {
+export function toRecordedSnapshot(snapshot: Snapshot): RecordedSnapshot {
   const { id, at, bytes, way } = snapshot;
   const node = nodeOf(snapshot);
   return { id, at, bytes, way, ...(node !== null && { node }) };

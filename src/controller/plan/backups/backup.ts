@@ -41,9 +41,14 @@ interface BackupStart {
 export function startBackup(start: BackupStart, situation: LiveSituation): Transition {
   const { now, swarm } = situation;
   const { service, method, dataNode, entry, isScheduled, request } = start;
-  // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
-  const isAccepted = entry.acceptsNextSize || (request && entry.shrunk && !entry.failed);
-  const tags = [TAG.swarm(swarm.id), TAG.node(dataNode.node), ...(isAccepted ? [TAG.accepted] : [])];
+  const notRestored = entry.notRestored ?? backupLeftBehind(service, entry, dataNode, situation);
+  const attempted = { ...entry, triedAt: now, ...(notRestored && { notRestored }) };
+  const tags = [
+    TAG.swarm(swarm.id),
+    TAG.node(dataNode.node),
+    ...namedVolumesOf(service).map(TAG.volume),
+    ...lineageTags(attempted, request !== undefined),
+  ];
   const action: RecordedAction = {
     kind: 'backup',
     way: method.way,
@@ -59,8 +64,6 @@ export function startBackup(start: BackupStart, situation: LiveSituation): Trans
     isScheduled,
   } as const;
   const operation = { ...common, ...(request && { request }) };
-  const notRestored = entry.notRestored ?? backupLeftBehind(service, entry, dataNode, situation);
-  const attempted = { ...entry, triedAt: now, ...(notRestored && { notRestored }) };
   if (method.mode !== 'stop')
     return { next: { ...operation, phase: 'snapshot', act: action }, work: action, entry: attempted };
   const sources = localSourcesOf(service);
@@ -69,6 +72,24 @@ export function startBackup(start: BackupStart, situation: LiveSituation): Trans
     work: { kind: 'copy', sources, round: 'first' },
     entry: attempted,
   };
+}
+
+/** Docker's volume names contain no comma, which separates tags. A name with a template may. */
+const namedVolumesOf = (service: ServiceView): readonly string[] =>
+  localSourcesOf(service).filter((source) => /^[\w.-]+$/.test(source));
+
+/** Repeats in the repository what the record knows about the data, so that a rebuilt swarm chooses the same backup. */
+function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly string[] {
+  const { shrunk, failed, swappedIn, notRestored } = entry;
+  // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
+  const accepted = isRequested && !failed ? shrunk : undefined;
+  const expected = accepted ?? swappedIn;
+  return [
+    ...(accepted ? [TAG.accepted] : []),
+    ...(expected ? [TAG.expectedBytes(expected.bytes)] : []),
+    ...(swappedIn ? [TAG.restored(swappedIn.id)] : []),
+    ...(notRestored && !isRequested ? [TAG.notRestored(notRestored.id)] : []),
+  ];
 }
 
 export function advanceBackup(operation: BackupOperation, input: PhaseInput): Transition {

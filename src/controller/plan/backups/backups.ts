@@ -16,7 +16,7 @@ import { advanceBackup } from './backup.ts';
 import { advanceMaintenance } from './maintenance.ts';
 import { backupMethodOf } from './method.ts';
 import { outcomeOf } from './outcome.ts';
-import { nextRequest } from './requests.ts';
+import { isRestoreWaiting, nextRequest } from './requests.ts';
 import { advanceRestore } from './restore.ts';
 import { msUntilDue, nextRoutine } from './schedule.ts';
 import { statesOf } from './state.ts';
@@ -127,13 +127,24 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
   }
   const result = work ? workResultOf(work, situation) : null;
   const input: PhaseInput = { situation, declared: situation.desired.spec.spec.backups, entry, work, result };
-  const transition = transitionOf(operation, input);
+  const givesWay = result === null && isRepeatable(operation) && isRestoreWaiting(backups.services, situation);
+  const transition: Transition = givesWay
+    ? { next: { ...operation, phase: 'finish', since: situation.now }, work: null }
+    : transitionOf(operation, input);
   const decided = apply(backups, { next: operation, ...transition }, situation);
   if (transition.work !== undefined || (transition.next ?? operation).phase !== operation.phase) return decided;
   const startSteps = work && result === null ? startWorkSteps(work, situation) : [];
   const pace = servicesStoppedBy(operation).length > 0 ? 'stopped' : operation.request ? 'requested' : 'routine';
   return { ...decided, steps: [...decided.steps, ...startSteps], requeueAfterMs: POLL_MS[pace] };
 }
+
+/**
+ * Routine work that is canceled for a restore, and is due again afterwards. Pruning is not: restic would leave its
+ * exclusive lock behind.
+ */
+const isRepeatable = (operation: Operation): boolean =>
+  operation.kind === 'verify' ||
+  (operation.kind === 'backup' && !operation.request && operation.stoppedAt === undefined);
 
 function transitionOf(operation: Operation, input: PhaseInput): Transition {
   if (operation.kind === 'backup') return advanceBackup(operation, input);

@@ -1,4 +1,4 @@
-import type { RecordedSnapshot, ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { localSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import {
@@ -56,17 +56,17 @@ export function runningNode(
 }
 
 /**
- * The last good backup, if its node is unreachable and the service now runs on another one without that data. A move, a
- * restore and `--empty` are deliberate. The tasks of a service with several replicas each have their own data.
+ * The last good backup, if its node is unreachable and the service now runs on another one without that data. A move and a
+ * restore are deliberate. The tasks of a service with several replicas each have their own data.
  */
 export function backupLeftBehind(
   service: ServiceView,
-  { good, acceptsNextSize }: ServiceBackupRecord,
+  { good, swappedAt }: ServiceBackupRecord,
   { node }: DataNode,
   situation: LiveSituation,
 ): RecordedSnapshot | null {
   if (good?.node === undefined || reachableNode(good.node, situation) !== null) return null;
-  const isDeliberate = acceptsNextSize || pinnedNodeFromLabels(service.labels) === node;
+  const isDeliberate = swappedAt !== undefined || pinnedNodeFromLabels(service.labels) === node;
   return isDeliberate || service.replicas !== 1 || localSourcesOf(service).length === 0 ? null : good;
 }
 
@@ -80,7 +80,7 @@ export const pinOf = (service: ServiceView): string | null =>
  * Docker has restarted the service on an empty volume elsewhere.
  */
 export function dataNodeOf(service: ServiceView, entry: ServiceBackupRecord, situation: LiveSituation): string | null {
-  const backedUp = (entry.notRestored ?? entry.good)?.node;
+  const backedUp = (entry.notRestored ?? lastGoodOf(entry))?.node;
   const isLost = backedUp !== undefined && reachableNode(backedUp, situation) === null;
   const running = isLost ? null : runningNode(service, entry, situation)?.node;
   return entry.halfSwappedOn ?? pinOf(service) ?? running ?? backedUp ?? null;

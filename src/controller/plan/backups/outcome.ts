@@ -1,6 +1,6 @@
 import { formatByteSize } from '../../../model/bytes.ts';
 import { SKEP } from '../../../model/commands.ts';
-import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { BackupOperation, Operation, RequestResult, RestoreOperation } from '../../../model/data/operation.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 
@@ -35,9 +35,11 @@ export function outcomeOf(operation: Operation, entry: ServiceBackupRecord, clus
 
 function backupOutcome(
   { service, problem }: Pick<BackupOperation, 'service' | 'problem'>,
-  { good, shrunk, caveat }: ServiceBackupRecord,
+  entry: ServiceBackupRecord,
   cluster: string,
 ): Outcome {
+  const { shrunk, caveat } = entry;
+  const good = lastGoodOf(entry);
   if (problem !== undefined || !good)
     return { hasSucceeded: false, message: `the backup of ${service} failed: ${problem}` };
   if (shrunk)

@@ -1,5 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
-import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { RequestRef } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
@@ -10,14 +10,15 @@ import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
-import { releaseStep } from './awaiting.ts';
+import { backupAvailabilityOf, releaseStep } from './awaiting.ts';
 import { startBackup } from './backup.ts';
+import { toRecordedSnapshot } from './backup-result.ts';
 import { reachableNode, restoreTarget, runningNode } from './data-nodes.ts';
 import { backupMethodOf, reasonCannotStop } from './method.ts';
 import { servicesToStop } from './restore-group.ts';
 import { serviceNamed, type Transition } from './transition.ts';
 
-/** Turns the oldest request that can be acted on into an operation, or into its result. */
+/** Turns the next request that can be acted on into an operation, or into its result. */
 
 /** A request waits this long for its service to run or its node to respond. */
 const GRACE_MS = 2 * 60_000;
@@ -36,7 +37,7 @@ export function nextRequest(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
 ): { readonly request: DataRequest; readonly decision: Exclude<Decision, { kind: 'wait' }> } | null {
-  for (const request of pendingRequests(situation.record)) {
+  for (const request of restoresFirst(pendingRequests(situation.record))) {
     const decision =
       situation.now > request.expiresAt
         ? refuse('the request expired before it could start')
@@ -47,6 +48,25 @@ export function nextRequest(
   }
   return null;
 }
+
+/** Requests for one service keep their order: a backup that was requested before a restore has the replaced data. */
+function restoresFirst(requests: readonly DataRequest[]): readonly DataRequest[] {
+  const isUrgent = ({ service }: DataRequest): boolean =>
+    requests.some((other) => other.service === service && other.ref.kind !== 'Backup');
+  return [...requests.filter(isUrgent), ...requests.filter((request) => !isUrgent(request))];
+}
+
+/** Whether a restore, an undo or `--empty` could start if no operation were running. */
+export const isRestoreWaiting = (
+  entries: Readonly<Record<string, ServiceBackupRecord>>,
+  situation: LiveSituation,
+): boolean =>
+  pendingRequests(situation.record).some(
+    (request) =>
+      request.ref.kind !== 'Backup' &&
+      situation.now <= request.expiresAt &&
+      ['start', 'update'].includes(decide(request, entries, situation).kind),
+  );
 
 function decide(
   request: DataRequest,
@@ -59,7 +79,7 @@ function decide(
   const entry = entries[service.name];
   if (!method || !entry) return refuse(`${service.name} has no backup method. Set the label skep.backup`);
   const { ref } = request;
-  if (ref.kind === 'StartEmpty') return startEmpty(service, entry, situation);
+  if (ref.kind === 'StartEmpty') return startEmpty(ref, service, entry, situation);
   if (ref.kind === 'Undo') return undo(ref, service, method.way, entry, situation);
   if (ref.kind === 'Restore') return restore(request, service, method.way, entry, situation);
   if (isAwaitingRestore(service))
@@ -76,7 +96,12 @@ function decide(
   };
 }
 
-function startEmpty(service: ServiceView, previous: ServiceBackupRecord, situation: LiveSituation): Decision {
+function startEmpty(
+  request: RequestRef,
+  service: ServiceView,
+  previous: ServiceBackupRecord,
+  situation: LiveSituation,
+): Decision {
   if (!isAwaitingRestore(service))
     return { kind: 'end', hasSucceeded: true, message: `${service.name} no longer waits for a restore` };
   if (previous.halfSwappedOn !== undefined)
@@ -84,11 +109,15 @@ function startEmpty(service: ServiceView, previous: ServiceBackupRecord, situati
       `an interrupted restore may have left a mix of old and new data on ${previous.halfSwappedOn}. Run ${SKEP.restore(situation.record.cluster, service.name)}`,
     );
   const { proof, rowsLost, ...entry } = previous;
-  const since = entry.acceptsNextSize ? entry.since : situation.now;
+  const availability = backupAvailabilityOf(service.name, situation);
+  // If the repository cannot be read and the record knows no backup, the first backup finds the lost data.
+  const lost =
+    entry.notRestored ??
+    (availability.kind === 'backup' ? toRecordedSnapshot(availability.snapshot) : lastGoodOf(entry));
   return {
     kind: 'update',
     steps: [releaseStep(service, situation)],
-    entry: { ...entry, since, acceptsNextSize: true },
+    entry: { ...entry, since: Math.max(entry.since, request.at), ...(lost?.bytes && { notRestored: lost }) },
   };
 }
 

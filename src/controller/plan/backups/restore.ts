@@ -1,4 +1,4 @@
-import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
 import { replacedSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
@@ -116,7 +116,8 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   if (downtimeMs <= MAX_DOWNTIME_MS) {
     const retry = {
       data,
-      failures: operation.failures + 1,
+      // The swarm forgets a task before its container has exited, so waiting for it is normal.
+      failures: operation.failures + (result.isInUse ? 0 : 1),
       retryAt: situation.now + Math.max(SWAP_RETRY_MS, downtimeMs / 5),
     };
     return { next: { ...operation, ...retry }, work: null, steps };
@@ -132,16 +133,29 @@ function afterSwap(
   result: DataResult,
   now: number,
 ): ServiceBackupRecord {
-  const { failed, shrunk, halfSwappedOn, notRestored, rowsLost, ...entry } = previous;
-  const { mark, from, node } = operation;
+  const { failed, shrunk, halfSwappedOn, notRestored, rowsLost, swappedIn, ...entry } = previous;
+  const { mark, from, node, stage: staged } = operation;
   const location = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
+  const replacedBackup = lastGoodOf(previous);
+  const incoming =
+    staged?.kind === 'stage'
+      ? { good: { id: staged.backup, at: from, bytes: staged.bytes, way: staged.way }, notRestored: undefined }
+      : previous.aside;
   return {
     ...entry,
     // Older data may well have fewer rows, so the next restore test starts a new comparison.
     ...(entry.proof && { proof: { at: entry.proof.at, of: entry.proof.of, count: entry.proof.count } }),
     ...(!entry.good && { since: now }),
-    aside: { mark, from, ...location },
-    acceptsNextSize: true,
+    aside: {
+      mark,
+      from,
+      ...location,
+      ...(replacedBackup && { good: replacedBackup }),
+      ...(notRestored && { notRestored }),
+    },
+    swappedAt: now,
+    ...(incoming?.good && { swappedIn: { ...incoming.good, node } }),
+    ...(incoming?.notRestored && { notRestored: incoming.notRestored }),
   };
 }
 

@@ -16,6 +16,8 @@ import type { Transition } from './transition.ts';
 const MINUTE_MS = 60_000;
 /** The image of a new database may still be running its init scripts. */
 const FIRST_BACKUP_DELAY_MS = 2 * MINUTE_MS;
+/** A backup follows each restore, once the server has had time to start. Also the first pause if that backup fails. */
+const AFTER_RESTORE_MS = 30_000;
 /** The pause after a failure doubles up to the maximum. */
 const BACKOFF_MS = { first: 10 * MINUTE_MS, max: 360 * MINUTE_MS };
 const MIN_INTERVAL_MS = 5 * MINUTE_MS;
@@ -129,9 +131,11 @@ export function isOverdue(
 
 /** Returns Infinity if no backup is due before the next scheduled time. `scheduled` is the most recent one. */
 function backupDueAt(service: ServiceView, entry: ServiceBackupRecord, scheduled: number): number {
-  const { since, triedAt = 0, scheduledAt, failed } = entry;
+  const { since, triedAt = 0, scheduledAt, failed, shrunk, swappedAt } = entry;
   const interval = intervalOf(service, entry) ?? Number.POSITIVE_INFINITY;
-  if (failed) return failed.at + Math.min(BACKOFF_MS.first * 2 ** (failed.count - 1), BACKOFF_MS.max, interval);
+  const firstPauseMs = swappedAt === undefined ? BACKOFF_MS.first : AFTER_RESTORE_MS;
+  if (failed) return failed.at + Math.min(firstPauseMs * 2 ** (failed.count - 1), BACKOFF_MS.max, interval);
+  if (swappedAt !== undefined && !shrunk) return swappedAt + AFTER_RESTORE_MS;
   if (scheduledAt === undefined) return since + FIRST_BACKUP_DELAY_MS;
   return scheduledAt < scheduled ? scheduled : triedAt + interval;
 }
@@ -139,7 +143,8 @@ function backupDueAt(service: ServiceView, entry: ServiceBackupRecord, scheduled
 /** A test follows a new good backup. After a failed test, the next backup is tested, but not every frequent one. */
 function isTestDue(service: ServiceView, entry: ServiceBackupRecord, { prove }: BackupsSpec, now: number): boolean {
   const { good, proof, unproved, shrunk, failed, scheduledAt = 0 } = entry;
-  if (!good || shrunk || failed || good.at <= Math.max(proof?.at ?? 0, unproved?.at ?? 0)) return false;
+  if (!good?.bytes || shrunk || failed || entry.swappedAt || good.at <= Math.max(proof?.at ?? 0, unproved?.at ?? 0))
+    return false;
   if (unproved) return intervalOf(service, entry) === null || scheduledAt > unproved.at;
   return now - (proof?.at ?? 0) > durationMs(prove) - TEST_SLACK_MS;
 }

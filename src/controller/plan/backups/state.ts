@@ -2,7 +2,12 @@ import { formatByteSize } from '../../../model/bytes.ts';
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
-import type { BackupState, BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
+import {
+  type BackupState,
+  type BackupsRecord,
+  lastGoodOf,
+  type ServiceBackupRecord,
+} from '../../../model/data/backups.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -64,7 +69,8 @@ function stateOf(
   situation: LiveSituation,
 ): BackupState {
   const { way = 'files' } = backupMethodOf(service) ?? {};
-  const { good, proof, kept = [], aside, notRestored } = entry;
+  const { proof, kept = [], aside, notRestored } = entry;
+  const good = lastGoodOf(entry);
   const availability = isAwaitingRestore(service) ? backupAvailabilityOf(service.name, situation) : null;
   const available = availability?.kind === 'backup' ? availability : null;
   const snapshot = available?.snapshot ?? (good && { way, ...good });
@@ -100,7 +106,8 @@ function summarizeState(
   declared: BackupsSpec,
   situation: LiveSituation,
 ): StateSummary {
-  const { good, shrunk, failed, unproved, proof, since } = entry;
+  const { shrunk, failed, unproved, proof, since } = entry;
+  const good = lastGoodOf(entry);
   const isLate = isOverdue(service, entry, declared, situation);
   if (operation && affectsService(operation, service.name)) {
     const workError = work ? workErrorOf(work, situation) : null;
@@ -126,7 +133,7 @@ function summarizeState(
   }
   if (isLate) return { state: 'Old', because: failed?.why ?? 'no task of the service was running on a reachable node' };
   if (failed) return { state: 'Failed', because: `${failed.why}; skep will retry` };
-  if (!good) return { state: 'Waiting', because: describeFirstBackup(situation) };
+  if (!entry.good) return { state: 'Waiting', because: describeFirstBackup(situation) };
   if (unproved && situation.now - (proof?.at ?? since) > 2 * durationMs(declared.prove))
     return { state: 'Unproved', because: unproved.why };
   return { state: 'Good', because: '' };
@@ -158,7 +165,7 @@ function describeWait(
   if (availability.kind === 'backup')
     return `the volume is missing, and the repository has a backup of ${formatUtcTime(availability.snapshot.at)} (${formatByteSize(availability.snapshot.bytes)}). Run ${restore}. ${empty}`;
   if (availability.kind === 'error')
-    return `the volume is missing, and the repository cannot be read: ${availability.problem}. ${empty}`;
+    return `the volume is missing, and the repository cannot be read: ${availability.problem}. Correct spec.backups or its env file, and check the result with ${SKEP.listBackups(cluster)}`;
   return availability.kind === 'none'
     ? 'the service shares a volume with a service that waits for a restore'
     : 'the volume is missing, and skep is listing the backups in the repository';

@@ -30,7 +30,8 @@ export function entryForRepository(entry: ServiceBackupRecord, address: string, 
   const repository = digestOf(address);
   if ((entry.repository ?? repository) === repository) return { ...entry, repository };
   const { good, kept, shrunk, expired, failed, proof, unproved, triedAt, scheduledAt, notRestored, ...rest } = entry;
-  return { ...rest, repository, since: now };
+  const { swappedIn, ...current } = rest;
+  return { ...current, repository, since: now };
 }
 
 /**

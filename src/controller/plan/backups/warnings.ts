@@ -37,7 +37,7 @@ export function warningsOf(
       `another swarm (${otherSwarm}) also backs up ${name} as cluster ${cluster}. If this cluster replaced it, shut it down`,
     NotRestored:
       entry.notRestored !== undefined &&
-      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(entry.notRestored.at)} from an earlier swarm or a lost node. To restore that backup, run ${SKEP.restore(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
+      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(entry.notRestored.at)} of its earlier data. To restore that backup, run ${SKEP.restore(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
     IntervalAdjusted: describeInterval(service, entry),
   };
   return Object.entries(messages).flatMap(([reason, message]) =>

@@ -4,27 +4,14 @@ import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import type { Snapshot } from '../../../../src/model/data/snapshot.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import {
-  AWAITING_RESTORE,
-  isAwaitingRestore,
-  pinnedNodeFromConstraints,
-  pinToNode,
-} from '../../../../src/model/policy/pinned-node.ts';
+import { isAwaitingRestore, pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
 import type { DesiredService } from '../../../../src/model/stack.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, START } from '../../../support/planner/builders.ts';
 import { aSituation, FACTS, withMachine } from '../../../support/planner/worlds.ts';
-import { aBackupWorld, aSnapshot, BACKUPS, DAY, DB, HOME, MINUTE, OTHER } from './support/backup-world.ts';
+import { aBackupWorld, aSnapshot, BACKUPS, DAY, DB, HOME, MINUTE, OTHER, waiting } from './support/backup-world.ts';
 
 const LOST = aSnapshot('lost', START - DAY, { marks: ['swarm=lost', `node=${OTHER}`] });
-const waiting = (service: ServiceView): ServiceView => {
-  const { constraints, labels } = pinToNode(AWAITING_RESTORE);
-  return {
-    ...service,
-    constraints: [...service.constraints, ...constraints],
-    labels: { ...service.labels, ...labels },
-  };
-};
 
 describe('the deployment of a stack', () => {
   interface Case {
@@ -155,7 +142,7 @@ describe('a service that awaits a restore', () => {
     expect([world.service(), world.service('shop_worker')].map(pinnedNodeFromConstraints)).toEqual([null, null]);
     expect(world.result()).toMatchObject({ kind: 'StartEmpty', hasSucceeded: true });
     world.repeat(12, { backup: { bytes: 2_000 } });
-    expect(world.state()).toMatchObject({ state: 'Good', warnings: [] });
+    expect(world.state()).toMatchObject({ state: 'Shrank', notRestored: { id: 'lost' } });
     expect(world.stored()).toContain('lost');
   });
 

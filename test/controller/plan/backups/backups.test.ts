@@ -15,7 +15,7 @@ describe('scheduled backups', () => {
   it('run for a new service and then each night, tagged with the swarm and the node', () => {
     const world = aBackupWorld();
     world.settle();
-    const marks = [`swarm=${world.swarm}`, `node=${HOME}`];
+    const marks = [`swarm=${world.swarm}`, `node=${HOME}`, 'volume=shop_pg'];
     expect(world.begun[0]).toEqual({ kind: 'backup', way: 'postgres', marks, on: HOME });
     expect(world.state()).toMatchObject({ state: 'Good', snapshot: { bytes: 1e6 }, node: HOME });
     world.repeat(1, {}, world.reconcile().requeueAfterMs ?? 0);

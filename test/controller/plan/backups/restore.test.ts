@@ -46,16 +46,6 @@ describe('a restore', () => {
     expect(world.result()).toMatchObject({ kind: 'Undo', hasSucceeded: true });
   });
 
-  it('accepts the size of the next backup, and only of that one', () => {
-    const world = aBackedUpWorld();
-    world.restore();
-    world.settle();
-    world.repeat(1, { backup: { bytes: 100_000 } });
-    expect(world.state()?.state).toBe('Good');
-    world.repeat(1, { backup: { bytes: 1_000 } });
-    expect(world.state()?.state).toBe('Shrank');
-  });
-
   it('stops every replica and every service that shares the volume', () => {
     const worker = aService('shop_worker', { localData: ['pictures'], replicas: 2 });
     const world = aBackedUpWorld([{ ...FILES, replicas: 3 }, worker]);

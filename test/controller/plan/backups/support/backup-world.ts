@@ -6,6 +6,7 @@ import type { DataAction, DataHelper, DataResult, ObservedListing } from '../../
 import type { Snapshot } from '../../../../../src/model/data/snapshot.ts';
 import type { Plan } from '../../../../../src/model/plan.ts';
 import {
+  AWAITING_RESTORE,
   isAwaitingRestore,
   type Placement,
   pinnedNodeFromConstraints,
@@ -26,6 +27,12 @@ export const OTHER = 'demo-web-0002';
 export const DB = aService('shop_db', { image: 'postgres:17', localData: ['shop_pg'] });
 export const FILES = aService('shop_db', { localData: ['pictures'], labels: { 'skep.backup': 'files' } });
 export const STOPS = { ...FILES, labels: { 'skep.backup': 'stop' } };
+
+/** The service as a deployment creates it when its data is in the repository. */
+export const waiting = (service: ServiceView): ServiceView => ({
+  ...service,
+  ...withPinnedNode(service, AWAITING_RESTORE),
+});
 
 /** How container work ends. Null: it keeps running. */
 export type Ending = (Partial<DataResult> & { readonly bytes?: number }) | null;
