@@ -7,18 +7,18 @@ const support = async (name) => (await runnerImport(join(root, 'test/support', `
 
 /** Needs root. The cluster is `name`, and has one manager and `workers` workers. */
 export async function openCloud(name, workers) {
-  const { rentFrom, MACHINE_IMAGES } = await support('cloud/rented');
-  const { createPlace, startProgram } = await support('kept-cluster/controller-process');
-  const rented = await rentFrom(name, name);
-  const place = await createPlace();
-  const { dockerHost } = rented.engine;
+  const { startCloudEngine, MACHINE_IMAGES } = await support('cloud/cloud-engine');
+  const { createWorkspace, startProgram } = await support('real-cluster/controller-process');
+  const cloudEngine = await startCloudEngine(name, name);
+  const place = await createWorkspace();
+  const { dockerHost } = cloudEngine.engine;
   const skep = startProgram(join(root, 'bin/skep.js'), place, ['run', '--log-level', 'warn'], {
     DOCKER_HOST: dockerHost,
   });
   const cloud = {
     program: 'docker',
-    ssh: { identityFile: rented.key },
-    machine: { image: MACHINE_IMAGES[0], options: rented.options },
+    ssh: { identityFile: cloudEngine.key },
+    machine: { image: MACHINE_IMAGES[0], options: cloudEngine.options },
   };
   const pools = { managers: { count: 1 }, workers: [{ name: 'web', count: workers }] };
   const head = { apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name } };
@@ -27,12 +27,12 @@ export async function openCloud(name, workers) {
   return {
     env: { ...process.env, DOCKER_HOST: dockerHost },
     pid: skep.child.pid,
-    docker: (...args) => rented.engine.docker(...args),
+    docker: (...args) => cloudEngine.engine.docker(...args),
     until,
     untilPhase: (cluster, phase) => until(cluster, phase, (seen) => seen.phase === phase),
     async close() {
       await skep.stop();
-      await rented.down();
+      await cloudEngine.down();
       await place.remove();
     },
   };

@@ -11,8 +11,8 @@ import { parseDocument } from 'yaml';
 import { root } from './place.mjs';
 
 const support = async (name) => (await runnerImport(join(root, 'test/support', `${name}.ts`))).module;
-const [{ SERVICE_IMAGE }, { startSystemdHosts }, { createPlace, startProgram }] = await Promise.all(
-  ['engine/real-engine', 'hosts/systemd-hosts', 'kept-cluster/controller-process'].map(support),
+const [{ SERVICE_IMAGE }, { startSystemdHosts }, { createWorkspace, startProgram }] = await Promise.all(
+  ['engine/real-engine', 'hosts/systemd-hosts', 'real-cluster/controller-process'].map(support),
 );
 
 const NAMES = ['alpha', 'bravo', 'charlie'];
@@ -23,7 +23,7 @@ const CPU_TICKS =
 
 export async function measure(cuts = 5, seconds = 180) {
   const { engine, hosts } = await startSystemdHosts('bench-net', NAMES);
-  const place = await createPlace();
+  const place = await createWorkspace();
   const skep = (...args) => startProgram(join(root, 'bin/skep.js'), place, args);
   const until = (what, check) => place.until('bench', what, ({ status }) => check(status));
   const isHealthy = ({ phase, ports = [] }) =>

@@ -7,8 +7,8 @@ import { runnerImport } from 'vite';
 import { root } from './place.mjs';
 
 const support = async (name) => (await runnerImport(join(root, 'test/support', `${name}.ts`))).module;
-const [{ startEngine }, { startHosts }, { createPlace, startProgram }] = await Promise.all(
-  ['engine/real-engine', 'hosts/hosts', 'kept-cluster/controller-process'].map(support),
+const [{ startEngine }, { startHosts }, { createWorkspace, startProgram }] = await Promise.all(
+  ['engine/real-engine', 'hosts/hosts', 'real-cluster/controller-process'].map(support),
 );
 
 /** The first three are managers. */
@@ -17,7 +17,7 @@ export const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo'];
 /** Needs root. `prepare` gets the engine and answers what the servers are made from: see `startHosts`. */
 export async function openEngine(name, images) {
   const engine = await startEngine(name, images ? ['--images', images] : []);
-  const place = await createPlace();
+  const place = await createWorkspace();
   const skep = (...args) => startProgram(join(root, 'bin/skep.js'), place, args, { DOCKER_HOST: engine.dockerHost });
   return {
     engine,

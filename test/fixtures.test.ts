@@ -16,7 +16,7 @@ import { createSimulatedProvider } from '../src/providers/simulated/provider.ts'
 import { createWorldStore } from '../src/providers/simulated/world-store.ts';
 import { createFakeClock } from './support/fake-clock.ts';
 import { SOURCE } from './support/planner/builders.ts';
-import { createKeeper } from './support/planner/keeper.ts';
+import { createSimulatedController } from './support/planner/simulated-controller.ts';
 import { documentOf, type Formats, machineHashes, shapeOf, writeFormats } from './support/release/formats.ts';
 
 /**
@@ -112,12 +112,12 @@ describe.each(versions)('the state stored by skep %s', (version) => {
       read: async (name: string) => files.get(name) ?? null,
       write: async (name: string, file: StatusFile) => void files.set(name, file),
     };
-    const keeper = createKeeper();
-    const ports = { ...keeper.ports, clock, statuses, declared: async () => declared, listedAt: clock.now() };
+    const sim = createSimulatedController();
+    const ports = { ...sim.ports, clock, statuses, declared: async () => declared, listedAt: clock.now() };
     const providers = perKind(() => provider);
     const outcome = await reconcile(desired.cluster, { ...ports, providers });
     expect(outcome.rest).toEqual({ ok: true, because: 'as declared' });
-    expect(keeper.events.map(({ code }) => code)).not.toContain('SKP301');
+    expect(sim.events.map(({ code }) => code)).not.toContain('SKP301');
     expect(worlds.read(desired.cluster)?.revision).toBe(kept.world.revision);
     const status = files.get(desired.cluster)?.status;
     expect(status?.phase).toBe('Ready');

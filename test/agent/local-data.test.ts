@@ -7,18 +7,18 @@ import { createTableLife } from '../support/table/table-life.ts';
 
 /** A pool shrinks whose only node has a container that the swarm did not make. Answers its nodes then, and what the status says. */
 async function afterShrinking(asAgentsUseIt: (table: Table) => Table) {
-  const { keeper, stop } = createTableLife(createMemoryTable(), (provider) => provider, asAgentsUseIt);
+  const { sim, stop } = createTableLife(createMemoryTable(), (provider) => provider, asAgentsUseIt);
   try {
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
     const machines = async (): Promise<readonly MachineId[]> =>
-      (await keeper.world()).machines.filter(({ pool }) => pool === 'web').map(({ id }) => id);
+      (await sim.world()).machines.filter(({ pool }) => pool === 'web').map(({ id }) => id);
     const [id] = (await machines()) as [MachineId];
-    await keeper.acts.runContainer(keeper.cluster, id, 'mydb');
-    const notices = keeper.status().status.notices?.map(({ kind }) => kind);
-    keeper.declare({ workers: { web: 0 } });
-    await keeper.keep();
-    return { left: (await machines()).length, holds: keeper.status().status.holds.map(({ why }) => why), notices };
+    await sim.acts.runContainer(sim.cluster, id, 'mydb');
+    const notices = sim.status().status.notices?.map(({ kind }) => kind);
+    sim.declare({ workers: { web: 0 } });
+    await sim.keep();
+    return { left: (await machines()).length, holds: sim.status().status.holds.map(({ why }) => why), notices };
   } finally {
     await stop();
   }

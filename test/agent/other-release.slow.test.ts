@@ -11,24 +11,24 @@ import { createTableLife } from '../support/table/table-life.ts';
 describe.each(['next', 'last'] as const)('a cluster with agents of the %s release', (release) => {
   it('is created, scaled up, rolled and scaled down, and has a valid status', async () => {
     const memory = createMemoryTable();
-    const { keeper, stop } = createTableLife(
+    const { sim, stop } = createTableLife(
       memory,
       (provider) => provider,
       (table) => usedBy(release, table),
     );
     try {
-      keeper.declare({ managers: 3, workers: { web: 2 } });
-      await keeper.keep();
-      await expectWhole(keeper, 3, 2);
-      const first = await namesOf(keeper);
+      sim.declare({ managers: 3, workers: { web: 2 } });
+      await sim.keep();
+      await expectWhole(sim, 3, 2);
+      const first = await namesOf(sim);
       const spec = { engine: { config: { 'max-concurrent-downloads': 4 } } };
-      keeper.declare({ managers: 3, workers: { web: 3 }, spec });
-      await keeper.keep(60 * 60_000);
-      await expectWhole(keeper, 3, 3);
-      expect((await namesOf(keeper)).filter((id) => first.includes(id))).toEqual([]);
-      keeper.declare({ managers: 1, workers: { web: 1 }, spec });
-      await keeper.keep(60 * 60_000);
-      await expectWhole(keeper, 1, 1);
+      sim.declare({ managers: 3, workers: { web: 3 }, spec });
+      await sim.keep(60 * 60_000);
+      await expectWhole(sim, 3, 3);
+      expect((await namesOf(sim)).filter((id) => first.includes(id))).toEqual([]);
+      sim.declare({ managers: 1, workers: { web: 1 }, spec });
+      await sim.keep(60 * 60_000);
+      await expectWhole(sim, 1, 1);
       const writers = new Set([...memory.rows.values()].map(({ columns }) => columns.writer));
       expect(writers).toContain(release === 'next' ? '0.5' : '0.3');
     } finally {

@@ -12,14 +12,14 @@ import { createActions } from '../../src/providers/simulated/actions.ts';
 import { createWorldStore } from '../../src/providers/simulated/world-store.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
-} from '../support/kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
 
 /** skep as people run it, and a browser as they have it. The tests follow one another: each begins where the last one ended. */
 let browser: Browser;
-let place: Place;
+let workspace: Workspace;
 let skep: ControllerProcess;
 let url: string;
 let token: string;
@@ -43,7 +43,7 @@ ${more}`;
 
 /** `port` 0: any. */
 async function start(port: string, ...more: readonly string[]): Promise<void> {
-  skep = startController(place, 'unix:///nowhere', { SKEP_WEB: `127.0.0.1:${port}` }, ['--resync', '1s', ...more]);
+  skep = startController(workspace, 'unix:///nowhere', { SKEP_WEB: `127.0.0.1:${port}` }, ['--resync', '1s', ...more]);
   const served = () => /"what":"(http:[^"]+)"/.exec(skep.log())?.[1] ?? Promise.reject(new Error(skep.log()));
   url = await vi.waitFor(served, { timeout: HANGS_MS });
 }
@@ -63,10 +63,10 @@ async function open(path: string, options: Parameters<Browser['newContext']>[0] 
 }
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox', NAMES] });
   await start('0');
-  token = (await readFile(join(place.state, 'web-token'), 'utf8')).trim().split(' ').at(-1) ?? '';
+  token = (await readFile(join(workspace.state, 'web-token'), 'utf8')).trim().split(' ').at(-1) ?? '';
 });
 beforeEach(() => void complaints.splice(0));
 // Open pages go on asking.
@@ -74,13 +74,13 @@ afterEach(async () => void (await Promise.all(browser.contexts().map((context) =
 afterAll(async () => {
   await browser?.close();
   await skep?.stop();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it('an open page shows a committed cluster becoming Ready', async () => {
   const page = await open('');
   await page.getByText('No clusters yet').waitFor();
-  await place.commit('shop.yaml', spec('shop', 2, '  deletionPolicy: Confirm\n'));
+  await workspace.commit('shop.yaml', spec('shop', 2, '  deletionPolicy: Confirm\n'));
   await page.getByRole('heading', { name: 'shop' }).waitFor();
   await page.getByText('5 of 5 nodes ready').waitFor();
   expect(complaints).toEqual([]);
@@ -88,16 +88,16 @@ it('an open page shows a committed cluster becoming Ready', async () => {
 
 it('the page shows a killed node and its replacement in place', async () => {
   const page = await open('clusters/shop');
-  const { status } = await place.untilPhase('shop', 'Ready');
+  const { status } = await workspace.untilPhase('shop', 'Ready');
   const [node] = status.nodes.filter(({ pool }) => pool === 'web');
-  const acts = createActions(createWorldStore({ at: join(place.state, 'worlds'), clock: systemClock }));
+  const acts = createActions(createWorldStore({ at: join(workspace.state, 'worlds'), clock: systemClock }));
   await acts.removeMachine('shop' as ClusterName, node?.name as MachineId);
   await page.locator(`#node-${node?.name}`).waitFor({ state: 'detached' });
   await page.getByText('5 of 5 nodes ready').waitFor();
 });
 
 it('the filter finds a node as the user types, and is saved in the URL', async () => {
-  const { status } = await place.untilPhase('shop', 'Ready');
+  const { status } = await workspace.untilPhase('shop', 'Ready');
   const [node = { name: '' }] = status.nodes;
   const page = await open('');
   await page.getByRole('searchbox').fill(node.name);
@@ -108,7 +108,7 @@ it('the filter finds a node as the user types, and is saved in the URL', async (
 
 it('the page shows the progress and changes of a rollout, and counts its nodes as ready', async () => {
   const changed = '  deletionPolicy: Confirm\n  rollout: {settle: 1s}\n  engine: {config: {debug: true}}\n';
-  await place.commit('shop.yaml', spec('shop', 2, changed));
+  await workspace.commit('shop.yaml', spec('shop', 2, changed));
   const page = await open('clusters/shop');
   await page.getByText(/^ *\d of 5 nodes updated/).waitFor();
   await page.getByText('engine.config.debug: changed', { exact: true }).waitFor();
@@ -120,7 +120,7 @@ it('the page shows the progress and changes of a rollout, and counts its nodes a
 
 it('a held deletion is confirmed on the page by typing the cluster name', async () => {
   const page = await open('');
-  await place.uncommit('shop.yaml');
+  await workspace.uncommit('shop.yaml');
   await page.locator('.hold').getByRole('button', { name: 'Copy' }).click();
   await page.getByText('Copied').waitFor();
   expect(await page.evaluate('getSelection().toString()')).toBe('skep confirm shop');
@@ -129,7 +129,7 @@ it('a held deletion is confirmed on the page by typing the cluster name', async 
   await page.getByRole('textbox').fill('shop');
   await page.getByRole('button', { name: 'Delete the cluster' }).click();
   await page.locator('.phase', { hasText: 'Deleted' }).waitFor();
-  await place.untilPhase('shop', 'Deleted');
+  await workspace.untilPhase('shop', 'Deleted');
   expect(complaints).toEqual([]);
 });
 
@@ -145,7 +145,7 @@ it("a page left open past midnight adds dates to the previous day's times", asyn
 });
 
 it('the page is marked stale while the server is unreachable, and recovers automatically', async () => {
-  await place.commit('blog.yaml', spec('blog', 1));
+  await workspace.commit('blog.yaml', spec('blog', 1));
   const page = await open('');
   await page.getByText('Everything is as declared').waitFor();
   const { port } = new URL(url);
@@ -211,7 +211,7 @@ it.each([
   ['light', ['?q=blog', 'clusters/blog/do/pause', 'history?all', 'token']],
   ['dark', ['', 'clusters/bad', 'history']],
 ] as const)('axe finds no accessibility violations in the %s theme on %j', async (colorScheme, paths) => {
-  await place.commit('bad.yaml', 'kind: ClusterSpec\nmetadata: {name: bad}\n');
+  await workspace.commit('bad.yaml', 'kind: ClusterSpec\nmetadata: {name: bad}\n');
   for (const path of paths) {
     const page = await open(path, { colorScheme, bypassCSP: true });
     await page.evaluate(axe.source);
@@ -224,11 +224,11 @@ it('the page counts down to a pending deletion, and the primary button prevents 
   const { port } = new URL(url);
   await skep.stop();
   await start(port, '--deletion-grace', '40s');
-  await place.commit('last.yaml', spec('last', 1));
-  await place.untilPhase('last', 'Ready');
+  await workspace.commit('last.yaml', spec('last', 1));
+  await workspace.untilPhase('last', 'Ready');
   const page = await open('clusters/last', { bypassCSP: true });
-  await rm(join(place.specs, 'bad.yaml'), { force: true }); // it could hide the document
-  await place.uncommit('last.yaml');
+  await rm(join(workspace.specs, 'bad.yaml'), { force: true }); // it could hide the document
+  await workspace.uncommit('last.yaml');
   const left = page.locator('time.until');
   await expect.poll(() => left.textContent()).toMatch(/^in [123]\d s$/);
   const before = await left.textContent();

@@ -1,7 +1,7 @@
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { launchBrowser, openPage, violationsOf, webOf } from '../support/browser.ts';
-import { createPlace, type Place, startController } from '../support/kept-cluster/controller-process.ts';
+import { createWorkspace, startController, type Workspace } from '../support/real-cluster/controller-process.ts';
 
 const SPEC = `apiVersion: skep/v1alpha1
 kind: ClusterSpec
@@ -22,7 +22,7 @@ volumes: {db: {}}
 const PATIENT = { timeout: 60_000 };
 
 let browser: Browser;
-let place: Place;
+let workspace: Workspace;
 let web: { url: string; token: string };
 const errors: string[] = [];
 
@@ -30,12 +30,12 @@ const open = (path: string, options?: BrowserContextOptions): Promise<Page> =>
   openPage(browser, `${web.url}${path}?token=${web.token}`, errors, options);
 
 beforeAll(async () => {
-  place = await createPlace();
-  await place.commit('shop.compose', COMPOSE);
-  await place.commit('demo.yaml', SPEC);
-  const controller = startController(place, 'unix:///nowhere', { SKEP_WEB: '127.0.0.1:0' });
-  [browser, web] = await Promise.all([launchBrowser(), webOf(controller, place)]);
-  await place.until('demo', 'diagnosed', ({ status }) => status.deployments?.[0]?.result === 'Failed');
+  workspace = await createWorkspace();
+  await workspace.commit('shop.compose', COMPOSE);
+  await workspace.commit('demo.yaml', SPEC);
+  const controller = startController(workspace, 'unix:///nowhere', { SKEP_WEB: '127.0.0.1:0' });
+  [browser, web] = await Promise.all([launchBrowser(), webOf(controller, workspace)]);
+  await workspace.until('demo', 'diagnosed', ({ status }) => status.deployments?.[0]?.result === 'Failed');
 });
 afterEach(async () => {
   await Promise.all(browser.contexts().map((context) => context.close()));
@@ -43,7 +43,7 @@ afterEach(async () => {
 });
 afterAll(async () => {
   await browser?.close();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it.each([

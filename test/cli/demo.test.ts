@@ -9,7 +9,7 @@ import type { ClusterName } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { Records } from '../../src/providers/records.ts';
 import { aRecord } from '../support/planner/builders.ts';
-import { createBench } from './support/cli-context.ts';
+import { createCliBench } from './support/cli-context.ts';
 import { anExam } from './support/host-exam.ts';
 import { aStatus, put } from './support/status-builder.ts';
 
@@ -29,7 +29,7 @@ const keeping = (list: Awaited<ReturnType<Records['list']>>) => async (kind: str
   ({ records: { list: async () => (kind === 'local' ? list : ok([])) }, close: async () => {} }) as unknown as Provider;
 
 async function demoIn(world: DemoEnvironment) {
-  const { dir } = await createBench();
+  const { dir } = await createCliBench();
   const lines = await writeDemo({
     specsDir: join(dir, 'clusters'),
     displayPath: 'clusters',
@@ -102,7 +102,7 @@ describe('the demo', () => {
   });
 
   it('writes nothing and runs no checks when a spec already exists', async () => {
-    const { dir } = await createBench();
+    const { dir } = await createCliBench();
     await put(dir, 'clusters/a.yaml', 'metadata: {name: a}');
     const probe = () => Promise.reject(new Error('not to be asked'));
     expect(
@@ -111,7 +111,7 @@ describe('the demo', () => {
   });
 
   it('is not written when the directory has lost the specs of running clusters', async () => {
-    const bench = await createBench({
+    const bench = await createCliBench({
       hostPreflight: async () => anExam(),
       runController: async () => 0,
     });
@@ -149,7 +149,11 @@ describe('the demo', () => {
         'Wrote clusters/demo.yaml',
       ],
     ])('%s', async (_, provider, note, said) => {
-      const bench = await createBench({ hostPreflight: async () => anExam(), runController: async () => 0, provider });
+      const bench = await createCliBench({
+        hostPreflight: async () => anExam(),
+        runController: async () => 0,
+        provider,
+      });
       if (note) await put(bench.dir, `.skep/${note}`, 'unix:///run/docker.sock');
       expect(await bench.run('run', '--demo')).toBe(0);
       expect(bench.stdout.text()).toContain(said);
@@ -158,7 +162,7 @@ describe('the demo', () => {
   });
 
   it("shows the environment and then the controller's progress with run --demo", async () => {
-    const bench = await createBench({
+    const bench = await createCliBench({
       hostPreflight: async () => anExam(),
       runController: async (options) => (options.logToFile ? 0 : 1),
       provider: keeping(ok([])),

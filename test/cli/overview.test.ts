@@ -1,12 +1,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createBench, createOutput } from './support/cli-context.ts';
+import { createCliBench, createOutput } from './support/cli-context.ts';
 import { aStatus, putController, putStatus } from './support/status-builder.ts';
 
 async function atTerminal() {
   const stdout = createOutput({ columns: 100, rows: 40 });
-  const bench = await createBench({ stdout, env: { USER: 'ada', NO_COLOR: '1' } });
+  const bench = await createCliBench({ stdout, env: { USER: 'ada', NO_COLOR: '1' } });
   return { ...bench, stdout };
 }
 
@@ -126,7 +126,7 @@ describe('skep without a command, on a terminal', () => {
 
 describe('skep help', () => {
   it('groups the common commands, and lists all others by name', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('help')).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
       "Declarative controller for Docker Swarm clusters. Usage: skep COMMAND
@@ -180,7 +180,7 @@ describe('skep help', () => {
       Run skep help COMMAND for one command, or skep --help for all.
       "
     `);
-    const all = await createBench();
+    const all = await createCliBench();
     await all.run('--help');
     const names = [...all.stdout.text().matchAll(/^ {2}([a-z]+)\b/gm)].map(([, name]) => name);
     expect(names.length).toBeGreaterThan(30);

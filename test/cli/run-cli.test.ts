@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CliContext } from '../../src/cli/context.ts';
 import { runCli } from '../../src/cli/run-cli.ts';
-import { createBench } from './support/cli-context.ts';
+import { createCliBench } from './support/cli-context.ts';
 import { aStatus, putController, putStatus } from './support/status-builder.ts';
 
 const COMMANDS = [
@@ -34,7 +34,7 @@ const COMMANDS = [
 
 describe('the command line', () => {
   it('lists every command and the exit codes in --help', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('--help')).toBe(0);
     for (const command of COMMANDS) expect(bench.stdout.text()).toMatch(new RegExp(`^  ${command}\\b`, 'm'));
     expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input.');
@@ -42,7 +42,7 @@ describe('the command line', () => {
   });
 
   it('groups the commands in --help as skep help does', async () => {
-    const [short, full] = [await createBench(), await createBench()];
+    const [short, full] = [await createCliBench(), await createCliBench()];
     await short.run('help');
     await full.run('--help');
     const groups = (text: string) => /\nManage:\n.*advanced use:\n/s.exec(text)?.[0];
@@ -51,7 +51,7 @@ describe('the command line', () => {
   });
 
   it.each(COMMANDS)('%s has a description in its own --help', async (command) => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run(command, '--help')).toBe(0);
     expect(bench.stdout.text()).toContain(`Usage: skep ${command}`);
     expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input');
@@ -69,20 +69,20 @@ describe('the command line', () => {
     [['wait']],
     [[]],
   ])('exits 2 on invalid input, with the reason on stderr: %j', async (argv) => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run(...argv)).toBe(2);
     expect(bench.stdout.text()).toBe('');
     expect(bench.stderr.text()).not.toBe('');
   });
 
   it('prints its version', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('--version')).toBe(0);
     expect(bench.stdout.text()).toBe('0.1.0\n');
   });
 
   it('escapes the arguments that it echoes', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('explain', '\u001b[2Jx')).toBe(2);
     expect(bench.stderr.text()).not.toContain('\u001b');
   });
@@ -91,7 +91,7 @@ describe('the command line', () => {
 describe('skep run', () => {
   it('prefers flags to environment variables, and those to defaults', async () => {
     const seen: unknown[] = [];
-    const bench = await createBench({
+    const bench = await createCliBench({
       env: { SKEP_STATUS: 'st', SKEP_RESYNC: '5s', SKEP_MAX_DELETIONS: '4', SKEP_NOTIFY_FILE: 'tell' },
       runController: async (options) => Number(seen.push(options)) - 1,
     });
@@ -117,7 +117,7 @@ describe('skep run', () => {
   it('remembers the given owner, but not in a copy of the directory', async () => {
     const owners: string[] = [];
     const runController: CliContext['runController'] = async ({ owner }) => owners.push(owner) * 0;
-    const bench = await createBench({ runController });
+    const bench = await createCliBench({ runController });
     for (const argv of [[], ['--owner', '4b0f'], [], ['--owner', 'owner'], []]) await bench.run('run', ...argv);
     expect(owners).toEqual(['owner', '4b0f', '4b0f', 'owner', 'owner']);
     await bench.run('run', '--owner', '4b0f');
@@ -130,7 +130,7 @@ describe('skep run', () => {
     ['the variable', { SKEP_WEB: 'off' }, []],
   ])('does not serve the web UI when %s is off', async (_, env, argv) => {
     const seen: unknown[] = [];
-    const bench = await createBench({ env, runController: async ({ web }) => Number(seen.push(web)) - 1 });
+    const bench = await createCliBench({ env, runController: async ({ web }) => Number(seen.push(web)) - 1 });
     expect(await bench.run('run', ...argv)).toBe(0);
     expect(seen).toEqual([null]);
   });
@@ -138,7 +138,7 @@ describe('skep run', () => {
   it('passes on the fleet name, and its URL with a trailing slash', async () => {
     const seen: unknown[] = [];
     const env = { SKEP_NAME: 'staging', SKEP_URL: 'https://ops.example.com/skep' };
-    const bench = await createBench({ env, runController: async ({ fleet }) => Number(seen.push(fleet)) - 1 });
+    const bench = await createCliBench({ env, runController: async ({ fleet }) => Number(seen.push(fleet)) - 1 });
     expect(await bench.run('run', '--name', 'production')).toBe(0);
     expect(seen).toEqual([{ name: 'production', url: 'https://ops.example.com/skep/' }]);
   });
@@ -154,7 +154,7 @@ describe('skep run', () => {
     ['SKEP_RESYNC=0s', 'Allowed: a duration longer than 0s, such as 30s, 15m, 1h30m.'],
   ])('refuses an invalid environment variable: %s', async (variable, allowed) => {
     const [name = '', value] = variable.split('=', 2);
-    const bench = await createBench({ env: { [name]: value } });
+    const bench = await createCliBench({ env: { [name]: value } });
     expect(await bench.run('run')).toBe(2);
     expect(bench.stderr.text()).toBe(`${variable.replace('ada:secret', '…')}: ${allowed}\n`);
   });
@@ -162,7 +162,7 @@ describe('skep run', () => {
 
 describe('skep status', () => {
   it('prints the status file with -o json, without terminal control characters', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const file = aStatus('demo', { because: 'a\u009b31m\u001b[2J' });
     await putStatus(bench.dir, file);
     await putController(bench.dir);
@@ -173,7 +173,7 @@ describe('skep status', () => {
   });
 
   it('prints the same data as YAML', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const file = aStatus('demo', { because: 'a\u009b31m: "b"\u001b[2J\nsecond' });
     await putStatus(bench.dir, file);
     expect(await bench.run('status', 'demo', '-o', 'yaml')).toBe(0);
@@ -184,7 +184,7 @@ describe('skep status', () => {
   });
 
   it('prints tables with -o wide', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
     expect(await bench.run('status', '-o', 'wide')).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
@@ -199,14 +199,14 @@ describe('skep status', () => {
   });
 
   it('lists the known clusters when given an unknown one', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus());
     expect(await bench.run('status', 'dmeo')).toBe(2);
     expect(bench.stderr.text()).toBe(`no status for dmeo in ${bench.dir}/status (found: demo)\n`);
   });
 
   it('uses no color without a terminal', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus('demo', { phase: 'Degraded' }));
     await bench.run('status');
     expect(bench.stdout.text()).not.toContain('\u001b');
@@ -216,7 +216,7 @@ describe('skep status', () => {
 
 describe('skep explain', () => {
   it('lists notices with their remediations', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const notices = [{ kind: 'DiskLow' as const, what: 'little is left', cure: 'make room' }];
     await putStatus(bench.dir, aStatus('demo', { notices }));
     await putController(bench.dir);
@@ -226,7 +226,7 @@ describe('skep explain', () => {
   });
 
   it('shows the state, its cause and the available actions', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const hold = {
       reason: 'LocalDataHeld',
       what: 'remove a',

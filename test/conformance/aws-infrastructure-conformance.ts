@@ -21,7 +21,7 @@ import { BOOT } from '../../src/providers/aws/table/boot.ts';
 import { encode } from '../../src/providers/aws/table/item.ts';
 import { bootKey } from '../../src/providers/aws/table/keys.ts';
 import type { ClusterRef } from '../../src/providers/provider.ts';
-import { type Aws, providerOn, refOf, type Subject, see, settle, type Wish } from '../support/aws/aws-provider.ts';
+import { type Aws, type Overrides, providerOn, refOf, type Subject, see, settle } from '../support/aws/aws-provider.ts';
 
 const { signal } = new AbortController();
 
@@ -39,7 +39,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
     cluster = `c${++count}` as ClusterName;
   });
 
-  const ref = (options: Wish = {}) => refOf(cluster, options);
+  const ref = (options: Overrides = {}) => refOf(cluster, options);
   const provider = (owner?: string) => providerOn(aws, owner);
   const group = async (pool: string) => {
     const name = `skep-${cluster}-Pool-${pool}`;

@@ -187,8 +187,8 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
     });
 
     it.runIf(choosesAddresses)('rejects a machine that requires a specific address', async () => {
-      const wish = { ...machine('fiv5'), address: '10.0.0.5' };
-      expect(kindOf(await grow(subject.provider, ref, [wish]))).toBe('refused');
+      const overrides = { ...machine('fiv5'), address: '10.0.0.5' };
+      expect(kindOf(await grow(subject.provider, ref, [overrides]))).toBe('refused');
     });
 
     it.skipIf(choosesAddresses)('creates a machine at the required address, unless it is in use', async () => {

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import type { ClusterRef } from '../../src/providers/provider.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 it('every provider call receives the path of the spec in effect, to resolve relative file names', async () => {
   const told: string[] = [];
-  const keeper = createKeeper(1, {
+  const sim = createSimulatedController(1, {
     over: (world) => {
       const telling =
         <T extends readonly unknown[], R>(call: (ref: ClusterRef, ...rest: T) => R) =>
@@ -19,15 +19,15 @@ it('every provider call receives the path of the spec in effect, to resolve rela
       };
     },
   });
-  const desired = keeper.declare({ workers: { web: 1 } });
+  const desired = sim.declare({ workers: { web: 1 } });
   const source = { ...desired.source, path: 'sites/lyon/demo.yaml' };
-  keeper.say({ kind: 'document', desired: { ...desired, source } });
-  await keeper.keep();
+  sim.say({ kind: 'document', desired: { ...desired, source } });
+  await sim.keep();
   expect(told.length).toBeGreaterThan(3);
   expect(new Set(told)).toEqual(new Set([source.path]));
 
   told.splice(0);
-  keeper.say({ kind: 'broken', complaints: [] });
-  await keeper.pass();
+  sim.say({ kind: 'broken', complaints: [] });
+  await sim.pass();
   expect(new Set(told)).toEqual(new Set([source.path]));
 });

@@ -1,35 +1,35 @@
 import { describe, expect, it } from 'vitest';
 import type { NewService } from '../../src/providers/simulated/actions.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
-type Keeper = ReturnType<typeof createKeeper>;
-type World = Awaited<ReturnType<Keeper['world']>>;
+type SimulatedController = ReturnType<typeof createSimulatedController>;
+type World = Awaited<ReturnType<SimulatedController['world']>>;
 
 /** A manager and three workers, one of which is too many; `services` run on the workers. */
-async function shrinking(...services: readonly NewService[]): Promise<Keeper> {
-  const keeper = createKeeper();
-  keeper.declare({ workers: { web: 3 } });
-  await keeper.keep();
+async function shrinking(...services: readonly NewService[]): Promise<SimulatedController> {
+  const sim = createSimulatedController();
+  sim.declare({ workers: { web: 3 } });
+  await sim.keep();
   for (const service of services) {
     const constraints = ['node.labels.skep.pool==web', ...(service.constraints ?? [])];
-    await keeper.acts.deployService(keeper.cluster, { ...service, constraints });
+    await sim.acts.deployService(sim.cluster, { ...service, constraints });
   }
-  await keeper.clock.step(2_000);
-  keeper.declare({ workers: { web: 2 } });
-  return keeper;
+  await sim.clock.step(2_000);
+  sim.declare({ workers: { web: 2 } });
+  return sim;
 }
 
 /** Kept until it rests; every world on the way. */
-async function watched(keeper: Keeper, limitMs = 120_000): Promise<readonly World[]> {
+async function watched(sim: SimulatedController, limitMs = 120_000): Promise<readonly World[]> {
   const seen: World[] = [];
-  const end = keeper.clock.now() + limitMs;
+  const end = sim.clock.now() + limitMs;
   for (;;) {
-    const outcome = await keeper.pass();
-    const world = await keeper.world();
+    const outcome = await sim.pass();
+    const world = await sim.world();
     seen.push(world);
     if (outcome.rest && !outcome.failed) return seen;
-    if (keeper.clock.now() > end) throw new Error(`still ${keeper.status().status.because}`);
-    await keeper.clock.step(Math.min(outcome.nextMs ?? 1_000, 100));
+    if (sim.clock.now() > end) throw new Error(`still ${sim.status().status.because}`);
+    await sim.clock.step(Math.min(outcome.nextMs ?? 1_000, 100));
   }
 }
 
@@ -42,25 +42,25 @@ const drains = ({ swarm }: World): boolean => swarm?.members.some((m) => m.avail
 describe('a drain in a simulated cluster', () => {
   it('never reduces the replicas of a service that is moved start-first, and cleans up afterwards', async () => {
     const surge = { 'skep.drain': 'surge' };
-    const keeper = await shrinking({ name: 'db', replicas: 6, labels: surge, updateOrder: 'start-first' });
-    const seen = await watched(keeper);
+    const sim = await shrinking({ name: 'db', replicas: 6, labels: surge, updateOrder: 'start-first' });
+    const seen = await watched(sim);
     expect(Math.min(...seen.map((w) => running(w, 'db')))).toBe(6);
     expect(seen.at(-1)?.machines).toHaveLength(3);
-    const { services = [] } = (await keeper.world()).swarm ?? {};
+    const { services = [] } = (await sim.world()).swarm ?? {};
     expect(services).toMatchObject([{ constraints: ['node.labels.skep.pool==web'], labels: surge }]);
     expect(seen.some(drains)).toBe(true);
   });
 
   it('briefly reduces the replicas of a service without the label, because Docker stops first', async () => {
-    const keeper = await shrinking({ name: 'db', replicas: 6, updateOrder: 'start-first' });
-    const seen = await watched(keeper);
+    const sim = await shrinking({ name: 'db', replicas: 6, updateOrder: 'start-first' });
+    const seen = await watched(sim);
     expect(Math.min(...seen.map((w) => running(w, 'db')))).toBeLessThan(6);
-    expect(running(await keeper.world(), 'db')).toBe(6);
+    expect(running(await sim.world(), 'db')).toBe(6);
   });
 
   it('waits for jobs to finish, schedules no new ones on the node, and then drains', async () => {
-    const keeper = await shrinking({ name: 'sums', replicas: 6, job: true, jobMs: 20_000 });
-    const seen = await watched(keeper);
+    const sim = await shrinking({ name: 'sums', replicas: 6, job: true, jobMs: 20_000 });
+    const seen = await watched(sim);
     const first = seen.findIndex(drains);
     expect(running(seen[0] as World, 'sums')).toBe(0); // a job's tasks are wanted complete
     const tasks = (w: World | undefined) => w?.swarm?.tasks.filter((t) => t.state === 'running').length;
@@ -70,35 +70,35 @@ describe('a drain in a simulated cluster', () => {
   });
 
   it('holds while a task would be unschedulable, and continues once there is capacity', async () => {
-    const keeper = await shrinking({ name: 'db', replicas: 3, maxReplicasPerNode: 1 });
-    await keeper.keep();
-    expect(keeper.status().status.holds).toMatchObject([{ reason: 'Unplaceable' }]);
-    expect((await keeper.world()).machines).toHaveLength(4);
-    await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 2, maxReplicasPerNode: 1 });
-    await keeper.keep();
-    expect((await keeper.world()).machines).toHaveLength(3);
+    const sim = await shrinking({ name: 'db', replicas: 3, maxReplicasPerNode: 1 });
+    await sim.keep();
+    expect(sim.status().status.holds).toMatchObject([{ reason: 'Unplaceable' }]);
+    expect((await sim.world()).machines).toHaveLength(4);
+    await sim.acts.deployService(sim.cluster, { name: 'db', replicas: 2, maxReplicasPerNode: 1 });
+    await sim.keep();
+    expect((await sim.world()).machines).toHaveLength(3);
   });
 
   it('removes its constraint if the pool is scaled back up meanwhile', async () => {
     const options = { name: 'db', replicas: 6, labels: { 'skep.drain': 'surge' }, updateOrder: 'start-first' } as const;
-    const keeper = await shrinking(options);
+    const sim = await shrinking(options);
     const isKeptOff = async () => {
-      const { swarm } = await keeper.world();
+      const { swarm } = await sim.world();
       return swarm?.services.some((s) => s.labels['skep.drain.from'] !== undefined) ?? false;
     };
     while (!(await isKeptOff())) {
-      await keeper.pass();
-      await keeper.clock.step(50);
+      await sim.pass();
+      await sim.clock.step(50);
     }
-    keeper.declare({ workers: { web: 3 } });
-    expect(Math.min(...(await watched(keeper)).map((w) => running(w, 'db')))).toBe(6);
+    sim.declare({ workers: { web: 3 } });
+    expect(Math.min(...(await watched(sim)).map((w) => running(w, 'db')))).toBe(6);
     expect(await isKeptOff()).toBe(false);
-    expect((await keeper.world()).swarm?.members.map((m) => m.availability)).toEqual(Array(4).fill('active'));
+    expect((await sim.world()).swarm?.members.map((m) => m.availability)).toEqual(Array(4).fill('active'));
   });
 });
 
 describe('a service that a drain would stop permanently', () => {
-  const held = (keeper: Keeper) => keeper.status().status.holds;
+  const held = (sim: SimulatedController) => sim.status().status.holds;
 
   it('is left alone while its update is paused, and moves once that is rolled back', async () => {
     const web: NewService = {
@@ -107,57 +107,55 @@ describe('a service that a drain would stop permanently', () => {
       updateOrder: 'start-first',
       constraints: ['node.labels.skep.pool==web'],
     };
-    const keeper = await shrinking(web);
-    await keeper.acts.deployService(keeper.cluster, { ...web, broken: true });
-    const seen = await watched(keeper);
+    const sim = await shrinking(web);
+    await sim.acts.deployService(sim.cluster, { ...web, broken: true });
+    const seen = await watched(sim);
     expect(Math.min(...seen.map((w) => running(w, 'web')))).toBe(6);
-    expect(held(keeper)).toMatchObject(
-      [{ why: /its update is paused/, release: /service rollback web/ }].map(matching),
-    );
-    await keeper.acts.deployService(keeper.cluster, web);
-    await keeper.keep();
-    expect([held(keeper), running(await keeper.world(), 'web')]).toEqual([[], 6]);
-    expect((await keeper.world()).machines).toHaveLength(3);
+    expect(held(sim)).toMatchObject([{ why: /its update is paused/, release: /service rollback web/ }].map(matching));
+    await sim.acts.deployService(sim.cluster, web);
+    await sim.keep();
+    expect([held(sim), running(await sim.world(), 'web')]).toEqual([[], 6]);
+    expect((await sim.world()).machines).toHaveLength(3);
   });
 
   it('stays excluded from a node whose removal was canceled while its update is paused, to avoid stopping another task', async () => {
     const labels = { 'skep.drain': 'surge' };
-    const keeper = await shrinking({ name: 'web', replicas: 6, labels });
-    const web = async () => (await keeper.world()).swarm?.services[0];
+    const sim = await shrinking({ name: 'web', replicas: 6, labels });
+    const web = async () => (await sim.world()).swarm?.services[0];
     while ((await web())?.labels['skep.drain.from'] === undefined) {
-      await keeper.pass();
-      await keeper.clock.step(50);
+      await sim.pass();
+      await sim.clock.step(50);
     }
     /** As `docker service update` does it: what skep put there stays. */
     const update = async (change: Partial<NewService>) => {
       const { constraints = [], labels: all = {} } = (await web()) ?? {};
       const options = { name: 'web', replicas: 6, constraints: [...constraints], labels: { ...all } };
-      await keeper.acts.deployService(keeper.cluster, { ...options, ...change });
+      await sim.acts.deployService(sim.cluster, { ...options, ...change });
     };
     await update({ broken: true });
-    await keeper.keep();
-    expect(running(await keeper.world(), 'web')).toBe(5);
-    keeper.declare({ workers: { web: 3 } });
-    await keeper.keep();
-    expect([running(await keeper.world(), 'web'), held(keeper)]).toMatchObject([
+    await sim.keep();
+    expect(running(await sim.world(), 'web')).toBe(5);
+    sim.declare({ workers: { web: 3 } });
+    await sim.keep();
+    expect([running(await sim.world(), 'web'), held(sim)]).toMatchObject([
       5,
       [{ what: /^let .* accept tasks again$/, why: /paused update/, release: /service rollback web/ }].map(matching),
     ]);
     await update({});
-    await keeper.keep();
-    expect([running(await keeper.world(), 'web'), held(keeper)]).toEqual([6, []]);
-    expect((await keeper.world()).swarm?.members.map((m) => m.availability)).toEqual(Array(4).fill('active'));
+    await sim.keep();
+    expect([running(await sim.world(), 'web'), held(sim)]).toEqual([6, []]);
+    expect((await sim.world()).swarm?.members.map((m) => m.availability)).toEqual(Array(4).fill('active'));
   });
 
   it('keeps its last restart attempt: each move uses one, and an update resets them', async () => {
     const db = { name: 'db', replicas: 6, restartMaxAttempts: 1, constraints: ['node.labels.skep.pool==web'] };
-    const keeper = await shrinking(db);
-    await keeper.keep();
-    expect(running(await keeper.world(), 'db')).toBe(6);
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    expect(running(await keeper.world(), 'db')).toBe(6);
-    expect(held(keeper)).toMatchObject(
+    const sim = await shrinking(db);
+    await sim.keep();
+    expect(running(await sim.world(), 'db')).toBe(6);
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    expect(running(await sim.world(), 'db')).toBe(6);
+    expect(held(sim)).toMatchObject(
       [{ why: /restart attempts are exhausted/, release: /service update --force db/ }].map(matching),
     );
   });
@@ -172,17 +170,17 @@ const matching = ({ why, release }: { readonly why: RegExp; readonly release: Re
 describe('rebalancing', () => {
   it('spreads services over the new nodes after a rollout, if the spec enables it', async () => {
     const spreadOf = async (rebalance: boolean): Promise<number> => {
-      const keeper = createKeeper();
+      const sim = createSimulatedController();
       const options = { workers: { web: 3 } };
       const rollout = { rebalance, settle: '1s', maxSurge: 0, maxUnavailable: 1 };
-      keeper.declare({ ...options, spec: { rollout } });
-      await keeper.keep();
+      sim.declare({ ...options, spec: { rollout } });
+      await sim.keep();
       const constraints = ['node.labels.skep.pool==web'];
-      await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 9, constraints });
-      await keeper.clock.step(2_000);
-      keeper.declare({ ...options, spec: { rollout, engine: { config: { debug: true } } } });
-      await keeper.keep(3_600_000);
-      const { swarm } = await keeper.world();
+      await sim.acts.deployService(sim.cluster, { name: 'db', replicas: 9, constraints });
+      await sim.clock.step(2_000);
+      sim.declare({ ...options, spec: { rollout, engine: { config: { debug: true } } } });
+      await sim.keep(3_600_000);
+      const { swarm } = await sim.world();
       const counts = swarm?.members
         .filter((m) => m.labels['skep.pool'] === 'web')
         .map((m) => swarm.tasks.filter((t) => t.nodeId === m.id && t.state === 'running').length);

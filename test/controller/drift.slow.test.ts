@@ -1,44 +1,44 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { MachineId } from '../../src/model/ids.ts';
 import type { Member } from '../../src/model/swarm/swarm-view.ts';
-import type { SpecWish } from '../support/planner/builders.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import type { SpecOptions } from '../support/planner/builders.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const WISH = {
   managers: 3,
   workers: { web: { count: 2, nodeLabels: { tier: 'web' } } },
-} as const satisfies SpecWish;
+} as const satisfies SpecOptions;
 
 describe('a running cluster', () => {
-  let keeper: ReturnType<typeof createKeeper>;
+  let sim: ReturnType<typeof createSimulatedController>;
   let worker: MachineId;
 
-  const members = async (): Promise<readonly Member[]> => (await keeper.world()).swarm?.members ?? [];
+  const members = async (): Promise<readonly Member[]> => (await sim.world()).swarm?.members ?? [];
   const member = async (hostname: string = worker): Promise<Member> => {
     const found = (await members()).find((m) => m.hostname === hostname);
     if (!found) throw new Error(`no member ${hostname}`);
     return found;
   };
-  const options = async () => (await keeper.world()).swarm?.options;
+  const options = async () => (await sim.world()).swarm?.options;
   const told = (code: string): readonly string[] =>
-    keeper.events.flatMap((event) => (event.code === code ? [event.data?.what ?? ''] : []));
+    sim.events.flatMap((event) => (event.code === code ? [event.data?.what ?? ''] : []));
   const relabelled = (): number => told('SKP302').filter((what) => what.includes('with its labels')).length;
-  const drift = () => keeper.status().status.drift;
-  const record = () => keeper.worlds.read(keeper.cluster)?.record;
+  const drift = () => sim.status().status.drift;
+  const record = () => sim.worlds.read(sim.cluster)?.record;
 
   beforeEach(async () => {
-    keeper = createKeeper();
-    keeper.declare(WISH);
-    await keeper.keep();
-    worker = (await keeper.world()).machines.find((m) => m.pool === 'web')?.id as MachineId;
-    keeper.events.length = 0;
+    sim = createSimulatedController();
+    sim.declare(WISH);
+    await sim.keep();
+    worker = (await sim.world()).machines.find((m) => m.pool === 'web')?.id as MachineId;
+    sim.events.length = 0;
   });
 
   describe('whose labels were changed manually', () => {
     it('has them restored, keeps additional labels, and reports the drift', async () => {
-      await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db', 'skep.zone': null, rack: '7' });
-      const { zone } = (await keeper.world()).machines.find((m) => m.id === worker) ?? {};
-      const passes = await keeper.keep();
+      await sim.acts.labelByHand(sim.cluster, worker, { tier: 'db', 'skep.zone': null, rack: '7' });
+      const { zone } = (await sim.world()).machines.find((m) => m.id === worker) ?? {};
+      const passes = await sim.keep();
       expect(await member()).toMatchObject({
         availability: 'active',
         labels: { tier: 'web', rack: '7', 'skep.zone': zone },
@@ -55,93 +55,93 @@ describe('a running cluster', () => {
     });
 
     it('has the pool label of a healthy node restored without pausing the node', async () => {
-      await keeper.acts.labelByHand(keeper.cluster, worker, { 'skep.pool': null });
-      await keeper.keep();
+      await sim.acts.labelByHand(sim.cluster, worker, { 'skep.pool': null });
+      await sim.keep();
       expect(await member()).toMatchObject({ availability: 'active', labels: { 'skep.pool': 'web' } });
       expect(told('SKP208')).toHaveLength(1);
     });
 
     it('is corrected immediately even if the last correction has a timestamp in the future', async () => {
-      await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db' });
-      await keeper.keep();
+      await sim.acts.labelByHand(sim.cluster, worker, { tier: 'db' });
+      await sim.keep();
       const before = relabelled();
-      keeper.ports.clock = { ...keeper.clock, now: () => keeper.clock.now() - 3_600_000 };
-      await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db' });
-      await keeper.pass();
+      sim.ports.clock = { ...sim.clock, now: () => sim.clock.now() - 3_600_000 };
+      await sim.acts.labelByHand(sim.cluster, worker, { tier: 'db' });
+      await sim.pass();
       expect(relabelled()).toBe(before + 1);
     });
 
     it('backs off from repeated corrections, reports them, and eventually converges', async () => {
       const fight = async (ms: number, everyMs: number): Promise<number> => {
         const before = relabelled();
-        for (const end = keeper.clock.now() + ms; keeper.clock.now() < end; await keeper.clock.step(everyMs)) {
-          await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db' });
-          await keeper.pass();
+        for (const end = sim.clock.now() + ms; sim.clock.now() < end; await sim.clock.step(everyMs)) {
+          await sim.acts.labelByHand(sim.cluster, worker, { tier: 'db' });
+          await sim.pass();
         }
         return relabelled() - before;
       };
       expect(await fight(60_000, 500)).toBeLessThanOrEqual(7); // after 0, 1, 3, 7, 15, 31 s
       expect(await fight(600_000, 5_000)).toBeLessThanOrEqual(5);
       expect(told('SKP209').length).toBeGreaterThan(0);
-      expect(keeper.status().status.because).toMatch(/it has recurred \d+ times/);
+      expect(sim.status().status.because).toMatch(/it has recurred \d+ times/);
       expect(drift()[0]?.answer).toMatch(/corrected again at \d{4}-/);
-      await keeper.keep(400_000);
+      await sim.keep(400_000);
       expect((await member()).labels.tier).toBe('web');
       // Long quiet, and the next hand is an accident again.
-      await keeper.clock.step(1_200_000);
-      await keeper.keep();
+      await sim.clock.step(1_200_000);
+      await sim.keep();
       expect(record()?.corrections).toEqual({});
     });
 
     it('is corrected immediately when the spec changes, regardless of earlier backoff', async () => {
       for (let i = 0; i < 20; i++) {
-        await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db' });
-        await keeper.pass();
+        await sim.acts.labelByHand(sim.cluster, worker, { tier: 'db' });
+        await sim.pass();
       }
       expect((await member()).labels.tier).toBe('db');
-      keeper.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { tier: 'front' } } } });
-      for (let i = 0; i < 3; i++) await keeper.pass();
+      sim.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { tier: 'front' } } } });
+      for (let i = 0; i < 3; i++) await sim.pass();
       expect((await member()).labels.tier).toBe('front');
     });
 
     it('leaves a node labeled skep.hold unchanged, and reports that', async () => {
-      await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db', 'skep.hold': 'mine' });
-      await keeper.keep();
+      await sim.acts.labelByHand(sim.cluster, worker, { tier: 'db', 'skep.hold': 'mine' });
+      await sim.keep();
       expect((await member()).labels).toMatchObject({ tier: 'db', 'skep.hold': 'mine' });
-      expect(keeper.status().status.holds).toMatchObject([{ reason: 'Paused', what: `change ${worker}` }]);
+      expect(sim.status().status.holds).toMatchObject([{ reason: 'Paused', what: `change ${worker}` }]);
     });
   });
 
   it('applies the labels in its spec, and removes only labels that came from the spec', async () => {
-    await keeper.acts.labelByHand(keeper.cluster, worker, { disk: 'mine' });
-    keeper.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { tier: 'front', ssd: 'yes' } } } });
-    await keeper.keep();
+    await sim.acts.labelByHand(sim.cluster, worker, { disk: 'mine' });
+    sim.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { tier: 'front', ssd: 'yes' } } } });
+    await sim.keep();
     expect((await member()).labels).toMatchObject({ tier: 'front', ssd: 'yes', disk: 'mine' });
-    keeper.declare({ ...WISH, workers: { web: { count: 2 } } });
-    await keeper.keep();
+    sim.declare({ ...WISH, workers: { web: { count: 2 } } });
+    await sim.keep();
     const { labels } = await member();
     expect([labels.tier, labels.ssd, labels.disk]).toEqual([undefined, undefined, 'mine']);
-    expect([told('SKP208'), keeper.status().status.phase]).toEqual([[], 'Ready']);
+    expect([told('SKP208'), sim.status().status.phase]).toEqual([[], 'Ready']);
     // What a person puts there afterwards is theirs, though it was ours once.
-    await keeper.acts.labelByHand(keeper.cluster, worker, { ssd: 'mine' });
-    await keeper.clock.step(60_000);
-    await keeper.keep();
+    await sim.acts.labelByHand(sim.cluster, worker, { ssd: 'mine' });
+    await sim.clock.step(60_000);
+    await sim.keep();
     expect((await member()).labels.ssd).toBe('mine');
   });
 
   it('removes labels from a spec that was superseded before it was fully applied', async () => {
-    keeper.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { half: 'way' } } } });
-    for (let i = 0; i < 3; i++) await keeper.pass();
+    sim.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { half: 'way' } } } });
+    for (let i = 0; i < 3; i++) await sim.pass();
     expect((await member()).labels.half).toBe('way');
-    keeper.declare(WISH);
-    await keeper.keep();
+    sim.declare(WISH);
+    await sim.keep();
     expect((await members()).filter((m) => m.labels.half !== undefined)).toEqual([]);
   });
 
   describe('whose swarm options were changed', () => {
     it('manually has them corrected and reported', async () => {
-      await keeper.acts.setOptionsByHand(keeper.cluster, { taskHistoryLimit: 1, certExpiryMs: 3_600_000 });
-      await keeper.keep();
+      await sim.acts.setOptionsByHand(sim.cluster, { taskHistoryLimit: 1, certExpiryMs: 3_600_000 });
+      await sim.keep();
       expect(await options()).toEqual({
         taskHistoryLimit: 5,
         dispatcherHeartbeatMs: 5_000,
@@ -153,23 +153,23 @@ describe('a running cluster', () => {
     });
 
     it('in the spec applies them without reporting drift', async () => {
-      const before = (await keeper.world()).swarm;
-      keeper.declare({
+      const before = (await sim.world()).swarm;
+      sim.declare({
         ...WISH,
         spec: { swarm: { taskHistoryLimit: 3, dispatcherHeartbeat: '7s', certExpiry: '30d' } },
       });
-      await keeper.keep();
+      await sim.keep();
       expect(await options()).toEqual({
         taskHistoryLimit: 3,
         dispatcherHeartbeatMs: 7_000,
         certExpiryMs: 2_592_000_000,
       });
-      expect([told('SKP208'), keeper.status().status.phase]).toEqual([[], 'Ready']);
-      expect((await keeper.world()).swarm?.id).toBe(before?.id);
+      expect([told('SKP208'), sim.status().status.phase]).toEqual([[], 'Ready']);
+      expect((await sim.world()).swarm?.id).toBe(before?.id);
     });
 
     it('is created with the options in its spec, in a single step', async () => {
-      const other = createKeeper(2);
+      const other = createSimulatedController(2);
       other.declare({ spec: { swarm: { taskHistoryLimit: 9 } } });
       await other.keep();
       expect((await other.world()).swarm?.options.taskHistoryLimit).toBe(9);
@@ -179,10 +179,10 @@ describe('a running cluster', () => {
 
   describe('with a manually drained or paused node', () => {
     it.each(['drain', 'pause'] as const)('keeps the %s and shows how to clear it', async (availability) => {
-      await keeper.acts.editMember(keeper.cluster, worker, { availability });
-      await keeper.keep();
+      await sim.acts.editMember(sim.cluster, worker, { availability });
+      await sim.keep();
       expect((await member()).availability).toBe(availability);
-      const { status } = keeper.status();
+      const { status } = sim.status();
       expect(status.drift).toMatchObject([
         {
           what: `node ${worker}`,
@@ -195,17 +195,17 @@ describe('a running cluster', () => {
       expect(status.because).toContain(`availability was manually set to ${availability}`);
       expect(status.pools.find((p) => p.name === 'web')).toMatchObject({ declared: 2, ready: 1 });
       const since = status.drift[0]?.since;
-      await keeper.clock.step(60_000);
-      await keeper.pass();
+      await sim.clock.step(60_000);
+      await sim.pass();
       expect(drift()[0]?.since).toBe(since);
       expect(told('SKP208')).toHaveLength(1);
     });
 
     it('reactivates the node if its pool sets undoManualDrain', async () => {
-      const manager = (await keeper.world()).machines.find((m) => m.pool === 'managers')?.id as MachineId;
-      for (const id of [worker, manager]) await keeper.acts.drainByHand(keeper.cluster, id);
-      keeper.declare({ ...WISH, workers: { web: { ...WISH.workers.web, health: { undoManualDrain: true } } } });
-      await keeper.keep();
+      const manager = (await sim.world()).machines.find((m) => m.pool === 'managers')?.id as MachineId;
+      for (const id of [worker, manager]) await sim.acts.drainByHand(sim.cluster, id);
+      sim.declare({ ...WISH, workers: { web: { ...WISH.workers.web, health: { undoManualDrain: true } } } });
+      await sim.keep();
       expect([(await member()).availability, (await member(manager)).availability]).toEqual(['active', 'drain']);
     });
   });
@@ -215,38 +215,38 @@ describe('a running cluster', () => {
     const availabilities = async () => (await members()).filter((m) => m.manager !== null).map((m) => m.availability);
 
     it('drains them, counts them as ready, and reactivates them when the spec changes back', async () => {
-      keeper.declare(drained);
-      await keeper.keep();
+      sim.declare(drained);
+      await sim.keep();
       expect(await availabilities()).toEqual(['drain', 'drain', 'drain']);
-      expect(keeper.status().status.pools[0]).toMatchObject({ name: 'managers', ready: 3 });
+      expect(sim.status().status.pools[0]).toMatchObject({ name: 'managers', ready: 3 });
       expect([drift(), told('SKP208')]).toEqual([[], []]);
-      keeper.declare(WISH);
-      await keeper.keep();
+      sim.declare(WISH);
+      await sim.keep();
       expect(await availabilities()).toEqual(['active', 'active', 'active']);
       expect((await members()).filter((m) => m.labels['skep.availability'] !== undefined)).toEqual([]);
     });
 
     it('drains a manually reactivated manager again', async () => {
-      keeper.declare(drained);
-      await keeper.keep();
-      const manager = (await keeper.world()).machines.find((m) => m.pool === 'managers')?.id as MachineId;
-      await keeper.acts.editMember(keeper.cluster, manager, { availability: 'active' });
-      await keeper.keep();
+      sim.declare(drained);
+      await sim.keep();
+      const manager = (await sim.world()).machines.find((m) => m.pool === 'managers')?.id as MachineId;
+      await sim.acts.editMember(sim.cluster, manager, { availability: 'active' });
+      await sim.keep();
       expect(await availabilities()).toEqual(['drain', 'drain', 'drain']);
       expect(told('SKP208')).toEqual([expect.stringContaining('availability is active, declared drain')]);
     });
   });
 
   it('repairs a damaged network, and reports what was missing', async () => {
-    await keeper.acts.damageInfrastructure(keeper.cluster, 'the forwarder is missing');
-    const passes = await keeper.keep();
+    await sim.acts.damageInfrastructure(sim.cluster, 'the forwarder is missing');
+    const passes = await sim.keep();
     expect(passes[0]?.status.drift).toMatchObject([{ what: 'infrastructure', difference: 'the forwarder is missing' }]);
     expect(told('SKP208')).toEqual(['infrastructure: the forwarder is missing; corrected']);
-    expect(keeper.status().status.infrastructure.state).toBe('ready');
+    expect(sim.status().status.infrastructure.state).toBe('ready');
   });
 
   it('reports no drift before it has matched its spec once', async () => {
-    const other = createKeeper(2);
+    const other = createSimulatedController(2);
     other.declare(WISH);
     while (other.worlds.read(other.cluster)?.carriers == null) await other.pass();
     await other.acts.damageInfrastructure(other.cluster, 'the forwarder is missing');
@@ -255,19 +255,19 @@ describe('a running cluster', () => {
   });
 
   it('shows a manually joined member, and never modifies it', async () => {
-    await keeper.acts.joinByHand(keeper.cluster, 'laptop');
-    await keeper.clock.step(60_000);
-    await keeper.keep();
-    expect(keeper.status().status.strangers).toEqual([
+    await sim.acts.joinByHand(sim.cluster, 'laptop');
+    await sim.clock.step(60_000);
+    await sim.keep();
+    expect(sim.status().status.strangers).toEqual([
       { what: 'member laptop', why: 'it belongs to no machine of this cluster' },
     ]);
-    keeper.declare({ ...WISH, workers: {} });
-    await keeper.keep();
+    sim.declare({ ...WISH, workers: {} });
+    await sim.keep();
     expect(await member('laptop')).toMatchObject({ state: 'ready', availability: 'active', labels: {} });
   });
 
   it('keeps its earlier machine hash without engine.config, and gets a different hash with it', () => {
-    const hash = (spec: object) => keeper.declare({ ...WISH, spec: { ...spec } }).pools.map((p) => p.machineHash);
+    const hash = (spec: object) => sim.declare({ ...WISH, spec: { ...spec } }).pools.map((p) => p.machineHash);
     const [plain] = hash({});
     expect(hash({ engine: { config: {} } })[0]).toBe(plain);
     expect(hash({ engine: { config: { debug: true } } })[0]).not.toBe(plain);

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
-type Keeper = ReturnType<typeof createKeeper>;
-const recordOf = ({ worlds, cluster }: Keeper) => worlds.read(cluster)?.record;
+type SimulatedController = ReturnType<typeof createSimulatedController>;
+const recordOf = ({ worlds, cluster }: SimulatedController) => worlds.read(cluster)?.record;
 
-async function aCluster(): Promise<Keeper> {
-  const keeper = createKeeper();
-  keeper.declare({ workers: { web: 2 } });
-  await keeper.keep();
-  return keeper;
+async function aCluster(): Promise<SimulatedController> {
+  const sim = createSimulatedController();
+  sim.declare({ workers: { web: 2 } });
+  await sim.keep();
+  return sim;
 }
 
 describe('the durations in a cluster record', () => {
@@ -17,16 +17,16 @@ describe('the durations in a cluster record', () => {
   });
 
   it('are updated by each new node, and cause no other writes', async () => {
-    const keeper = await aCluster();
-    keeper.declare({ workers: { web: 3 } });
-    await keeper.keep();
-    const { startup, drain } = recordOf(keeper)?.durations ?? {};
+    const sim = await aCluster();
+    sim.declare({ workers: { web: 3 } });
+    await sim.keep();
+    const { startup, drain } = recordOf(sim)?.durations ?? {};
     expect(startup?.count).toBe(1);
     expect(startup?.ms).toBeGreaterThanOrEqual(2_000); // simulated.bootTime
     expect(startup?.ms).toBeLessThan(30_000);
     expect(drain).toBeUndefined();
-    const before = recordOf(keeper)?.revision;
-    await keeper.keep();
-    expect(recordOf(keeper)?.revision).toBe(before);
+    const before = recordOf(sim)?.revision;
+    await sim.keep();
+    expect(recordOf(sim)?.revision).toBe(before);
   });
 });

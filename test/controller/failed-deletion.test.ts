@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 it('a failed deletion reports its root cause, retries with backoff, and completes once the cause is fixed', async () => {
   const stuck = { why: 'skep-demo-Base could not be deleted: Vpc: it has dependencies', release: 'take them away' };
   let isBlocked = true;
-  const keeper = createKeeper(1, {
+  const sim = createSimulatedController(1, {
     over: (world) => ({
       ...world,
       infrastructure: {
@@ -17,35 +17,35 @@ it('a failed deletion reports its root cause, retries with backoff, and complete
       },
     }),
   });
-  keeper.declare({ workers: { web: 1 } });
-  await keeper.keep();
-  keeper.say({ kind: 'absent', absence: { firstMissedAt: 0, settled: true, settlesAt: null, suspicion: null } });
-  for (let i = 0; i < 10; i++) await keeper.pass();
+  sim.declare({ workers: { web: 1 } });
+  await sim.keep();
+  sim.say({ kind: 'absent', absence: { firstMissedAt: 0, settled: true, settlesAt: null, suspicion: null } });
+  for (let i = 0; i < 10; i++) await sim.pass();
   const tried = () =>
-    keeper.events.filter(({ data }) => String(data?.what).startsWith('remove the cluster infrastructure')).length;
+    sim.events.filter(({ data }) => String(data?.what).startsWith('remove the cluster infrastructure')).length;
   const before = tried();
 
-  expect(await keeper.pass()).toMatchObject({ failed: true, rest: { ok: false } });
+  expect(await sim.pass()).toMatchObject({ failed: true, rest: { ok: false } });
   expect(tried()).toBe(before + 1);
-  const { status } = keeper.status();
+  const { status } = sim.status();
   expect(status).toMatchObject({ phase: 'Deleting', holds: [{ reason: 'StackNeedsHuman', ...stuck }] });
   expect(status.because).toContain(`${stuck.why}; to resolve: ${stuck.release}`);
   expect(status.conditions.some(({ type }) => type === 'Stalled')).toBe(false);
 
   isBlocked = false;
-  for (let i = 0; i < 3; i++) await keeper.pass();
-  expect(keeper.status().status).toMatchObject({ phase: 'Deleted', holds: [] });
+  for (let i = 0; i < 3; i++) await sim.pass();
+  expect(sim.status().status).toMatchObject({ phase: 'Deleted', holds: [] });
 });
 
 it('a deletion that this skep version may not continue is reported as Stalled', async () => {
-  const keeper = createKeeper();
-  keeper.declare({ workers: { web: 1 } });
-  await keeper.keep();
-  keeper.say({ kind: 'absent', absence: { firstMissedAt: 0, settled: true, settlesAt: null, suspicion: null } });
-  await keeper.pass();
-  keeper.ports.writer = '0.0';
-  await keeper.pass();
-  const { status } = keeper.status();
+  const sim = createSimulatedController();
+  sim.declare({ workers: { web: 1 } });
+  await sim.keep();
+  sim.say({ kind: 'absent', absence: { firstMissedAt: 0, settled: true, settlesAt: null, suspicion: null } });
+  await sim.pass();
+  sim.ports.writer = '0.0';
+  await sim.pass();
+  const { status } = sim.status();
   expect(status).toMatchObject({ phase: 'Deleting', holds: [{ reason: 'NewerWriter' }] });
   const types = status.conditions.map(({ type }) => type);
   expect(types).toContain('Stalled');

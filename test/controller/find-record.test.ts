@@ -5,7 +5,7 @@ import { type ClusterName, perKind } from '../../src/model/ids.ts';
 import type { Problem } from '../../src/model/problem.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import { aRecord } from '../support/planner/builders.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const cluster = 'demo' as ClusterName;
 const { signal } = new AbortController();
@@ -42,15 +42,15 @@ describe('findRecord', () => {
 
 describe('a cluster whose spec names a different provider', () => {
   it('is not created again while the old provider is unreachable', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    const elsewhere = createKeeper(7);
-    const lost = { ...keeper.provider, ...silent };
-    keeper.ports.providers = { ...perKind(() => elsewhere.provider), simulated: lost };
-    keeper.declare({ workers: { web: 1 }, spec: { provider: 'local' } });
-    await keeper.pass();
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    const elsewhere = createSimulatedController(7);
+    const lost = { ...sim.provider, ...silent };
+    sim.ports.providers = { ...perKind(() => elsewhere.provider), simulated: lost };
+    sim.declare({ workers: { web: 1 }, spec: { provider: 'local' } });
+    await sim.pass();
     expect(elsewhere.worlds.list()).toEqual([]);
-    expect(keeper.status().status).toMatchObject({ phase: 'Degraded', lastProblem: expect.stringContaining('engine') });
+    expect(sim.status().status).toMatchObject({ phase: 'Degraded', lastProblem: expect.stringContaining('engine') });
   });
 });

@@ -5,7 +5,7 @@ import type { Stacks } from '../../src/controller/stacks/stacks.ts';
 import { perKind } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import { aDesired, anInfrastructure, aSwarm } from '../support/planner/builders.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const WORK = { kind: 'deploy', hash: 'h1' } as const;
 
@@ -28,7 +28,7 @@ it('an observation does not treat a deployment as done if it finished after the 
     ],
   } as unknown as Stacks;
   const desired = aDesired({ spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } });
-  const { ports, cluster } = createKeeper();
+  const { ports, cluster } = createSimulatedController();
   const declared = async () => ({ kind: 'document', desired }) as const;
   const seen = await gatherInputs(cluster, null, { ...ports, declared, providers: perKind(() => provider), stacks });
   expect(seen.observed.stacks).toMatchObject([{ doing: WORK, last: null }]);

@@ -23,51 +23,51 @@ const WIDE = { workers: { web: 5 } } as const;
 
 describe('the healing circuit breaker', () => {
   it('blocks replacements while too many nodes in a pool are unhealthy, and resets when they recover', async () => {
-    const keeper = await aCluster(WIDE);
-    const names = await namesOf(keeper, 'web');
+    const sim = await aCluster(WIDE);
+    const names = await namesOf(sim, 'web');
     const [first, second] = names.filter((_, i) => i === 1 || i === 4);
     if (!first || !second) throw new Error('two workers');
-    await keeper.acts.freeze(keeper.cluster, first);
-    await keeper.acts.freeze(keeper.cluster, second);
-    await keepFor(keeper, 8 * MINUTE);
-    expect(holdsOf(keeper)).toEqual(['Braked', 'Braked']);
-    expect(keeper.status().status.because).toContain('2 of 5 nodes of web are unhealthy');
-    expect(await namesOf(keeper, 'web')).toEqual(names);
-    await keeper.acts.thaw(keeper.cluster, first);
-    const eased = keeper.clock.now();
-    await keepFor(keeper, 4 * MINUTE);
-    expect(removals(keeper), 'the other one has its whole time again').toEqual([]);
-    await keeper.keep(20 * MINUTE);
-    expect(removals(keeper)).toEqual([`remove machine ${second}`]);
-    expect(keeper.clock.now() - eased).toBeGreaterThan(5 * MINUTE);
-    await expectWhole(keeper, 1, 5);
+    await sim.acts.freeze(sim.cluster, first);
+    await sim.acts.freeze(sim.cluster, second);
+    await keepFor(sim, 8 * MINUTE);
+    expect(holdsOf(sim)).toEqual(['Braked', 'Braked']);
+    expect(sim.status().status.because).toContain('2 of 5 nodes of web are unhealthy');
+    expect(await namesOf(sim, 'web')).toEqual(names);
+    await sim.acts.thaw(sim.cluster, first);
+    const eased = sim.clock.now();
+    await keepFor(sim, 4 * MINUTE);
+    expect(removals(sim), 'the other one has its whole time again').toEqual([]);
+    await sim.keep(20 * MINUTE);
+    expect(removals(sim)).toEqual([`remove machine ${second}`]);
+    expect(sim.clock.now() - eased).toBeGreaterThan(5 * MINUTE);
+    await expectWhole(sim, 1, 5);
   });
 
   it('does not block recreating machines that no longer exist', async () => {
-    const keeper = await aCluster(WIDE);
-    const names = await namesOf(keeper, 'web');
-    for (const name of names.slice(0, 4)) await keeper.acts.removeMachine(keeper.cluster, name);
-    await keeper.keep();
-    await expectWhole(keeper, 1, 5);
+    const sim = await aCluster(WIDE);
+    const names = await namesOf(sim, 'web');
+    for (const name of names.slice(0, 4)) await sim.acts.removeMachine(sim.cluster, name);
+    await sim.keep();
+    await expectWhole(sim, 1, 5);
   });
 
   it("blocks replacements in an entirely unhealthy zone, regardless of the pool's limit", async () => {
-    const keeper = await aCluster({ ...WIDE, spec: { health: { maxUnhealthy: 5 }, simulated: { zones: ['a', 'b'] } } });
-    const { machines } = await keeper.world();
+    const sim = await aCluster({ ...WIDE, spec: { health: { maxUnhealthy: 5 }, simulated: { zones: ['a', 'b'] } } });
+    const { machines } = await sim.world();
     const zone = machines.filter((m) => m.zone === 'b').map((m) => m.id);
     expect(zone).toHaveLength(2);
-    for (const name of zone) await keeper.acts.freeze(keeper.cluster, name);
-    await keepFor(keeper, 8 * MINUTE);
-    expect(keeper.status().status.because).toContain('all 2 nodes in zone b are unhealthy');
-    expect(removals(keeper)).toEqual([]);
+    for (const name of zone) await sim.acts.freeze(sim.cluster, name);
+    await keepFor(sim, 8 * MINUTE);
+    expect(sim.status().status.because).toContain('all 2 nodes in zone b are unhealthy');
+    expect(removals(sim)).toEqual([]);
   });
 
   it('blocks every removal when maxUnhealthy is 0', async () => {
-    const keeper = await aCluster({ ...WIDE, spec: { health: { maxUnhealthy: 0 } } });
-    await keeper.acts.freeze(keeper.cluster, await one(keeper, 'web'));
-    await keepFor(keeper, 8 * MINUTE);
-    expect(holdsOf(keeper)).toEqual(['Braked']);
-    expect(removals(keeper)).toEqual([]);
+    const sim = await aCluster({ ...WIDE, spec: { health: { maxUnhealthy: 0 } } });
+    await sim.acts.freeze(sim.cluster, await one(sim, 'web'));
+    await keepFor(sim, 8 * MINUTE);
+    expect(holdsOf(sim)).toEqual(['Braked']);
+    expect(removals(sim)).toEqual([]);
   });
 });
 
@@ -75,88 +75,88 @@ describe('a machine that never joins', () => {
   const slow = { spec: { simulated: { bootTime: '1h' } } };
 
   it('is replaced three times in a row, then held until skep retry', async () => {
-    const keeper = await aCluster({ workers: { web: 1 } });
-    keeper.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
-    await keepFor(keeper, 8 * MINUTE);
-    expect(removals(keeper)).toHaveLength(3);
-    expect(holdsOf(keeper)).toEqual(['StartupFailed']);
-    expect(keeper.status().status.holds[0]?.release).toContain('skep retry demo');
-    const at = keeper.clock.now();
-    keeper.intents.push({ id: 'r', kind: 'retry', by: 'ana', at, reason: null, until: null } satisfies Intent);
-    await keepFor(keeper, 8 * MINUTE);
-    expect(removals(keeper)).toHaveLength(6);
-    expect(holdsOf(keeper)).toEqual(['StartupFailed']);
+    const sim = await aCluster({ workers: { web: 1 } });
+    sim.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
+    await keepFor(sim, 8 * MINUTE);
+    expect(removals(sim)).toHaveLength(3);
+    expect(holdsOf(sim)).toEqual(['StartupFailed']);
+    expect(sim.status().status.holds[0]?.release).toContain('skep retry demo');
+    const at = sim.clock.now();
+    sim.intents.push({ id: 'r', kind: 'retry', by: 'ana', at, reason: null, until: null } satisfies Intent);
+    await keepFor(sim, 8 * MINUTE);
+    expect(removals(sim)).toHaveLength(6);
+    expect(holdsOf(sim)).toEqual(['StartupFailed']);
   });
 
   it('has its attempt count reset by a spec change', async () => {
-    const keeper = await aCluster({ workers: { web: 1 } });
-    keeper.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
-    await keepFor(keeper, 8 * MINUTE);
-    expect(holdsOf(keeper)).toEqual(['StartupFailed']);
-    keeper.declare({ workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
-    await keeper.keep(20 * MINUTE);
-    await expectWhole(keeper, 1, 2);
+    const sim = await aCluster({ workers: { web: 1 } });
+    sim.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
+    await keepFor(sim, 8 * MINUTE);
+    expect(holdsOf(sim)).toEqual(['StartupFailed']);
+    sim.declare({ workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
+    await sim.keep(20 * MINUTE);
+    await expectWhole(sim, 1, 2);
   });
 
   it('is started if the controller crashed between creating and starting it', async () => {
-    const keeper = await aCluster({ workers: { web: 1 } });
+    const sim = await aCluster({ workers: { web: 1 } });
     const id = 'demo-web-abcd' as MachineId;
-    await keeper.worlds.change(keeper.cluster, null, new AbortController().signal, ({ world }) => {
+    await sim.worlds.change(sim.cluster, null, new AbortController().signal, ({ world }) => {
       const like = world?.machines.find((m) => m.pool === 'web');
       if (like)
         world?.machines.push({ ...like, id, address: '10.88.9.9', state: 'made', bootedAt: null, membership: null });
       return ok(undefined);
     });
-    keeper.declare({ workers: { web: 2 } });
-    await keeper.keep();
-    expect(stepsOf(keeper)).toContain('start demo-web-abcd');
-    await expectWhole(keeper, 1, 2);
+    sim.declare({ workers: { web: 2 } });
+    await sim.keep();
+    expect(stepsOf(sim)).toContain('start demo-web-abcd');
+    await expectWhole(sim, 1, 2);
   });
 });
 
 describe('an unhealthy node is not replaced', () => {
   it('when health.replace is false', async () => {
-    const keeper = await aCluster({ workers: { web: { count: 1, health: { replace: false } } } });
-    await keeper.acts.freeze(keeper.cluster, await one(keeper, 'web'));
-    await keepFor(keeper, 7 * MINUTE);
-    expect(holdsOf(keeper)).toEqual(['ReplacementHeld']);
-    expect(removals(keeper)).toEqual([]);
+    const sim = await aCluster({ workers: { web: { count: 1, health: { replace: false } } } });
+    await sim.acts.freeze(sim.cluster, await one(sim, 'web'));
+    await keepFor(sim, 7 * MINUTE);
+    expect(holdsOf(sim)).toEqual(['ReplacementHeld']);
+    expect(removals(sim)).toEqual([]);
   });
 
   it('when it has local data, unless its machine no longer exists', async () => {
-    const keeper = await aCluster({ workers: { web: 1 }, spec: { managers: { count: 1, availability: 'Drain' } } });
-    await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 1, localData: ['pgdata'] });
-    await keeper.clock.step(5_000);
-    const id = await one(keeper, 'web');
-    await keeper.acts.freeze(keeper.cluster, id);
-    await keepFor(keeper, 7 * MINUTE);
-    expect(holdsOf(keeper)).toEqual(['LocalDataHeld']);
-    expect(removals(keeper)).toEqual([]);
-    await keeper.acts.removeMachine(keeper.cluster, id);
-    await keeper.keep();
-    expect(await namesOf(keeper, 'web')).toHaveLength(1);
-    expect(keeper.status().status.phase).toBe('Ready');
+    const sim = await aCluster({ workers: { web: 1 }, spec: { managers: { count: 1, availability: 'Drain' } } });
+    await sim.acts.deployService(sim.cluster, { name: 'db', replicas: 1, localData: ['pgdata'] });
+    await sim.clock.step(5_000);
+    const id = await one(sim, 'web');
+    await sim.acts.freeze(sim.cluster, id);
+    await keepFor(sim, 7 * MINUTE);
+    expect(holdsOf(sim)).toEqual(['LocalDataHeld']);
+    expect(removals(sim)).toEqual([]);
+    await sim.acts.removeMachine(sim.cluster, id);
+    await sim.keep();
+    expect(await namesOf(sim, 'web')).toHaveLength(1);
+    expect(sim.status().status.phase).toBe('Ready');
   });
 
   it('or started when it is labeled skep.hold', async () => {
-    const keeper = await aCluster();
-    const id = await one(keeper, 'web');
-    await keeper.acts.labelByHand(keeper.cluster, id, { 'skep.hold': 'mine' });
-    await keeper.acts.stopMachine(keeper.cluster, id);
-    await keepFor(keeper, 7 * MINUTE);
-    expect(holdsOf(keeper)).toContain('Paused');
-    expect(stepsOf(keeper).filter((s) => s.includes(id) && /^(start|remove)/.test(s))).toEqual([]);
+    const sim = await aCluster();
+    const id = await one(sim, 'web');
+    await sim.acts.labelByHand(sim.cluster, id, { 'skep.hold': 'mine' });
+    await sim.acts.stopMachine(sim.cluster, id);
+    await keepFor(sim, 7 * MINUTE);
+    expect(holdsOf(sim)).toContain('Paused');
+    expect(stepsOf(sim).filter((s) => s.includes(id) && /^(start|remove)/.test(s))).toEqual([]);
   });
 
   it('while its spec is missing, although a stopped node is still started', async () => {
-    const keeper = await aCluster({ workers: { web: 2 } });
-    const [stopped, frozen] = await namesOf(keeper, 'web');
+    const sim = await aCluster({ workers: { web: 2 } });
+    const [stopped, frozen] = await namesOf(sim, 'web');
     if (!stopped || !frozen) throw new Error('two workers');
-    keeper.say(GONE);
-    await keeper.acts.freeze(keeper.cluster, frozen);
-    await keeper.acts.stopMachine(keeper.cluster, stopped);
-    await keepFor(keeper, 7 * MINUTE);
-    expect(stepsOf(keeper)).toContain(`start ${stopped}`);
-    expect(removals(keeper)).toEqual([]);
+    sim.say(GONE);
+    await sim.acts.freeze(sim.cluster, frozen);
+    await sim.acts.stopMachine(sim.cluster, stopped);
+    await keepFor(sim, 7 * MINUTE);
+    expect(stepsOf(sim)).toContain(`start ${stopped}`);
+    expect(removals(sim)).toEqual([]);
   });
 });

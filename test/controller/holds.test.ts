@@ -11,11 +11,11 @@ import type { ClusterRecord } from '../../src/model/record.ts';
 import { fromStoredInfrastructure, type StoredInfrastructure } from '../../src/model/status/stored-infrastructure.ts';
 import type { Member, SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import { IN_NONE, worldOf } from '../support/hosts/hosts-told.ts';
-import { aService, aSpec, aTask, SOURCE, type SpecWish } from '../support/planner/builders.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { aService, aSpec, aTask, SOURCE, type SpecOptions } from '../support/planner/builders.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 /** Ready: 3 managers and 2 workers, as a simulated world shows them. */
-const WISH: SpecWish = { managers: 3, workers: { web: 2 } };
+const WISH: SpecOptions = { managers: 3, workers: { web: 2 } };
 const desired = wanted({});
 let living: Living;
 
@@ -34,7 +34,7 @@ interface Case {
 
 const MISSING = { firstMissedAt: 1, settled: true, settlesAt: null, suspicion: null } satisfies Absence;
 const absent = (over: Partial<Absence> = {}): Declared => ({ kind: 'absent', absence: { ...MISSING, ...over } });
-const document = (options: SpecWish): Declared => ({ kind: 'document', desired: wanted(options) });
+const document = (options: SpecOptions): Declared => ({ kind: 'document', desired: wanted(options) });
 /** A window that opens once in four years. */
 const NEVER = { maintenance: { timeZone: 'UTC', windows: [{ start: '0 0 29 2 *', duration: '1m' }] } };
 const ROLLOUT = { startedAt: 1, since: 1, weak: [] };
@@ -283,14 +283,14 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
 
 describe('a hold', () => {
   beforeAll(async () => {
-    const keeper = createKeeper();
-    keeper.declare(WISH);
-    await keeper.keep();
-    await keeper.pass();
-    const { record, infrastructure, swarm } = keeper.status().status.observation as Observed;
+    const sim = createSimulatedController();
+    sim.declare(WISH);
+    await sim.keep();
+    await sim.pass();
+    const { record, infrastructure, swarm } = sim.status().status.observation as Observed;
     if (!record.ok || !record.value || !infrastructure.ok || !swarm.ok || !swarm.value) throw new Error('not ready');
     living = {
-      now: keeper.clock.now(),
+      now: sim.clock.now(),
       record: record.value,
       infrastructure: fromStoredInfrastructure(infrastructure.value as unknown as StoredInfrastructure),
       swarm: swarm.value,
@@ -376,7 +376,7 @@ function accepted(declared: Declared, observed: Observed, facts: PlanFacts): Pla
   return planCluster(declared, { ...observed, record: { ok: true, value: first.next } }, facts);
 }
 
-function wanted({ spec = {}, ...options }: SpecWish): Desired {
+function wanted({ spec = {}, ...options }: SpecOptions): Desired {
   return expand(aSpec({ name: 'demo', ...WISH, ...options, spec }), SOURCE);
 }
 

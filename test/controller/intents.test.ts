@@ -1,92 +1,93 @@
 import { describe, expect, it } from 'vitest';
 import type { Intent } from '../../src/model/record.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
-type Keeper = ReturnType<typeof createKeeper>;
+type SimulatedController = ReturnType<typeof createSimulatedController>;
 
 const ABSENT = { firstMissedAt: null, settled: false, settlesAt: null } as const;
 
-function leave(keeper: Keeper, kind: Intent['kind'], over: Partial<Intent> = {}): void {
-  const id = `${kind}${keeper.clock.now()}`;
-  keeper.intents.push({ id, kind, by: 'ann', at: keeper.clock.now(), reason: null, until: null, ...over });
+function leave(sim: SimulatedController, kind: Intent['kind'], over: Partial<Intent> = {}): void {
+  const id = `${kind}${sim.clock.now()}`;
+  sim.intents.push({ id, kind, by: 'ann', at: sim.clock.now(), reason: null, until: null, ...over });
 }
 
-async function aReadyCluster(): Promise<Keeper> {
-  const keeper = createKeeper();
-  keeper.declare({ workers: { web: 1 } });
-  await keeper.keep();
-  return keeper;
+async function aReadyCluster(): Promise<SimulatedController> {
+  const sim = createSimulatedController();
+  sim.declare({ workers: { web: 1 } });
+  await sim.keep();
+  return sim;
 }
 
-const recorded = ({ worlds, cluster }: Keeper): readonly Intent[] => worlds.read(cluster)?.record?.intents ?? [];
+const recorded = ({ worlds, cluster }: SimulatedController): readonly Intent[] =>
+  worlds.read(cluster)?.record?.intents ?? [];
 
 describe('an intent', () => {
   it('to pause temporarily expires within one resync', async () => {
-    const keeper = await aReadyCluster();
-    leave(keeper, 'pause', { until: keeper.clock.now() + 7_200_000 });
-    await keeper.keep();
-    keeper.declare({ workers: { web: 2 } });
-    await keeper.pass();
-    await keeper.clock.step(7_199_000);
-    const { nextMs } = await keeper.pass();
-    expect(keeper.status().status.phase).toBe('Paused');
+    const sim = await aReadyCluster();
+    leave(sim, 'pause', { until: sim.clock.now() + 7_200_000 });
+    await sim.keep();
+    sim.declare({ workers: { web: 2 } });
+    await sim.pass();
+    await sim.clock.step(7_199_000);
+    const { nextMs } = await sim.pass();
+    expect(sim.status().status.phase).toBe('Paused');
     expect(nextMs ?? 60_000).toBeLessThanOrEqual(60_000);
-    await keeper.clock.step(nextMs ?? 60_000);
-    await keeper.keep();
-    expect(keeper.status().status.phase).toBe('Ready');
-    expect((await keeper.world()).machines).toHaveLength(3);
-    expect(recorded(keeper)).toEqual([]);
+    await sim.clock.step(nextMs ?? 60_000);
+    await sim.keep();
+    expect(sim.status().status.phase).toBe('Ready');
+    expect((await sim.world()).machines).toHaveLength(3);
+    expect(recorded(sim)).toEqual([]);
   });
 
   it('survives the loss of all local databases and a leader change', async () => {
-    const keeper = await aReadyCluster();
-    leave(keeper, 'pause', { reason: 'night' });
-    await keeper.keep();
+    const sim = await aReadyCluster();
+    leave(sim, 'pause', { reason: 'night' });
+    await sim.keep();
     const lost = new Map();
-    Object.assign(keeper.ports, { term: 2, id: 'another' });
-    keeper.ports.statuses.read = async (name) => lost.get(name) ?? null;
-    keeper.declare({ workers: { web: 3 } });
-    await keeper.pass();
-    expect(keeper.status().status).toMatchObject({
+    Object.assign(sim.ports, { term: 2, id: 'another' });
+    sim.ports.statuses.read = async (name) => lost.get(name) ?? null;
+    sim.declare({ workers: { web: 3 } });
+    await sim.pass();
+    expect(sim.status().status).toMatchObject({
       phase: 'Paused',
       controller: { id: 'another', term: 2 },
       holds: [{ reason: 'Paused', why: 'paused by ann: night' }],
     });
-    expect((await keeper.world()).machines).toHaveLength(2);
+    expect((await sim.world()).machines).toHaveLength(2);
   });
 
   it('to retry does not affect a pause, and only the last retry is retained', async () => {
-    const keeper = await aReadyCluster();
-    leave(keeper, 'pause');
-    await keeper.pass();
-    await keeper.clock.step(1);
-    leave(keeper, 'retry');
-    await keeper.pass();
-    await keeper.clock.step(1);
-    leave(keeper, 'retry');
-    await keeper.keep();
-    expect(keeper.status().status.phase).toBe('Paused');
-    expect(recorded(keeper).map(({ kind, at }) => [kind, keeper.clock.now() - at])).toEqual([
+    const sim = await aReadyCluster();
+    leave(sim, 'pause');
+    await sim.pass();
+    await sim.clock.step(1);
+    leave(sim, 'retry');
+    await sim.pass();
+    await sim.clock.step(1);
+    leave(sim, 'retry');
+    await sim.keep();
+    expect(sim.status().status.phase).toBe('Paused');
+    expect(recorded(sim).map(({ kind, at }) => [kind, sim.clock.now() - at])).toEqual([
       ['pause', 2],
       ['retry', 0],
     ]);
   });
 
   it('is left in the inbox by a controller that has lost the lease', async () => {
-    const keeper = createKeeper();
-    leave(keeper, 'pause');
-    keeper.ports.mayStart = () => false;
-    await keeper.pass();
-    expect(keeper.intents).toHaveLength(1);
-    expect(keeper.events).toEqual([]);
+    const sim = createSimulatedController();
+    leave(sim, 'pause');
+    sim.ports.mayStart = () => false;
+    await sim.pass();
+    expect(sim.intents).toHaveLength(1);
+    expect(sim.events).toEqual([]);
   });
 
   it('for a nonexistent cluster is dropped and reported', async () => {
-    const keeper = createKeeper();
-    leave(keeper, 'pause');
-    await keeper.pass();
-    expect(keeper.intents).toEqual([]);
-    expect(keeper.events.map(({ code, data }) => [code, data?.what])).toEqual([['SKP307', 'pause by ann']]);
+    const sim = createSimulatedController();
+    leave(sim, 'pause');
+    await sim.pass();
+    expect(sim.intents).toEqual([]);
+    expect(sim.events.map(({ code, data }) => [code, data?.what])).toEqual([['SKP307', 'pause by ann']]);
   });
 
   it.each([
@@ -96,42 +97,42 @@ describe('an intent', () => {
       { kind: 'absent', absence: { ...ABSENT, suspicion: { why: 'it is gone', cure: 'bring it back' } } },
     ],
   ] as const)('stays queued for a cluster %s', async (_, declared) => {
-    const keeper = createKeeper();
-    keeper.say(declared);
-    leave(keeper, 'pause');
-    await keeper.pass();
-    expect(keeper.intents).toHaveLength(1);
+    const sim = createSimulatedController();
+    sim.say(declared);
+    leave(sim, 'pause');
+    await sim.pass();
+    expect(sim.intents).toHaveLength(1);
   });
 
   it('to take over a cluster is executed once, even across a crash, and does not end a pause', async () => {
-    const keeper = await aReadyCluster();
-    leave(keeper, 'pause');
-    await keeper.pass();
+    const sim = await aReadyCluster();
+    leave(sim, 'pause');
+    await sim.pass();
     const [here, there] = ['here', 'there'].map((place) => ({ place, controller: `${place}-1` }));
-    Object.assign(keeper.ports, { term: 2, keeper: there, takesOver: true });
-    await keeper.pass();
-    Object.assign(keeper.ports, { term: 3, keeper: here, takesOver: false });
-    await keeper.pass();
-    expect(keeper.status().status.holds).toMatchObject([{ reason: 'NewerWriter', ask: 'resume' }]);
-    leave(keeper, 'resume');
-    const { intentDone } = keeper.ports;
-    keeper.ports.intentDone = () => Promise.reject(new Error('killed'));
-    await expect(keeper.pass()).rejects.toThrow('killed');
-    keeper.ports.intentDone = intentDone;
-    expect(keeper.worlds.read(keeper.cluster)?.record?.keeper).toEqual(here);
-    await keeper.pass();
-    expect(keeper.intents).toEqual([]);
-    expect(keeper.status().status.phase).toBe('Paused');
+    Object.assign(sim.ports, { term: 2, keeper: there, takesOver: true });
+    await sim.pass();
+    Object.assign(sim.ports, { term: 3, keeper: here, takesOver: false });
+    await sim.pass();
+    expect(sim.status().status.holds).toMatchObject([{ reason: 'NewerWriter', ask: 'resume' }]);
+    leave(sim, 'resume');
+    const { intentDone } = sim.ports;
+    sim.ports.intentDone = () => Promise.reject(new Error('killed'));
+    await expect(sim.pass()).rejects.toThrow('killed');
+    sim.ports.intentDone = intentDone;
+    expect(sim.worlds.read(sim.cluster)?.record?.keeper).toEqual(here);
+    await sim.pass();
+    expect(sim.intents).toEqual([]);
+    expect(sim.status().status.phase).toBe('Paused');
   });
 
   it('waits for the record of a cluster that is being created, and then takes effect', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    leave(keeper, 'pause');
-    await keeper.pass();
-    expect(keeper.intents).toHaveLength(1);
-    await keeper.pass();
-    expect(recorded(keeper).map(({ kind }) => kind)).toEqual(['pause']);
-    expect(keeper.status().status.phase).toBe('Paused');
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    leave(sim, 'pause');
+    await sim.pass();
+    expect(sim.intents).toHaveLength(1);
+    await sim.pass();
+    expect(recorded(sim).map(({ kind }) => kind)).toEqual(['pause']);
+    expect(sim.status().status.phase).toBe('Paused');
   });
 });

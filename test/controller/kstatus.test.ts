@@ -9,10 +9,10 @@ import { type StatusFile, statusFileSchema } from '../../src/model/status/status
 import type { Call } from '../../src/providers/simulated/faults.ts';
 import { createSimulatedProvider } from '../../src/providers/simulated/provider.ts';
 import { kstatus, type Reading } from '../support/kstatus.ts';
-import { aSpec, SOURCE, type SpecWish } from '../support/planner/builders.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { aSpec, SOURCE, type SpecOptions } from '../support/planner/builders.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
-type Keeper = ReturnType<typeof createKeeper>;
+type SimulatedController = ReturnType<typeof createSimulatedController>;
 
 const BROKEN: Declared = {
   kind: 'broken',
@@ -26,7 +26,7 @@ const missing = (settled: boolean): Declared => ({
   kind: 'absent',
   absence: { firstMissedAt: 1, settled, settlesAt: null, suspicion: null },
 });
-const WEB = (count: number): SpecWish => ({ workers: { web: count } });
+const WEB = (count: number): SpecOptions => ({ workers: { web: count } });
 
 /** Both ages of the library must read it alike: a reader may have either. */
 function reading(file: StatusFile): Reading {
@@ -38,30 +38,30 @@ function reading(file: StatusFile): Reading {
 }
 
 /** One pass, then the file as it stands, read. */
-async function passOf(keeper: Keeper): Promise<Reading> {
-  await keeper.pass();
-  return reading(keeper.status());
+async function passOf(sim: SimulatedController): Promise<Reading> {
+  await sim.pass();
+  return reading(sim.status());
 }
 
 /** Every reading from now on until the cluster rests, one a pass. */
-async function readingsOf(keeper: Keeper, isAsDeclared: () => Promise<boolean>): Promise<readonly Reading[]> {
+async function readingsOf(sim: SimulatedController, isAsDeclared: () => Promise<boolean>): Promise<readonly Reading[]> {
   const seen: Reading[] = [];
-  for (const end = keeper.clock.now() + 300_000; keeper.clock.now() < end; ) {
-    const { rest, nextMs } = await keeper.pass();
-    const now = reading(keeper.status());
+  for (const end = sim.clock.now() + 300_000; sim.clock.now() < end; ) {
+    const { rest, nextMs } = await sim.pass();
+    const now = reading(sim.status());
     seen.push(now);
     if (now === 'Current') expect(await isAsDeclared(), 'Current before it is as declared').toBe(true);
     if (rest !== null) return seen;
-    await keeper.clock.step(nextMs ?? 1_000);
+    await sim.clock.step(nextMs ?? 1_000);
   }
-  throw new Error(`still ${keeper.status().status.because}`);
+  throw new Error(`still ${sim.status().status.because}`);
 }
 
 const distinct = (readings: readonly Reading[]): readonly Reading[] => readings.filter((r, i) => r !== readings[i - 1]);
 
 /** Asked of the world, not of our own status. */
-const hasNodes = (keeper: Keeper, managers: number, web: number) => async (): Promise<boolean> => {
-  const { machines, swarm } = await keeper.world();
+const hasNodes = (sim: SimulatedController, managers: number, web: number) => async (): Promise<boolean> => {
+  const { machines, swarm } = await sim.world();
   const members = swarm?.members ?? [];
   return (
     machines.length === managers + web &&
@@ -72,174 +72,174 @@ const hasNodes = (keeper: Keeper, managers: number, web: number) => async (): Pr
 };
 
 /** From now on the calls that `picks` are answered with `problem`; without a problem none are. */
-function inject(keeper: Keeper, picks: (call: Call) => boolean, problem: Problem | null): void {
+function inject(sim: SimulatedController, picks: (call: Call) => boolean, problem: Problem | null): void {
   const faulty = createSimulatedProvider({
     owner: 'me',
-    clock: keeper.clock,
-    worlds: keeper.worlds,
+    clock: sim.clock,
+    worlds: sim.worlds,
     random: seededRandom(2),
     failpoint: noFailpoint,
     faults: { before: (call) => (problem && picks(call) ? { kind: 'refuse', problem } : null) },
   });
-  keeper.ports.providers = perKind(() => faulty);
+  sim.ports.providers = perKind(() => faulty);
 }
 
-async function aReadyCluster(wish: SpecWish = WEB(1)): Promise<Keeper> {
-  const keeper = createKeeper();
-  keeper.declare(wish);
-  await keeper.keep();
-  expect(reading(keeper.status())).toBe('Current');
-  return keeper;
+async function aReadyCluster(overrides: SpecOptions = WEB(1)): Promise<SimulatedController> {
+  const sim = createSimulatedController();
+  sim.declare(overrides);
+  await sim.keep();
+  expect(reading(sim.status())).toBe('Current');
+  return sim;
 }
 
 describe('the kstatus of a status file', () => {
   it('is InProgress from the first write until the cluster matches its spec, then Current', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ managers: 3, workers: { web: 2 } });
-    const readings = await readingsOf(keeper, hasNodes(keeper, 3, 2));
+    const sim = createSimulatedController();
+    sim.declare({ managers: 3, workers: { web: 2 } });
+    const readings = await readingsOf(sim, hasNodes(sim, 3, 2));
     expect(distinct(readings)).toEqual(['InProgress', 'Current']);
-    expect(keeper.status()).toMatchObject({ metadata: { generation: 1 }, status: { observedGeneration: 1 } });
+    expect(sim.status()).toMatchObject({ metadata: { generation: 1 }, status: { observedGeneration: 1 } });
   });
 
   it.each([
     ['a higher count', WEB(1), WEB(3), 3],
     ['a lower count', WEB(3), WEB(1), 1],
   ])('is InProgress immediately after an edit: %s', async (_, from, to, web) => {
-    const keeper = await aReadyCluster(from);
-    keeper.declare(to);
-    const readings = await readingsOf(keeper, hasNodes(keeper, 1, web));
+    const sim = await aReadyCluster(from);
+    sim.declare(to);
+    const readings = await readingsOf(sim, hasNodes(sim, 1, web));
     expect(distinct(readings)).toEqual(['InProgress', 'Current']);
-    expect(keeper.status()).toMatchObject({ metadata: { generation: 2 }, status: { observedGeneration: 2 } });
+    expect(sim.status()).toMatchObject({ metadata: { generation: 2 }, status: { observedGeneration: 2 } });
   });
 
   it('stays Current across reconciliations that change nothing', async () => {
-    const keeper = await aReadyCluster();
-    await keeper.pass();
-    const before = keeper.status();
-    await keeper.clock.step(60_000);
-    expect(await passOf(keeper)).toBe('Current');
-    const { observation, ...status } = keeper.status().status;
+    const sim = await aReadyCluster();
+    await sim.pass();
+    const before = sim.status();
+    await sim.clock.step(60_000);
+    expect(await passOf(sim)).toBe('Current');
+    const { observation, ...status } = sim.status().status;
     expect({ ...status, nextLookAt: null }).toEqual({ ...before.status, nextLookAt: null, observation: undefined });
-    expect(observation).toMatchObject({ now: keeper.clock.now() });
+    expect(observation).toMatchObject({ now: sim.clock.now() });
   });
 
   it('is Terminating from the deletion mark to the tombstone, and InProgress when the spec returns', async () => {
-    const keeper = await aReadyCluster();
-    keeper.say(missing(false));
-    expect(await passOf(keeper)).toBe('InProgress');
-    keeper.say(missing(true));
-    const readings = await readingsOf(keeper, async () => false);
+    const sim = await aReadyCluster();
+    sim.say(missing(false));
+    expect(await passOf(sim)).toBe('InProgress');
+    sim.say(missing(true));
+    const readings = await readingsOf(sim, async () => false);
     expect(distinct(readings)).toEqual(['Terminating']);
-    expect(keeper.status().status.phase).toBe('Deleted');
-    keeper.declare(WEB(1));
-    expect(distinct(await readingsOf(keeper, hasNodes(keeper, 1, 1)))).toEqual(['InProgress', 'Current']);
+    expect(sim.status().status.phase).toBe('Deleted');
+    sim.declare(WEB(1));
+    expect(distinct(await readingsOf(sim, hasNodes(sim, 1, 1)))).toEqual(['InProgress', 'Current']);
   });
 
   it.each([
     ['its file is broken', BROKEN, 'SpecInvalid'],
     ['two specs have its name', CONFLICT, 'NameConflict'],
   ])('is Failed for a new cluster when %s', async (_, declared, reason) => {
-    const keeper = createKeeper();
-    keeper.say(declared);
-    expect(await passOf(keeper)).toBe('Failed');
-    expect(conditionOf(keeper.status(), 'SpecValid')).toMatchObject({ status: 'False', reason });
-    keeper.declare(WEB(0));
-    expect(distinct(await readingsOf(keeper, hasNodes(keeper, 1, 0)))).toEqual(['InProgress', 'Current']);
+    const sim = createSimulatedController();
+    sim.say(declared);
+    expect(await passOf(sim)).toBe('Failed');
+    expect(conditionOf(sim.status(), 'SpecValid')).toMatchObject({ status: 'False', reason });
+    sim.declare(WEB(0));
+    expect(distinct(await readingsOf(sim, hasNodes(sim, 1, 0)))).toEqual(['InProgress', 'Current']);
   });
 
   it.each([
     ['its file is broken', BROKEN],
     ['two specs have its name', CONFLICT],
   ])('is Failed for a running cluster when %s, and Current again once that is fixed', async (_, declared) => {
-    const keeper = await aReadyCluster();
-    keeper.say(declared);
-    expect(await passOf(keeper)).toBe('Failed');
-    keeper.declare(WEB(1));
-    expect(await passOf(keeper)).toBe('Current');
+    const sim = await aReadyCluster();
+    sim.say(declared);
+    expect(await passOf(sim)).toBe('Failed');
+    sim.declare(WEB(1));
+    expect(await passOf(sim)).toBe('Current');
   });
 
   it('is Failed when the spec changes an immutable field', async () => {
-    const keeper = await aReadyCluster();
-    keeper.declare({ ...WEB(1), spec: { swarm: { subnetSize: 25 } } });
-    expect(await passOf(keeper)).toBe('Failed');
-    expect(keeper.status().status.holds[0]?.reason).toBe('SpecInvalid');
+    const sim = await aReadyCluster();
+    sim.declare({ ...WEB(1), spec: { swarm: { subnetSize: 25 } } });
+    expect(await passOf(sim)).toBe('Failed');
+    expect(sim.status().status.holds[0]?.reason).toBe('SpecInvalid');
   });
 
   it('is Failed while a step is rejected, and recovers afterwards', async () => {
-    const keeper = createKeeper();
-    keeper.declare(WEB(1));
-    inject(keeper, (c) => c.method === 'resize', {
+    const sim = createSimulatedController();
+    sim.declare(WEB(1));
+    inject(sim, (c) => c.method === 'resize', {
       kind: 'refused',
       field: 'spec.local.image',
       detail: 'no such image',
     });
-    const readings = await readingsOf(keeper, async () => false);
+    const readings = await readingsOf(sim, async () => false);
     expect(distinct(readings)).toEqual(['InProgress', 'Failed']);
-    expect(keeper.status().status.because).toContain('spec.local.image: no such image');
-    inject(keeper, () => false, null);
-    expect(distinct(await readingsOf(keeper, hasNodes(keeper, 1, 1)))).toEqual(['InProgress', 'Current']);
+    expect(sim.status().status.because).toContain('spec.local.image: no such image');
+    inject(sim, () => false, null);
+    expect(distinct(await readingsOf(sim, hasNodes(sim, 1, 1)))).toEqual(['InProgress', 'Current']);
   });
 
   it('is Failed when the very first step is rejected', async () => {
-    const keeper = createKeeper();
-    keeper.declare(WEB(1));
-    inject(keeper, (c) => c.method === 'swap', { kind: 'refused', field: null, detail: 'not allowed' });
-    expect(await passOf(keeper)).toBe('Failed');
+    const sim = createSimulatedController();
+    sim.declare(WEB(1));
+    inject(sim, (c) => c.method === 'swap', { kind: 'refused', field: null, detail: 'not allowed' });
+    expect(await passOf(sim)).toBe('Failed');
   });
 
   it('is InProgress while the provider is unreachable', async () => {
-    const keeper = createKeeper();
-    keeper.declare(WEB(1));
-    inject(keeper, () => true, { kind: 'unreachable', what: 'the engine', detail: 'connection refused' });
-    expect(await passOf(keeper)).toBe('InProgress');
+    const sim = createSimulatedController();
+    sim.declare(WEB(1));
+    inject(sim, () => true, { kind: 'unreachable', what: 'the engine', detail: 'connection refused' });
+    expect(await passOf(sim)).toBe('InProgress');
   });
 
   it.each(['records', 'infrastructure', 'swarm'] as const)(
     'is InProgress while observing the %s fails',
     async (port) => {
-      const keeper = await aReadyCluster();
+      const sim = await aReadyCluster();
       const problem: Problem = { kind: 'unreachable', what: port, detail: 'connection refused' };
-      inject(keeper, (c) => c.port === port, problem);
-      expect(await passOf(keeper)).toBe('InProgress');
-      inject(keeper, () => false, null);
-      expect(await passOf(keeper)).toBe('Current');
+      inject(sim, (c) => c.port === port, problem);
+      expect(await passOf(sim)).toBe('InProgress');
+      inject(sim, () => false, null);
+      expect(await passOf(sim)).toBe('Current');
     },
   );
 
   it('is Failed while a step is held', async () => {
-    const keeper = await aReadyCluster(WEB(2));
-    await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 6, localData: ['pgdata'] });
-    await keeper.clock.step(5_000);
-    keeper.declare(WEB(0));
-    const readings = await readingsOf(keeper, async () => false);
+    const sim = await aReadyCluster(WEB(2));
+    await sim.acts.deployService(sim.cluster, { name: 'db', replicas: 6, localData: ['pgdata'] });
+    await sim.clock.step(5_000);
+    sim.declare(WEB(0));
+    const readings = await readingsOf(sim, async () => false);
     expect(readings.at(-1)).toBe('Failed');
-    expect(keeper.status().status.phase).toBe('Held');
+    expect(sim.status().status.phase).toBe('Held');
   });
 
   it('is Failed while a deletion awaits confirmation, and Current when the spec returns', async () => {
-    const keeper = await aReadyCluster({ ...WEB(1), spec: { deletionPolicy: 'Confirm' } });
-    keeper.say(missing(true));
-    expect(await passOf(keeper)).toBe('Failed');
-    keeper.declare({ ...WEB(1), spec: { deletionPolicy: 'Confirm' } });
-    expect(await passOf(keeper)).toBe('Current');
+    const sim = await aReadyCluster({ ...WEB(1), spec: { deletionPolicy: 'Confirm' } });
+    sim.say(missing(true));
+    expect(await passOf(sim)).toBe('Failed');
+    sim.declare({ ...WEB(1), spec: { deletionPolicy: 'Confirm' } });
+    expect(await passOf(sim)).toBe('Current');
   });
 
   it('is Failed while paused by the spec or by an operator, and recovers afterwards', async () => {
-    const keeper = await aReadyCluster();
-    keeper.declare({ ...WEB(2), spec: { paused: true } });
-    expect(await passOf(keeper)).toBe('Failed');
-    keeper.declare(WEB(1));
-    expect(await passOf(keeper)).toBe('Current');
+    const sim = await aReadyCluster();
+    sim.declare({ ...WEB(2), spec: { paused: true } });
+    expect(await passOf(sim)).toBe('Failed');
+    sim.declare(WEB(1));
+    expect(await passOf(sim)).toBe('Current');
     const intent = { by: 'ana', reason: null, until: null } as const;
-    keeper.intents.push({ ...intent, id: 'i1', kind: 'pause', at: keeper.clock.now() });
-    expect(await passOf(keeper)).toBe('Failed');
-    expect(keeper.status().status).toMatchObject({ phase: 'Paused', holds: [{ release: 'skep resume demo' }] });
-    keeper.intents.push({ ...intent, id: 'i2', kind: 'resume', at: keeper.clock.now() });
-    expect(await passOf(keeper)).toBe('Current');
+    sim.intents.push({ ...intent, id: 'i1', kind: 'pause', at: sim.clock.now() });
+    expect(await passOf(sim)).toBe('Failed');
+    expect(sim.status().status).toMatchObject({ phase: 'Paused', holds: [{ release: 'skep resume demo' }] });
+    sim.intents.push({ ...intent, id: 'i2', kind: 'resume', at: sim.clock.now() });
+    expect(await passOf(sim)).toBe('Current');
   });
 
   it('keeps the transition time of a condition until its status changes', async () => {
-    const keeper = createKeeper();
+    const sim = createSimulatedController();
     const times = new Map<string, { status: string; at: string }>();
     const moved: string[] = [];
     const look = (file: StatusFile): void => {
@@ -247,7 +247,7 @@ describe('the kstatus of a status file', () => {
         const last = times.get(type);
         if (last?.status === status) expect(at, `${type} stays ${status}`).toBe(last.at);
         else {
-          expect(Date.parse(at)).toBe(keeper.clock.now());
+          expect(Date.parse(at)).toBe(sim.clock.now());
           moved.push(`${type}=${status}`);
         }
         times.set(type, { status, at });
@@ -256,14 +256,14 @@ describe('the kstatus of a status file', () => {
       for (const type of times.keys()) if (!there.has(type as never)) times.delete(type);
     };
     for (const declared of [WEB(1), WEB(2)]) {
-      keeper.declare(declared);
+      sim.declare(declared);
       for (;;) {
-        const { rest, nextMs } = await keeper.pass();
-        look(keeper.status());
+        const { rest, nextMs } = await sim.pass();
+        look(sim.status());
         if (rest !== null) break;
-        await keeper.clock.step(nextMs ?? 1_000);
+        await sim.clock.step(nextMs ?? 1_000);
       }
-      await keeper.clock.step(60_000);
+      await sim.clock.step(60_000);
     }
     expect(moved.filter((m) => !m.startsWith('SpecValid') && !m.startsWith('Healthy'))).toEqual([
       'Ready=False',
@@ -276,12 +276,12 @@ describe('the kstatus of a status file', () => {
   });
 
   it('identifies both the declared spec and the spec in effect', async () => {
-    const keeper = await aReadyCluster();
+    const sim = await aReadyCluster();
     const living = expand(aSpec({ name: 'demo', ...WEB(1) }), SOURCE);
-    expect(keeper.status().status).toMatchObject({ specHash: living.specHash, observedSpecHash: living.specHash });
-    const refused = keeper.declare({ ...WEB(1), spec: { swarm: { subnetSize: 25 } } });
-    await keeper.pass();
-    expect(keeper.status().status).toMatchObject({ specHash: refused.specHash, observedSpecHash: living.specHash });
+    expect(sim.status().status).toMatchObject({ specHash: living.specHash, observedSpecHash: living.specHash });
+    const refused = sim.declare({ ...WEB(1), spec: { swarm: { subnetSize: 25 } } });
+    await sim.pass();
+    expect(sim.status().status).toMatchObject({ specHash: refused.specHash, observedSpecHash: living.specHash });
   });
 });
 

@@ -2,16 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { scheduleNextReconcile } from '../../src/controller/next-reconcile.ts';
 import type { Hold, HoldReason } from '../../src/model/hold.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 import { aSituation, seen } from '../support/planner/worlds.ts';
 
 describe('the next reconciliation of a held cluster', () => {
   it('waits for the resync if only a spec change or an intent can clear the hold', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    keeper.say({ kind: 'conflict', places: [] });
-    expect(await keeper.pass()).toMatchObject({ nextMs: null, rest: { ok: false } });
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    sim.say({ kind: 'conflict', places: [] });
+    expect(await sim.pass()).toMatchObject({ nextMs: null, rest: { ok: false } });
   });
 
   it('is due within seconds if a finishing task or a manual fix may clear the hold', () => {
@@ -50,26 +50,26 @@ describe('the next reconciliation of a held cluster', () => {
   });
 
   it('is due soon if a change in the swarm may clear the hold without an event', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ managers: 3, workers: { web: 1 } });
-    await keeper.keep();
-    const { machines } = await keeper.world();
+    const sim = createSimulatedController();
+    sim.declare({ managers: 3, workers: { web: 1 } });
+    await sim.keep();
+    const { machines } = await sim.world();
     const managers = machines.filter((m) => m.pool === 'managers').slice(0, 2);
-    for (const { id } of managers) await keeper.acts.freeze(keeper.cluster, id);
-    await keeper.clock.step(30_000);
-    const outcome = await keeper.pass();
-    expect(keeper.status().status.holds[0]?.reason).toMatch(/QuorumLost|SwarmUnreachable/);
+    for (const { id } of managers) await sim.acts.freeze(sim.cluster, id);
+    await sim.clock.step(30_000);
+    const outcome = await sim.pass();
+    expect(sim.status().status.holds[0]?.reason).toMatch(/QuorumLost|SwarmUnreachable/);
     expect(outcome.nextMs === null && !outcome.failed).toBe(false);
   });
 });
 
 describe('the next reconciliation of a cluster whose batch was not allowed to start', () => {
   it('is delayed briefly, to avoid a busy loop while a lease renewal is uncertain', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    keeper.ports.mayStart = () => false;
-    expect((await keeper.pass()).nextMs).toBe(250);
-    keeper.ports.mayStart = () => true;
-    expect((await keeper.pass()).nextMs).toBe(0);
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    sim.ports.mayStart = () => false;
+    expect((await sim.pass()).nextMs).toBe(250);
+    sim.ports.mayStart = () => true;
+    expect((await sim.pass()).nextMs).toBe(0);
   });
 });

@@ -2,15 +2,15 @@ import { expect, it } from 'vitest';
 import { createProcess } from '../../src/simulation/process.ts';
 import { createAccount } from '../simulation/search/cloud/account.ts';
 import { cloudProviderOver, textsInMemory } from '../simulation/search/cloud/provider.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 it('creating a machine is retried until the cloud has capacity, with no other action or event', async () => {
   let limit = 3;
-  const keeper = createKeeper(1, {
+  const sim = createSimulatedController(1, {
     over: (_, { faults, ...parts }) => {
       const account = createAccount({ ...parts, injectedFaults: new Map() });
       const ask: typeof account.ask = async (owner, request, worlds) =>
-        request.do === 'create' && account.there(keeper.cluster).length >= limit
+        request.do === 'create' && account.there(sim.cluster).length >= limit
           ? { error: { kind: 'full', message: 'the account may have 3 machines', retryAfterMs: null } }
           : account.ask(owner, request, worlds);
       const make = cloudProviderOver({ ...account, ask }, textsInMemory());
@@ -20,13 +20,13 @@ it('creating a machine is retried until the cloud has capacity, with no other ac
       );
     },
   });
-  keeper.declare({ workers: { web: 3 }, spec: { provider: 'cloud', cloud: { program: 'paper', zones: [] } } });
+  sim.declare({ workers: { web: 3 }, spec: { provider: 'cloud', cloud: { program: 'paper', zones: [] } } });
   const told = new Set<string>();
   async function keepFor(ms: number): Promise<void> {
-    for (const end = keeper.clock.now() + ms; keeper.clock.now() < end; ) {
-      const { nextMs } = await keeper.pass();
-      told.add(keeper.status().status.because.replace(/; not Ready since.*/, ''));
-      await keeper.clock.step(nextMs ?? 20_000);
+    for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
+      const { nextMs } = await sim.pass();
+      told.add(sim.status().status.because.replace(/; not Ready since.*/, ''));
+      await sim.clock.step(nextMs ?? 20_000);
     }
   }
   await keepFor(60_000);
@@ -37,8 +37,8 @@ it('creating a machine is retried until the cloud has capacity, with no other ac
       /^could not create demo-web-\w+: insufficient capacity: paper: the account may have 3 machines; retrying$/,
     ),
   ]);
-  expect(keeper.status().status.nodes.map(({ state }) => state)).not.toContain('stopped');
+  expect(sim.status().status.nodes.map(({ state }) => state)).not.toContain('stopped');
   limit = 4;
   await keepFor(60_000);
-  expect(keeper.status().status.phase).toBe('Ready');
+  expect(sim.status().status.phase).toBe('Ready');
 });

@@ -4,11 +4,11 @@ import type { MachineId } from '../../src/model/ids.ts';
 import type { Intent } from '../../src/model/record.ts';
 import { createSimulatedHosts } from '../../src/providers/simulated/hosts/provider.ts';
 import type { World, WorldMachine } from '../../src/providers/simulated/world.ts';
-import { createHostActs } from '../simulation/search/people/host-acts.ts';
+import { createHostActs } from '../simulation/search/operators/host-acts.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';
 import { SOURCE } from '../support/planner/builders.ts';
 import { keepFor } from '../support/planner/healing.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const MINUTE = 60_000;
 const HOSTS = ['m1', 'm2', 'm3', 'w1', 'w2'] as MachineId[];
@@ -24,22 +24,22 @@ const isTouched = ({ host, engineVersion }: WorldMachine): boolean =>
  * @param fault what each server comes back with after a reboot or an upgrade
  */
 async function aSwarmWithPorts(fault?: Fault) {
-  const keeper = createKeeper(1, { over: (_, parts) => createSimulatedHosts(parts) });
-  const { cluster, worlds, clock, acts } = keeper;
+  const sim = createSimulatedController(1, { over: (_, parts) => createSimulatedHosts(parts) });
+  const { cluster, worlds, clock, acts } = sim;
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
-  keeper.provider.infrastructure.hints(() => {}, stop.signal);
+  sim.provider.infrastructure.hints(() => {}, stop.signal);
   const declare = (version: string) => {
     const more = `  engine: {version: "${version}"}\n  rollout: {settle: 2s}`;
-    keeper.say({ kind: 'document', desired: expand(aHostsSpec({ more }), SOURCE) });
+    sim.say({ kind: 'document', desired: expand(aHostsSpec({ more }), SOURCE) });
   };
   const hosts = HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '26.1.5' }));
   await createHostActs(worlds).standUp(cluster, 'me', hosts, null);
   declare('26.1.5');
-  await keepFor(keeper, MINUTE);
+  await keepFor(sim, MINUTE);
   await acts.deployService(cluster, { name: 'web', replicas: 2, ingressPorts: [8080] });
   await acts.deployService(cluster, { name: 'edge', replicas: 'global', hostPorts: ['8081/tcp'] });
-  await keepFor(keeper, MINUTE);
+  await keepFor(sim, MINUTE);
 
   const change = (mutate: (world: World) => unknown) =>
     worlds.change(cluster, null, stop.signal, ({ world }) => void (world && mutate(world)));
@@ -49,14 +49,14 @@ async function aSwarmWithPorts(fault?: Fault) {
     );
   const touched = () => (worlds.read(cluster)?.machines ?? []).filter(isTouched).map(({ id }) => id);
   const broken = new Set<string>();
-  keeper.hooks.beforePass = async () => {
+  sim.hooks.beforePass = async () => {
     for (const id of touched()) {
       if (fault && !broken.has(id)) await plant(id, fault);
       broken.add(id);
     }
   };
   const submit = (intent: Pick<Intent, 'kind' | 'machines'>) =>
-    keeper.intents.push({
+    sim.intents.push({
       id: `${intent.kind}${clock.now()}`,
       by: 'ops',
       at: clock.now(),
@@ -65,12 +65,12 @@ async function aSwarmWithPorts(fault?: Fault) {
       ...intent,
     });
   return {
-    ...{ keeper, declare, plant, submit },
+    ...{ sim, declare, plant, submit },
     repair: () => change((world) => delete world.troubles),
     reboot: () => submit({ kind: 'reboot', machines: HOSTS }),
     async runFor(minutes: number) {
-      await keepFor(keeper, minutes * MINUTE);
-      const { phase, holds } = keeper.status().status;
+      await keepFor(sim, minutes * MINUTE);
+      const { phase, holds } = sim.status().status;
       const members = worlds.read(cluster)?.swarms[0]?.members ?? [];
       const drained = members.flatMap(({ hostname, availability }) => (availability === 'active' ? [] : hostname));
       return { phase, touched: touched(), drained, holds: holds.map(({ what, why }) => `${what}: ${why}`) };
@@ -104,8 +104,8 @@ describe('a rollout on servers with published ports', () => {
   });
 
   it.each([false, true])('stops at a server without IPVS even if no port is probed (--now: %s)', async (isForced) => {
-    const { keeper, reboot, runFor, submit } = await aSwarmWithPorts(NO_IPVS);
-    await keeper.acts.deployService(keeper.cluster, {
+    const { sim, reboot, runFor, submit } = await aSwarmWithPorts(NO_IPVS);
+    await sim.acts.deployService(sim.cluster, {
       name: 'web',
       replicas: 2,
       ingressPorts: [8080],
@@ -122,11 +122,11 @@ describe('a rollout on servers with published ports', () => {
   });
 
   it('stops an upgrade at a filtered port, and continues once the service is removed', async () => {
-    const { keeper, declare, runFor } = await aSwarmWithPorts(filtered(8080));
+    const { sim, declare, runFor } = await aSwarmWithPorts(filtered(8080));
     declare('28.5.2');
     const { touched, drained, holds } = await runFor(6);
     expect([touched.length, drained, holds]).toEqual([1, touched, [expect.stringContaining('port 8080 (web)')]]);
-    await keeper.acts.removeService(keeper.cluster, 'web');
+    await sim.acts.removeService(sim.cluster, 'web');
     expect(await runFor(12)).toEqual(FINISHED);
   });
 

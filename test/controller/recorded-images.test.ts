@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import type { ClusterRecord } from '../../src/model/record.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 it('the first resolution of an image reference is stored in the record and passed to every provider call', async () => {
   let names = 'first';
   const told: (ClusterRecord['images'] | undefined)[] = [];
-  const keeper = createKeeper(1, {
+  const sim = createSimulatedController(1, {
     over: (world) => ({
       ...world,
       infrastructure: {
@@ -17,21 +17,21 @@ it('the first resolution of an image reference is stored in the record and passe
           const shared = { ...look.value.shared, images: { 'an/image': names } };
           return { ok: true, value: { ...look.value, shared } };
         },
-        resize(ref, wish, signal) {
+        resize(ref, overrides, signal) {
           told.push(ref.images);
-          return world.infrastructure.resize(ref, wish, signal);
+          return world.infrastructure.resize(ref, overrides, signal);
         },
       },
     }),
   });
-  keeper.declare({ workers: { web: 1 } });
-  await keeper.keep();
+  sim.declare({ workers: { web: 1 } });
+  await sim.keep();
   expect(told[0]).toEqual({});
   names = 'second';
   told.splice(0);
-  keeper.declare({ workers: { web: 2 } });
-  await keeper.keep();
+  sim.declare({ workers: { web: 2 } });
+  await sim.keep();
   expect(told.length).toBeGreaterThan(3);
   expect(new Set(told.map((each) => JSON.stringify(each)))).toEqual(new Set(['{"an/image":"first"}']));
-  expect(keeper.status().status.notices?.map(({ kind }) => kind)).toContain('NewerImage');
+  expect(sim.status().status.notices?.map(({ kind }) => kind)).toContain('NewerImage');
 });

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const MINUTE = 60_000;
 const NEWER = { engine: { config: { debug: true } } };
-type Keeper = ReturnType<typeof createKeeper>;
+type SimulatedController = ReturnType<typeof createSimulatedController>;
 
 /** Every look at a cluster while it is kept: how many of each pool serve, and how its raft stands. */
-async function roll(keeper: Keeper, limitMs = 60 * MINUTE) {
+async function roll(sim: SimulatedController, limitMs = 60 * MINUTE) {
   const seen: { n: number; reachable: number; machines: Record<string, number>; ready: Record<string, number> }[] = [];
-  const end = keeper.clock.now() + limitMs;
+  const end = sim.clock.now() + limitMs;
   for (;;) {
-    const outcome = await keeper.pass();
-    const { machines, swarm } = await keeper.world();
+    const outcome = await sim.pass();
+    const { machines, swarm } = await sim.world();
     const peers = swarm?.members.filter((m) => m.manager) ?? [];
     const pools = [...new Set(machines.map((m) => m.pool))];
     const serves = (id: string) =>
@@ -27,16 +27,19 @@ async function roll(keeper: Keeper, limitMs = 60 * MINUTE) {
         ready: count(machines.filter((m) => serves(m.id))),
       });
     if (outcome.rest && !outcome.failed) return { rest: outcome.rest, seen, machines, swarm };
-    if (keeper.clock.now() > end) throw new Error(`still ${keeper.status().status.because}`);
-    await keeper.clock.step(outcome.nextMs ?? 1_000);
+    if (sim.clock.now() > end) throw new Error(`still ${sim.status().status.because}`);
+    await sim.clock.step(outcome.nextMs ?? 1_000);
   }
 }
 
-async function living(wish: Parameters<Keeper['declare']>[0], seed = 1): Promise<Keeper> {
-  const keeper = createKeeper(seed);
-  keeper.declare(wish);
-  await keeper.keep(10 * MINUTE);
-  return keeper;
+async function living(
+  overrides: Parameters<SimulatedController['declare']>[0],
+  seed = 1,
+): Promise<SimulatedController> {
+  const sim = createSimulatedController(seed);
+  sim.declare(overrides);
+  await sim.keep(10 * MINUTE);
+  return sim;
 }
 
 const most = (values: readonly number[]) => Math.max(...values);
@@ -51,10 +54,10 @@ describe('a rollout', () => {
   ] as const)(
     'replaces every node of %i managers and %o, keeping quorum and pool capacity',
     async (managers, workers) => {
-      const keeper = await living({ managers, workers });
-      const before = (await keeper.world()).machines.map((m) => m.id);
-      keeper.declare({ managers, workers, spec: NEWER });
-      const { rest, seen, machines, swarm } = await roll(keeper);
+      const sim = await living({ managers, workers });
+      const before = (await sim.world()).machines.map((m) => m.id);
+      sim.declare({ managers, workers, spec: NEWER });
+      const { rest, seen, machines, swarm } = await roll(sim);
       expect(rest).toEqual({ ok: true, because: 'as declared' });
       expect(machines.filter((m) => before.includes(m.id))).toEqual([]);
       expect(swarm?.members).toHaveLength(machines.length);
@@ -69,19 +72,19 @@ describe('a rollout', () => {
 
   it('drains first if nodes may be unavailable, and creates none above the count', async () => {
     const workers = { web: { count: 4, rollout: { maxSurge: 0, maxUnavailable: 2, canary: false } } };
-    const keeper = await living({ managers: 1, workers });
-    keeper.declare({ managers: 1, workers, spec: NEWER });
-    const { rest, seen } = await roll(keeper);
+    const sim = await living({ managers: 1, workers });
+    sim.declare({ managers: 1, workers, spec: NEWER });
+    const { rest, seen } = await roll(sim);
     expect(rest.ok).toBe(true);
     expect(most(seen.map((s) => s.machines.web ?? 0))).toBe(4);
     expect(least(seen.map((s) => s.ready.web ?? 0))).toBe(2);
   });
 
   it('scales from 1 to 3 to 5 to 3 to 1 managers', async () => {
-    const keeper = await living({ managers: 1 });
+    const sim = await living({ managers: 1 });
     for (const managers of [3, 5, 3, 1] as const) {
-      keeper.declare({ managers });
-      const { rest, swarm, machines } = await roll(keeper);
+      sim.declare({ managers });
+      const { rest, swarm, machines } = await roll(sim);
       expect(rest.ok).toBe(true);
       expect(machines).toHaveLength(managers);
       expect(swarm?.members.filter((m) => m.manager)).toHaveLength(managers);
@@ -89,30 +92,30 @@ describe('a rollout', () => {
   });
 
   it('lets each replacement settle before the next', async () => {
-    const keeper = await living({ managers: 1, workers: { web: 2 }, spec: { rollout: { settle: '2m' } } });
-    const began = keeper.clock.now();
-    keeper.declare({ managers: 1, workers: { web: 2 }, spec: { ...NEWER, rollout: { settle: '2m' } } });
-    await roll(keeper);
-    expect(keeper.clock.now() - began).toBeGreaterThan(4 * MINUTE);
+    const sim = await living({ managers: 1, workers: { web: 2 }, spec: { rollout: { settle: '2m' } } });
+    const began = sim.clock.now();
+    sim.declare({ managers: 1, workers: { web: 2 }, spec: { ...NEWER, rollout: { settle: '2m' } } });
+    await roll(sim);
+    expect(sim.clock.now() - began).toBeGreaterThan(4 * MINUTE);
   });
 
   it('reverts halfway through when the old spec is restored', async () => {
-    const keeper = await living({ managers: 3, workers: { web: 4 } });
-    const before = (await keeper.world()).machines.map((m) => m.id);
-    keeper.declare({ managers: 3, workers: { web: 4 }, spec: NEWER });
-    await expect(roll(keeper, MINUTE)).rejects.toThrow();
-    keeper.declare({ managers: 3, workers: { web: 4 } });
-    const { rest, machines } = await roll(keeper);
+    const sim = await living({ managers: 3, workers: { web: 4 } });
+    const before = (await sim.world()).machines.map((m) => m.id);
+    sim.declare({ managers: 3, workers: { web: 4 }, spec: NEWER });
+    await expect(roll(sim, MINUTE)).rejects.toThrow();
+    sim.declare({ managers: 3, workers: { web: 4 } });
+    const { rest, machines } = await roll(sim);
     expect(rest.ok).toBe(true);
     expect(machines.filter((m) => before.includes(m.id)).length).toBeGreaterThan(3);
   });
 
   it('moves each task once', async () => {
-    const keeper = await living({ managers: 1, workers: { web: 3 } });
-    await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 6 });
-    await keeper.keep();
-    keeper.declare({ managers: 1, workers: { web: 3 }, spec: NEWER });
-    const { swarm } = await roll(keeper);
+    const sim = await living({ managers: 1, workers: { web: 3 } });
+    await sim.acts.deployService(sim.cluster, { name: 'hello', replicas: 6 });
+    await sim.keep();
+    sim.declare({ managers: 1, workers: { web: 3 }, spec: NEWER });
+    const { swarm } = await roll(sim);
     const running = swarm?.tasks.filter((t) => t.state === 'running') ?? [];
     expect(running).toHaveLength(6);
     expect(swarm?.members.every((m) => m.availability === 'active' && m.labels['skep.intent'] === undefined)).toBe(
@@ -121,14 +124,14 @@ describe('a rollout', () => {
   });
 
   it('demotes a manually promoted worker', async () => {
-    const keeper = await living({ managers: 3, workers: { web: 1 } });
-    const { swarm } = await keeper.world();
+    const sim = await living({ managers: 3, workers: { web: 1 } });
+    const { swarm } = await sim.world();
     const worker = swarm?.members.find((m) => m.role === 'worker');
     if (!swarm || !worker) throw new Error('no worker');
-    const ref = { cluster: keeper.cluster, spec: keeper.declare({ managers: 3, workers: { web: 1 } }).spec };
-    await keeper.provider.swarm.promote(ref, swarm.through, worker, new AbortController().signal);
-    await keeper.clock.step(5_000);
-    const after = await roll(keeper);
+    const ref = { cluster: sim.cluster, spec: sim.declare({ managers: 3, workers: { web: 1 } }).spec };
+    await sim.provider.swarm.promote(ref, swarm.through, worker, new AbortController().signal);
+    await sim.clock.step(5_000);
+    const after = await roll(sim);
     expect(after.rest.ok).toBe(true);
     expect(after.swarm?.members.filter((m) => m.manager)).toHaveLength(3);
     expect(after.machines).toHaveLength(4);

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 import { put } from './loop/support/specs.ts';
 import { createRunningLoop, MINUTE } from './support/running-loop.ts';
 
@@ -69,7 +69,7 @@ describe('a checkout of an older commit', () => {
       await loop.clock.step(LONG);
     };
     await goBack();
-    await obey(await told(), ON_CONTROLLER_HOST.checkOut(loop.second), type);
+    await runAdvice(await told(), ON_CONTROLLER_HOST.checkOut(loop.second), type);
     await loop.untilReady('a', 'b');
     expect(['a', 'b'].map(loop.standing)).toEqual(loop.before);
 
@@ -80,12 +80,12 @@ describe('a checkout of an older commit', () => {
     loop.git('checkout', '-q', '-B', 'main', loop.first);
     loop.git('branch', '-u', 'origin/main');
     await loop.clock.step(LONG);
-    await obey(await told(), ON_CONTROLLER_HOST.pullCommits(), type);
+    await runAdvice(await told(), ON_CONTROLLER_HOST.pullCommits(), type);
     await loop.untilReady('a', 'b');
     expect(['a', 'b'].map(loop.standing)).toEqual(loop.before);
 
     await goBack();
-    await obey(await told(), ON_CONTROLLER_HOST.commitRevert(loop.second), type);
+    await runAdvice(await told(), ON_CONTROLLER_HOST.commitRevert(loop.second), type);
     await loop.clock.step(LONG);
     expect([machines(loop, 'a'), loop.standing('b')]).toEqual([4, []]);
     await loop.controller.end();

@@ -4,14 +4,14 @@ import { describe, expect, it } from 'vitest';
 import { decodeFile } from '../../src/delivery/cluster-files.ts';
 import { createGitClone } from '../../src/delivery/git/clone.ts';
 import type { Files } from '../../src/model/installed/file-set.ts';
-import { createBench } from '../cli/support/cli-context.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
 import { specOf } from '../cli/support/fake-managers.ts';
 import { put } from '../cli/support/status-builder.ts';
 
 const SPEC = specOf('prod', '  stacks: [{name: shop, compose: [shop.yaml]}]\n');
 
 async function repository() {
-  const { dir, context } = await createBench();
+  const { dir, context } = await createCliBench();
   const origin = join(dir, 'origin');
   const git = (...args: string[]): string =>
     execFileSync('git', ['-C', origin, '-c', 'user.name=Ada', '-c', 'user.email=ada@example.com', ...args], {

@@ -14,7 +14,7 @@ import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import type { Finding } from '../../src/model/finding.ts';
 import type { EngineFacts, HostFacts } from '../../src/model/hosts/host-facts.ts';
 import { aHost, anEngine } from '../cli/support/host-exam.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 type Local = LocalCluster['local'];
 const plainest = await demoLocalCluster();
@@ -36,10 +36,10 @@ const said = (findings: readonly Finding[], check: Finding['check']): string[] =
     .filter((one) => one.check === check)
     .map(({ level, saw, cure }) => `${level}: ${saw}${cure ? ` → ${cure}` : ''}`);
 
-const onEngine = (wish: Partial<EngineFacts>, check: Finding['check'], local: Partial<Local> = {}): string[] =>
-  said(checkEngine({ answers: true, facts: anEngine(wish) }, [aWanted(local)]), check);
-const onHost = (wish: Partial<HostFacts> | null, check: Finding['check'], nodes = 3): string[] =>
-  said(checkHost(anEngine({ host: wish && aHost(wish) }), [aWanted({}, { nodes })]), check);
+const onEngine = (overrides: Partial<EngineFacts>, check: Finding['check'], local: Partial<Local> = {}): string[] =>
+  said(checkEngine({ answers: true, facts: anEngine(overrides) }, [aWanted(local)]), check);
+const onHost = (overrides: Partial<HostFacts> | null, check: Finding['check'], nodes = 3): string[] =>
+  said(checkHost(anEngine({ host: overrides && aHost(overrides) }), [aWanted({}, { nodes })]), check);
 
 describe('a healthy host', () => {
   it('passes every check', () => {
@@ -149,14 +149,14 @@ describe('the engine check', () => {
 it('a check that cannot determine a value suggests a command that shows it', async () => {
   const type = async (line: string): Promise<string> => (await promisify(exec)(line)).stdout;
   expect(
-    await obey(onEngine({ cgroupVersion: null }, 'cgroup')[0] ?? '', ON_CONTROLLER_HOST.showCgroup(), type),
+    await runAdvice(onEngine({ cgroupVersion: null }, 'cgroup')[0] ?? '', ON_CONTROLLER_HOST.showCgroup(), type),
   ).toMatch(/^cgroup2?fs|^tmpfs/);
-  expect(await obey(onHost({ inotify: null }, 'inotify')[0] ?? '', ON_CONTROLLER_HOST.showLimits(), type)).toContain(
-    'max_user_watches',
-  );
+  expect(
+    await runAdvice(onHost({ inotify: null }, 'inotify')[0] ?? '', ON_CONTROLLER_HOST.showLimits(), type),
+  ).toContain('max_user_watches');
   const facts = anEngine({ dataRoot: '/tmp', host: aHost({ disk: null }) });
   const [room = ''] = said(checkHost(facts, [aWanted()]), 'disk');
-  expect(await obey(room, ON_CONTROLLER_HOST.showFreeSpace('/tmp'), type)).toContain('Avail');
+  expect(await runAdvice(room, ON_CONTROLLER_HOST.showFreeSpace('/tmp'), type)).toContain('Avail');
 });
 
 describe('the test node', () => {
@@ -274,8 +274,8 @@ describe('the host check', () => {
 });
 
 describe('the address check', () => {
-  const judged = (wish: Partial<EngineFacts>, ...wanted: readonly LocalCluster[]): string[] =>
-    said(checkAddresses(anEngine(wish), wanted), 'addresses');
+  const judged = (overrides: Partial<EngineFacts>, ...wanted: readonly LocalCluster[]): string[] =>
+    said(checkAddresses(anEngine(overrides), wanted), 'addresses');
   const routes = (...networks: readonly string[]) => ({
     host: aHost({ routes: networks.map((network) => ({ device: 'eth1', network })) }),
   });
@@ -324,8 +324,8 @@ describe('the address check', () => {
 });
 
 describe('published ports', () => {
-  const judged = (wish: Partial<EngineFacts>, ...wanted: readonly LocalCluster[]): string[] =>
-    said(checkPublishedPorts(anEngine(wish), wanted), 'ports');
+  const judged = (overrides: Partial<EngineFacts>, ...wanted: readonly LocalCluster[]): string[] =>
+    said(checkPublishedPorts(anEngine(overrides), wanted), 'ports');
   const published = [{ container: 'web', cluster: null, address: '0.0.0.0', port: 8080 }];
   const publish = ['127.0.0.1:8080:80'];
 
@@ -347,8 +347,8 @@ describe('published ports', () => {
       /^ok: /,
     ],
     ["another cluster's forwarder", { published: [{ ...published[0], cluster: 'other' }] }, /^trouble: /],
-  ])('are checked when held by %s', (_, wish, line) => {
-    expect(judged(wish as Partial<EngineFacts>, aWanted({ publish }))).toEqual([expect.stringMatching(line)]);
+  ])('are checked when held by %s', (_, overrides, line) => {
+    expect(judged(overrides as Partial<EngineFacts>, aWanted({ publish }))).toEqual([expect.stringMatching(line)]);
   });
 
   it('conflict when two specs request the same one', () => {
@@ -364,16 +364,16 @@ describe('published ports', () => {
 });
 
 describe('the check of binaries and directories', () => {
-  const directory = (wish: Partial<DirectoryFacts>): DirectoryFacts => ({
+  const directory = (overrides: Partial<DirectoryFacts>): DirectoryFacts => ({
     role: 'status',
     path: '/s',
     exists: true,
     writable: true,
     filesystem: null,
-    ...wish,
+    ...overrides,
   });
-  const judged = (wish: Partial<EnvironmentFacts>, hasStacks = false): string[] =>
-    checkEnvironment({ dockerClient: 'Docker 28', git: 'git 2', directories: [], ...wish }, hasStacks).map(
+  const judged = (overrides: Partial<EnvironmentFacts>, hasStacks = false): string[] =>
+    checkEnvironment({ dockerClient: 'Docker 28', git: 'git 2', directories: [], ...overrides }, hasStacks).map(
       ({ check, level, saw }) => `${check} ${level}: ${saw}`,
     );
 
@@ -406,7 +406,7 @@ describe('the check of binaries and directories', () => {
     [{ role: 'specs', filesystem: 'nfs' }, 'ok'],
     [{ filesystem: 'fuse' }, 'warning'],
     [{ exists: false }, 'ok'],
-  ] as const)('directory %j: %s', (wish, level) => {
-    expect(judged({ directories: [directory(wish)] }).at(-1)).toMatch(`directories ${level}: `);
+  ] as const)('directory %j: %s', (overrides, level) => {
+    expect(judged({ directories: [directory(overrides)] }).at(-1)).toMatch(`directories ${level}: `);
   });
 });

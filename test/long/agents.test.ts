@@ -22,9 +22,9 @@ import { expectNoDebris } from '../support/engine/debris.ts';
 import { followExecs } from '../support/engine/docker-events.ts';
 import { containersOf, eventually, membersOf, runningTasks } from '../support/engine/docker-oracle.ts';
 import { type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
-import { BUSY } from '../support/kept-cluster/busy.ts';
-import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
-import { localSpec } from '../support/kept-cluster/local-spec.ts';
+import { BUSY } from '../support/real-cluster/busy.ts';
+import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
+import { localSpec } from '../support/real-cluster/local-spec.ts';
 
 const NAME = 'ag';
 const CLUSTER = NAME as ClusterName;
@@ -41,7 +41,7 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
   let engine: RealEngine;
   let store: StandIn;
   let table: TestTable;
-  let place: Place;
+  let workspace: Workspace;
   let instances: Instances;
   let execs: ReturnType<typeof followExecs>;
   let provider: Provider;
@@ -60,7 +60,7 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
     throw new Error('no manager answers');
   };
   const commit = (workers: number, config: number): Promise<void> =>
-    place.commit(
+    workspace.commit(
       'ag.yaml',
       localSpec(NAME, engine, 1, {
         managers: 3,
@@ -72,23 +72,23 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
         },
       }),
     );
-  const whole = async (count: number, since = ''): Promise<StatusFile> => {
+  const untilReady = async (count: number, since = ''): Promise<StatusFile> => {
     const isWhole = ({ status }: StatusFile): boolean => {
       const ready = status.conditions.find((c) => c.type === 'Ready');
       const isSince = Date.parse(ready?.lastTransitionTime ?? '') >= (since === '' ? 0 : Date.parse(since));
       return status.phase === 'Ready' && status.nodes.length === count && isSince;
     };
-    const file = await place.until(NAME, `whole with ${count} nodes`, isWhole, LIMIT_MS);
+    const file = await workspace.until(NAME, `whole with ${count} nodes`, isWhole, LIMIT_MS);
     await eventually('nothing is left over', 30_000, () => expectNoDebris(engine, NAME, 3).then(() => true));
     return file;
   };
   const now = (): string => new Date().toISOString();
 
   beforeAll(async () => {
-    [engine, store, place] = await Promise.all([
+    [engine, store, workspace] = await Promise.all([
       startEngine('agents', ['--images', '28.5,service']),
       startDynamoDbLocal(),
-      createPlace(),
+      createWorkspace(),
     ]);
     Object.assign(process.env, {
       AWS_ENDPOINT_URL_DYNAMODB: store.url,
@@ -101,7 +101,7 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
     instances = await followInstances(engine, NAME, { table: table.name, dynamodb: store.url });
     provider = createContainerGroup(engine.dockerHost, OWNER, table.table);
     const options: RunOptions = {
-      paths: { ...place, table: table.name },
+      paths: { ...workspace, table: table.name },
       owner: OWNER,
       once: false,
       resyncMs: 5_000,
@@ -113,7 +113,7 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
       logToFile: false,
       web: null,
     };
-    for (const path of [place.status, place.state]) await mkdir(path, { recursive: true });
+    for (const path of [workspace.status, workspace.state]) await mkdir(path, { recursive: true });
     const needs = { clock: systemClock, random: systemRandom };
     const write = (line: string): void => {
       log += line;
@@ -139,12 +139,12 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
     await instances?.stop();
     await provider?.close();
     table?.close();
-    await Promise.all([engine?.down(), store?.end(), place?.remove()]);
+    await Promise.all([engine?.down(), store?.end(), workspace?.remove()]);
   });
 
   it('is created with three managers and a worker in the one published swarm', async () => {
     await commit(1, 0);
-    await whole(4);
+    await untilReady(4);
     swarm = await engine.inNode(await manager(), 'info', '-f', '{{.Swarm.Cluster.ID}}');
     expect(must(await readFounding(table.table, CLUSTER, signal))).toMatchObject({ swarm });
     const members = await membersOf(engine, await manager());
@@ -154,9 +154,9 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
 
   it('scales up and down', async () => {
     await commit(2, 0);
-    await whole(5);
+    await untilReady(5);
     await commit(1, 0);
-    await whole(4);
+    await untilReady(4);
   });
 
   it('replaces a lost worker and a lost manager', async () => {
@@ -165,7 +165,7 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
       const [victim = ''] = await nodes(pool);
       await engine.docker('rm', '-f', '-v', victim);
       await eventually('another one', LIMIT_MS, async () => (await nodes(pool)).length === (pool === 'web' ? 1 : 3));
-      await whole(4, since);
+      await untilReady(4, since);
       expect(await nodes()).not.toContain(victim);
     }
   });
@@ -178,7 +178,7 @@ describe('a real cluster managed through agents and a table', { timeout: BUSY * 
     const before = await nodes();
     const since = now();
     await commit(1, 1);
-    await whole(4, since);
+    await untilReady(4, since);
     expect((await nodes()).filter((id) => before.includes(id))).toEqual([]);
     expect(await engine.inNode(await manager(), 'info', '-f', '{{.Swarm.Cluster.ID}}')).toBe(swarm);
     expect(await runningTasks(engine, await manager(), 'app')).toHaveLength(2);

@@ -12,10 +12,10 @@ import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
 
 const NAME = 'prod';
 const LIMIT_MS = 420_000;
@@ -39,7 +39,7 @@ const COMPOSE = {
 /** The built program, real instances with agents and sshd, and the local stand-in for AWS. */
 describe('backups on AWS', { timeout: 3 * LIMIT_MS }, () => {
   let account: Account;
-  let place: Place;
+  let workspace: Workspace;
   let controller: ControllerProcess;
   let env: Readonly<Record<string, string>>;
 
@@ -52,12 +52,12 @@ describe('backups on AWS', { timeout: 3 * LIMIT_MS }, () => {
   const inTask = async (node: string, script: string): Promise<string> =>
     account.engine.inNode(node, 'exec', await taskOn(node), 'sh', '-c', script);
   async function skep(...args: string[]): Promise<void> {
-    const command = startSkep(place, args, env);
+    const command = startSkep(workspace, args, env);
     expect(await command.ended, command.log()).toBe(0);
   }
 
   beforeAll(async () => {
-    [account, place] = await Promise.all([openAccount('aws-backups'), createPlace()]);
+    [account, workspace] = await Promise.all([openAccount('aws-backups'), createWorkspace()]);
     const { engine, offered } = account;
     const script = fileURLToPath(new URL('../env/data-image', import.meta.url));
     const tar = execFileSync(script, ['restic'], { encoding: 'utf8' }).trim();
@@ -69,31 +69,36 @@ describe('backups on AWS', { timeout: 3 * LIMIT_MS }, () => {
 
     const ssh = offerSsh(account);
     env = { ...account.env, ...ssh.env };
-    await mkdir(join(place.specs, 'stacks'));
-    await writeFile(join(place.specs, 'stacks/shop.yaml'), JSON.stringify(COMPOSE));
-    await writeFile(join(place.specs, 'backup.env'), 'RESTIC_PASSWORD=secret\n');
+    await mkdir(join(workspace.specs, 'stacks'));
+    await writeFile(join(workspace.specs, 'stacks/shop.yaml'), JSON.stringify(COMPOSE));
+    await writeFile(join(workspace.specs, 'backup.env'), 'RESTIC_PASSWORD=secret\n');
     const spec = {
       stacks: [{ name: 'shop', compose: ['stacks/shop.yaml'] }],
       backups: { to: `rest:http://${account.host}:8000/`, env: 'backup.env', image: RESTIC_IMAGE },
     };
-    const after = [...(ssh.wish.after ?? []), `curl -fsS ${offered.url}/restic.tar | docker load -q`];
+    const after = [...(ssh.overrides.after ?? []), `curl -fsS ${offered.url}/restic.tar | docker load -q`];
     const health = { unhealthyAfter: '30s', startupTimeout: '10m', maxUnhealthy: '50%' };
-    await place.commit(
+    await workspace.commit(
       'prod.yaml',
-      awsSpec(NAME, account, { ...ssh.wish, managers: 1, workers: { web: 1 }, after, spec: { ...spec, health } }),
+      awsSpec(NAME, account, { ...ssh.overrides, managers: 1, workers: { web: 1 }, after, spec: { ...spec, health } }),
     );
-    controller = startSkep(place, ['run', '--resync', '5s'], env);
+    controller = startSkep(workspace, ['run', '--resync', '5s'], env);
   }, LIMIT_MS);
   afterAll(async () => {
     await controller?.stop();
     const logs = process.env.SKEP_TEST_LOGS;
     if (logs) await writeFile(join(logs, 'aws-backups.log'), controller?.log() ?? '');
     await account?.close();
-    await place?.remove();
+    await workspace?.remove();
   }, LIMIT_MS);
 
   it('restore the files of a terminated instance on its replacement', async () => {
-    await place.until(NAME, 'healthy in its stack', ({ status }) => status.stacks?.[0]?.state === 'Healthy', LIMIT_MS);
+    await workspace.until(
+      NAME,
+      'healthy in its stack',
+      ({ status }) => status.stacks?.[0]?.state === 'Healthy',
+      LIMIT_MS,
+    );
     const [lost = ''] = await instancesIn('web');
     await eventually('the service runs', LIMIT_MS, async () => (await taskOn(lost)) || null);
     await inTask(lost, 'busybox head -c 2000000 /dev/urandom >/data/upload');
@@ -102,17 +107,17 @@ describe('backups on AWS', { timeout: 3 * LIMIT_MS }, () => {
 
     await account.aws('ec2', 'terminate-instances', '--instance-ids', lost);
     // With ReplaceUnhealthy suspended, the group still lists the instance, so skep cannot know that its disk is gone.
-    await place.until(NAME, 'holding the replacement', ({ status }) => status.holds.length > 0, LIMIT_MS);
+    await workspace.until(NAME, 'holding the replacement', ({ status }) => status.holds.length > 0, LIMIT_MS);
     const [manager = ''] = await instancesIn('managers');
     await account.engine.inNode(manager, 'node', 'update', '--label-add', 'skep.data=discard', lost);
     const replacement = await eventually('a replacement serves', LIMIT_MS, async () => {
       const id = (await instancesIn('web')).find((one) => one !== lost);
-      const { nodes = [] } = (await place.statusOf(NAME))?.status ?? {};
+      const { nodes = [] } = (await workspace.statusOf(NAME))?.status ?? {};
       return nodes.find(({ name, state }) => name === id && state === 'ready')?.name ?? null;
     });
     expect(await taskOn(replacement), 'the service must not start on an empty volume').toBe('');
     const isReported = ({ kind }: { readonly kind: string }) => kind === 'DataNodeLost';
-    await place.until(
+    await workspace.until(
       NAME,
       'reporting the lost data',
       ({ status }) => (status.notices ?? []).some(isReported),

@@ -3,23 +3,23 @@ import { noticesOf } from '../../src/controller/status/notices.ts';
 import { ON_CONTROLLER_HOST, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
-import { openTerminal, type Terminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
 import { aDesired, aMember, anObserved, aSwarm } from '../support/planner/builders.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
+import { openTerminal, type Terminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const WISH = { managers: 3, workers: { web: 2 } } as const;
 
 describe('after manual changes to a swarm', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let worker = '';
   let paste: Terminal;
 
   beforeAll(async () => {
-    c = await keptCluster('hand', 6, WISH);
-    await c.whole(5);
+    c = await startRealCluster('hand', 6, WISH);
+    await c.untilReady(5);
     worker = await c.node('web');
-    paste = await openTerminal(c.place, c.engine.dockerHost);
+    paste = await openTerminal(c.workspace, c.engine.dockerHost);
     await c.controller.stop();
     // No routine look helps from here on.
     c.restart({ SKEP_RESYNC: '1h' });
@@ -37,7 +37,7 @@ describe('after manual changes to a swarm', () => {
     await c.swarm('node', 'update', '--availability', 'drain', worker);
     const { status } = await c.until('told', (file) => file.status.drift.length > 0, 30_000);
     expect(status.because).toContain(`node ${worker}: availability was manually set to drain`);
-    await obey(status.drift[0]?.answer ?? '', withName(REMEDIATION_COMMANDS.activate(worker), c.name), paste);
+    await runAdvice(status.drift[0]?.answer ?? '', withName(REMEDIATION_COMMANDS.activate(worker), c.name), paste);
     await c.until('well', (file) => file.status.drift.length === 0, 30_000);
   });
 
@@ -48,7 +48,7 @@ describe('after manual changes to a swarm', () => {
     const text = await paste.said('skep doctor hand');
     expect(text).toContain(`overlay network packets between ${worker} and the other servers are dropped`);
     const [, open = ''] = /(iptables -I INPUT -s .*)/.exec(text) ?? [];
-    await obey(text, ON_CONTROLLER_HOST.inContainer(worker, open), paste);
+    await runAdvice(text, ON_CONTROLLER_HOST.inContainer(worker, open), paste);
     expect(await paste('skep doctor hand')).toContain('connectivity verified on 10 paths');
     await rule('-D');
   });
@@ -64,7 +64,7 @@ describe('after manual changes to a swarm', () => {
       return text.includes('the network tiny is full') ? text : null;
     };
     const text = await eventually('it is full', 60_000, full);
-    await obey(text, withName(REMEDIATION_COMMANDS.leaveNetwork('SERVICE', 'tiny'), c.name), (line) =>
+    await runAdvice(text, withName(REMEDIATION_COMMANDS.leaveNetwork('SERVICE', 'tiny'), c.name), (line) =>
       paste(line.replace('LARGER', 'larger --detach').replace('SERVICE', 'many')),
     );
     await eventually('all run', 120_000, async () => (await runningTasks(c.engine, manager, 'many')).length === 6);
@@ -76,7 +76,7 @@ describe('after manual changes to a swarm', () => {
   it('a paused node is reported with the command that resumes it', async () => {
     await c.engine.docker('pause', worker);
     const { status } = await c.until('told', (file) => file.status.because.includes(`${worker} is paused`), 30_000);
-    await obey(status.because, REMEDIATION_COMMANDS.unpause(worker), paste);
+    await runAdvice(status.because, REMEDIATION_COMMANDS.unpause(worker), paste);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
@@ -85,7 +85,7 @@ describe('after manual changes to a swarm', () => {
     const member = aMember(worker);
     const swarm = { ok: true, value: aSwarm({ members: [member], withoutNetworks: [member.id] }) } as const;
     const [notice] = noticesOf(anObserved({ swarm }), aDesired({ spec: { provider: 'local' } }), null);
-    await obey(notice?.cure ?? '', REMEDIATION_COMMANDS.restartNode(worker), paste);
+    await runAdvice(notice?.cure ?? '', REMEDIATION_COMMANDS.restartNode(worker), paste);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 

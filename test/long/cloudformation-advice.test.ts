@@ -5,9 +5,9 @@ import { ON_CONTROLLER_HOST, SKEP } from '../../src/model/commands.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { made } from '../support/engine/made.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
-import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
-import { openTerminal, type Terminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
+import { openTerminal, type Terminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /** What `skep cloudformation` tells people to type is typed there. */
 
@@ -35,43 +35,43 @@ const TEMPLATE = `Resources:
 `;
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let type: Terminal;
 beforeAll(async () => {
   const images = made('instance-image');
-  [engine, place] = await Promise.all([startEngine('cfnadv', []), createPlace()]);
+  [engine, workspace] = await Promise.all([startEngine('cfnadv', []), createWorkspace()]);
   const tar = join(await images, 'engine.tar');
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', tar, 'instance:engine');
-  type = await openTerminal(place, engine.dockerHost);
+  type = await openTerminal(workspace, engine.dockerHost);
 });
 afterAll(async () => {
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it("the advised commands show an instance's log, serve the stacks, and delete a failed stack", async () => {
-  const template = join(place.state, 'one.yaml');
+  const template = join(workspace.state, 'one.yaml');
   await writeFile(template, TEMPLATE);
   const up = await type(`skep cloudformation up ${template}`);
   const [, id = ''] = /docker exec (i-\w+) cat/.exec(up) ?? [];
-  expect(await obey(up, ON_CONTROLLER_HOST.showBoot(id), type)).toContain('sleep 35');
-  expect(await obey(up, ON_CONTROLLER_HOST.tailBootLog(), (line) => type(line.replace('ID', id)))).toContain(
+  expect(await runAdvice(up, ON_CONTROLLER_HOST.showBoot(id), type)).toContain('sleep 35');
+  expect(await runAdvice(up, ON_CONTROLLER_HOST.tailBootLog(), (line) => type(line.replace('ID', id)))).toContain(
     'cfn-signal',
   );
 
-  const serving = await obey(up, SKEP.serveStacks(), type.keep);
+  const serving = await runAdvice(up, SKEP.serveStacks(), type.keep);
   await expect.poll(serving.said, { timeout: 30_000 }).toContain('Run these lines');
   const [, url = ''] = /AWS_ENDPOINT_URL=(\S+)/.exec(serving.said()) ?? [];
   const aws = await openAwsTerminal(url);
   const exports = serving.said().match(/^export .*/gm) ?? [];
   const ending = [...exports, `aws ec2 terminate-instances --instance-ids ${id}`];
   const refusal = await aws(ending.join('\n')).catch(String);
-  await obey(refusal, ON_CONTROLLER_HOST.stop(id), type);
+  await runAdvice(refusal, ON_CONTROLLER_HOST.stop(id), type);
   expect(await engine.docker('inspect', '-f', '{{.State.Running}}', id)).toBe('false');
   await serving.end();
 
   await writeFile(template, `${TEMPLATE}${instance('Two', 'false')}\n`);
   const failed = await type.said(`skep cloudformation up ${template} --keep-on-failure`);
-  await obey(failed, SKEP.removeStack('one'), (line) => type(line, 'yes'));
+  await runAdvice(failed, SKEP.removeStack('one'), (line) => type(line, 'yes'));
   expect(await engine.docker('ps', '-aq')).toBe('');
 }, 600_000);

@@ -4,36 +4,36 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { made } from '../support/engine/made.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
-import { createPlace, type Place, startProgram } from '../support/kept-cluster/controller-process.ts';
+import { createWorkspace, startProgram, type Workspace } from '../support/real-cluster/controller-process.ts';
 
 const file = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 
 beforeAll(async () => {
   const images = made('instance-image');
-  [engine, place] = await Promise.all([startEngine('cfnchg', []), createPlace()]);
+  [engine, workspace] = await Promise.all([startEngine('cfnchg', []), createWorkspace()]);
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(await images, 'engine.tar'), 'instance:engine');
 });
 afterAll(async () => {
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 /** Returns what the command said. */
 async function skep(...args: readonly string[]): Promise<string> {
-  const env = { DOCKER_HOST: engine.dockerHost, SKEP_STATE: place.state };
-  const run = startProgram(file('bin/skep.js'), place, ['cloudformation', ...args], env, []);
+  const env = { DOCKER_HOST: engine.dockerHost, SKEP_STATE: workspace.state };
+  const run = startProgram(file('bin/skep.js'), workspace, ['cloudformation', ...args], env, []);
   expect(await run.ended, run.log()).toBe(0);
   return run.log();
 }
 
 it('the swarm of the shipped template gets a larger manager, and returns after a restart with the shortest command', async () => {
-  const template = join(place.state, 'swarm.yaml');
+  const template = join(workspace.state, 'swarm.yaml');
   const up = () => skep('up', template, 'Workers=2', 'Image=instance:engine');
   const text = await readFile(file('manifests/templates/swarm.yaml'), 'utf8');
-  await mkdir(place.state, { recursive: true });
+  await mkdir(workspace.state, { recursive: true });
   await writeFile(template, text);
   await up();
   // The launch template of the workers has the address of the manager.

@@ -8,12 +8,12 @@ import { made } from '../support/engine/made.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startProgram,
-} from '../support/kept-cluster/controller-process.ts';
-import { openTerminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { openTerminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const file = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
@@ -41,11 +41,11 @@ Outputs:`;
 /** As people type it, with the template of docs/guides/cloudformation.md. */
 describe('skep cloudformation', () => {
   let engine: RealEngine;
-  let place: Place;
+  let workspace: Workspace;
 
   beforeAll(async () => {
     const images = made('instance-image');
-    [engine, place] = await Promise.all([startEngine('cfncmd', []), createPlace()]);
+    [engine, workspace] = await Promise.all([startEngine('cfncmd', []), createWorkspace()]);
     const tar = join(await images, 'engine.tar');
     await engine.docker('import', '--change', 'CMD ["/sbin/init"]', tar, 'instance:engine');
     // It has Python, which is all that the function needs.
@@ -53,12 +53,12 @@ describe('skep cloudformation', () => {
   });
   afterAll(async () => {
     await engine?.down();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   function skep(...args: readonly string[]): ControllerProcess {
-    const env = { DOCKER_HOST: engine.dockerHost, SKEP_STATE: place.state };
-    return startProgram(file('bin/skep.js'), place, ['cloudformation', ...args], env, []);
+    const env = { DOCKER_HOST: engine.dockerHost, SKEP_STATE: workspace.state };
+    return startProgram(file('bin/skep.js'), workspace, ['cloudformation', ...args], env, []);
   }
   const template = file('manifests/templates/swarm.yaml');
   const up = (path = template): ControllerProcess =>
@@ -72,10 +72,10 @@ describe('skep cloudformation', () => {
     const next = up();
     expect(await next.ended, next.log()).toBe(0);
     const [, manager = ''] = /The swarm is up: docker exec (\S+) docker node ls/.exec(next.log()) ?? [];
-    const type = await openTerminal(place, engine.dockerHost);
-    expect(await obey(next.log(), ON_CONTROLLER_HOST.listNodesOf(manager), type)).toMatch(/Ready.*Ready/s);
+    const type = await openTerminal(workspace, engine.dockerHost);
+    expect(await runAdvice(next.log(), ON_CONTROLLER_HOST.listNodesOf(manager), type)).toMatch(/Ready.*Ready/s);
 
-    const changed = join(place.state, 'changed.yaml');
+    const changed = join(workspace.state, 'changed.yaml');
     await writeFile(changed, (await readFile(template, 'utf8')).replace('\nOutputs:', BROKEN));
     const failed = up(changed);
     expect(await failed.ended, failed.log()).toBe(1);

@@ -2,9 +2,9 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { followContainers } from '../support/engine/docker-events.ts';
 import { containersOf, membersOf } from '../support/engine/docker-oracle.ts';
 import { type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
-import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
-import { killing } from '../support/kept-cluster/killing.ts';
-import { localSpec } from '../support/kept-cluster/local-spec.ts';
+import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
+import { killing } from '../support/real-cluster/killing.ts';
+import { localSpec } from '../support/real-cluster/local-spec.ts';
 
 /** Every kind of effect of a life. */
 const CREATING = [
@@ -39,16 +39,16 @@ const pointsOf = (kinds: readonly string[], point: string): string[] =>
 
 describe('a controller that is killed with kill -9', () => {
   let engine: RealEngine;
-  let place: Place;
+  let workspace: Workspace;
   const engineName = 'crash';
 
   beforeAll(async () => {
     engine = await startEngine(engineName);
   });
   beforeEach(async () => {
-    place = await createPlace();
+    workspace = await createWorkspace();
   });
-  afterEach(() => place.remove());
+  afterEach(() => workspace.remove());
   afterAll(() => engine?.down());
 
   it.each(POINTS.map((points) => ({ points, where: points.join(' and ') })))(
@@ -71,17 +71,17 @@ describe('a controller that is killed with kill -9', () => {
     const file = `${cluster}.yaml`;
     const made = followContainers(engineName, cluster, 'create');
     const commit = (web: number): Promise<void> => {
-      const wish = { workers: { web }, local: { preloadImages: [SERVICE_IMAGE] } };
-      return place.commit(file, localSpec(cluster, engine, subnet, wish));
+      const overrides = { workers: { web }, local: { preloadImages: [SERVICE_IMAGE] } };
+      return workspace.commit(file, localSpec(cluster, engine, subnet, overrides));
     };
     const ready = (nodes: number) => () =>
-      place.until(
+      workspace.until(
         cluster,
         `${nodes} nodes`,
         (f) => f.status.phase === 'Ready' && f.status.nodes.length === nodes,
         LIMIT_MS,
       );
-    const until = (done: () => Promise<unknown>): Promise<void> => killing(place, engine, left, done);
+    const until = (done: () => Promise<unknown>): Promise<void> => killing(workspace, engine, left, done);
 
     await commit(2);
     await until(ready(5));
@@ -91,8 +91,8 @@ describe('a controller that is killed with kill -9', () => {
     await until(ready(4));
     expect((await membersOf(engine, manager)).map((m) => m.hostname)).toEqual(await containersOf(engine, cluster));
     expect(await engine.inNode(manager, 'info', '-f', '{{.Swarm.Cluster.ID}}')).toBe(swarm);
-    await place.uncommit(file);
-    await until(() => place.untilPhase(cluster, 'Deleted', LIMIT_MS));
+    await workspace.uncommit(file);
+    await until(() => workspace.untilPhase(cluster, 'Deleted', LIMIT_MS));
     expect(await engine.labelled(`skep.cluster=${cluster}`)).toEqual([]);
     expect(await made.stop()).toHaveLength(5);
   }

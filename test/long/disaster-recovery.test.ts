@@ -19,10 +19,10 @@ describe('the disaster recovery guide', () => {
   it('recovers from the loss of all servers', () => loseEverythingAndRebuild(site, ['b0', 'b1']));
 
   it('names a wrong password, and what is suspicious about it', async () => {
-    await site.place.commit('backup.env', 'RESTIC_PASSWORD=wrong$$\n');
+    await site.workspace.commit('backup.env', 'RESTIC_PASSWORD=wrong$$\n');
     const command = site.skep('backups', 'prod');
     const code = await command.ended;
-    await site.place.commit('backup.env', `RESTIC_PASSWORD=${SHOP_PASSWORD}\n`);
+    await site.workspace.commit('backup.env', `RESTIC_PASSWORD=${SHOP_PASSWORD}\n`);
     expect([code, command.log()]).toEqual([1, expect.stringMatching(/on b\d: .*password.*\nbackup\.env:1:17: /is)]);
   });
 
@@ -36,7 +36,7 @@ describe('the disaster recovery guide', () => {
     for (const service of ['shop_db', 'shop_files']) await skep('backup', 'prod', service);
     const snapshots = await site.snapshots();
     await site.engine.docker('kill', 'w1');
-    await site.place.until('prod', 'aware of the loss', ({ status }) =>
+    await site.workspace.until('prod', 'aware of the loss', ({ status }) =>
       (status.notices ?? []).some(({ kind }) => kind === 'DataNodeLost'),
     );
     await followGuide(site, 'One server is lost');

@@ -8,22 +8,27 @@ import { SETTLED_MS } from '../../src/model/network/server-state.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
-import { createPlace, type Place, startController, startSkep } from '../support/kept-cluster/controller-process.ts';
-import { obey } from '../support/obey.ts';
+import {
+  createWorkspace,
+  startController,
+  startSkep,
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /** A swarm with a separate data path network, on servers that have busybox and no bash. */
 const NAMES = ['alpha', 'bravo'];
 
 let engine: RealEngine;
 let hosts: Hosts;
-let place: Place;
+let workspace: Workspace;
 
 const on = (name: string) => (line: string) => hosts.on(name, 'sh', '-c', line);
 const dataAddressOf = (name: string): string => engine.subnet(2).replace(/0\/24$/, `${10 + NAMES.indexOf(name)}`);
 
 async function doctor(user = 'root', names = ['alpha']): Promise<{ code: number | string; said: string }> {
   const servers = names.map((name) => `${user}@${hosts.addressOf(name)}`);
-  const command = startSkep(place, ['doctor', ...servers, '-F', hosts.sshConfig], { COLUMNS: '4000' });
+  const command = startSkep(workspace, ['doctor', ...servers, '-F', hosts.sshConfig], { COLUMNS: '4000' });
   const code = await command.ended;
   return { code, said: command.log().replace(/\s+/g, ' ') };
 }
@@ -36,7 +41,7 @@ async function uninstall(...programs: string[]): Promise<void> {
 }
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   engine = await startEngine('limits', ['--images', IMAGES]);
   hosts = await startHosts(engine, NAMES, { image: NODE_IMAGES.newest, subnet: 1, asRoot: true });
   await engine.docker('network', 'create', '--subnet', engine.subnet(2), 'data');
@@ -44,7 +49,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await place?.remove();
+  await workspace?.remove();
   await hosts?.remove();
   await engine?.down();
 });
@@ -111,7 +116,7 @@ describe('in a swarm with --data-path-addr', () => {
     await on('bravo')('iptables -I INPUT -p udp --dport 4789 -j DROP');
     onTestFinished(async () => void (await on('bravo')('iptables -D INPUT -p udp --dport 4789 -j DROP')));
     const { said } = await doctor();
-    await obey(said, ON_SERVER.openPort(4789, 'udp', [dataAddressOf('alpha')]), on('bravo'));
+    await runAdvice(said, ON_SERVER.openPort(4789, 'udp', [dataAddressOf('alpha')]), on('bravo'));
     expect(await doctor()).toEqual({ code: 0, said: expect.stringContaining('connectivity verified on 1 path') });
   });
 
@@ -128,14 +133,14 @@ describe('in a swarm with --data-path-addr', () => {
     for (const line of before) await fdb(`del ${line.split(' ')[0]} dev vxlan0 dst ${dataAddressOf('bravo')}`);
     expect((await doctor()).said).toContain(`dev vxlan0 dst ${dataAddressOf('bravo')} self permanent`);
     const adopt = ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--name', 'prod', '--yes-i-know', 'prod'];
-    expect(await startSkep(place, adopt).ended).toBe(0);
-    const spec = await readFile(join(place.specs, 'prod.yaml'), 'utf8');
-    await place.commit('prod.yaml', spec.replace('\nspec:\n', '\nspec:\n  care: {network: Mend}\n'));
-    const controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
+    expect(await startSkep(workspace, adopt).ended).toBe(0);
+    const spec = await readFile(join(workspace.specs, 'prod.yaml'), 'utf8');
+    await workspace.commit('prod.yaml', spec.replace('\nspec:\n', '\nspec:\n  care: {network: Mend}\n'));
+    const controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
     onTestFinished(async () => void (await controller.stop()));
     await expect.poll(entries, { interval: 2_000 }).not.toEqual([]);
     expect(before).toEqual(expect.arrayContaining(await entries()));
-    const notices = (await place.statusOf('prod'))?.status.notices;
+    const notices = (await workspace.statusOf('prod'))?.status.notices;
     expect(notices).toContainEqual(expect.objectContaining({ kind: 'CheckSkipped', cure: 'install journalctl there' }));
   });
 

@@ -12,9 +12,9 @@ import { createHostPreflight } from '../../src/providers/local/doctor/preflight.
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { NODE_FLAGS, NODE_IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
 import { startRegistry } from '../support/engine/registry.ts';
-import { createPlace } from '../support/kept-cluster/controller-process.ts';
-import { openTerminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+import { createWorkspace } from '../support/real-cluster/controller-process.ts';
+import { openTerminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const never = new AbortController().signal;
 
@@ -36,7 +36,11 @@ describe("the doctor's host check", () => {
     exam?.close();
     await engine?.down();
   });
-  const local = async (wish: object) => ({ ...(await demoLocalCluster()).local, image: NODE_IMAGES.newest, ...wish });
+  const local = async (overrides: object) => ({
+    ...(await demoLocalCluster()).local,
+    image: NODE_IMAGES.newest,
+    ...overrides,
+  });
   const probes = () => engine.docker('ps', '-aq', '--filter', 'name=skep-probe-');
 
   it('reports the same engine facts as docker', async () => {
@@ -93,9 +97,9 @@ describe("the doctor's host check", () => {
   });
 
   it('prints commands that work, even if an image cannot be pulled', async () => {
-    const place = await createPlace();
-    onTestFinished(() => place.remove());
-    const type = await openTerminal(place, engine.dockerHost);
+    const workspace = await createWorkspace();
+    onTestFinished(() => workspace.remove());
+    const type = await openTerminal(workspace, engine.dockerHost);
     const wanted = await demoLocalCluster();
     // This engine cannot reach Docker's registry.
     await engine.docker('tag', SERVICE_IMAGE, 'alpine');
@@ -105,40 +109,42 @@ describe("the doctor's host check", () => {
       checkHost({ ...answer.facts, host }, [wanted])
         .map(({ cure }) => cure)
         .join('\n');
-    expect(await obey(judged(null), ON_CONTROLLER_HOST.showLimitsOfEngine(), type)).toContain('max_user_instances');
+    expect(await runAdvice(judged(null), ON_CONTROLLER_HOST.showLimitsOfEngine(), type)).toContain(
+      'max_user_instances',
+    );
     const full = answer.facts.host && { ...answer.facts.host, disk: { free: 1, total: 2 } };
-    expect(await obey(judged(full), ON_SERVER.showDiskUse(), type)).toContain('RECLAIMABLE');
+    expect(await runAdvice(judged(full), ON_SERVER.showDiskUse(), type)).toContain('RECLAIMABLE');
 
-    const [image, file] = ['nowhere.invalid/node:1', join(place.state, 'node.tar')];
+    const [image, file] = ['nowhere.invalid/node:1', join(workspace.state, 'node.tar')];
     await engine.docker('tag', NODE_IMAGES.newest, image);
     await engine.docker('save', '-o', file, image);
     await engine.docker('rmi', image);
     const lacks = await exam.tryNode(await local({ ...NODE_FLAGS, image }), true, never);
     const { cure } = checkTestNode(lacks, wanted);
-    await obey(cure ?? '', ON_CONTROLLER_HOST.load(), (line) => type(line.replace('FILE', file)));
+    await runAdvice(cure ?? '', ON_CONTROLLER_HOST.load(), (line) => type(line.replace('FILE', file)));
     expect(await exam.tryNode(await local({ ...NODE_FLAGS, image }), false, never)).toMatchObject({ kind: 'runs' });
     const untried = checkTestNode({ kind: 'no-image', why: null }, wanted);
-    expect(await obey(untried.cure ?? '', SKEP.doctor(), type.said)).toContain('Docker');
+    expect(await runAdvice(untried.cure ?? '', SKEP.doctor(), type.said)).toContain('Docker');
   });
 
   it('runs a node from an image that was pulled as advised', async () => {
-    const place = await createPlace();
+    const workspace = await createWorkspace();
     const registry = startRegistry('127.0.0.1:5444');
     onTestFinished(async () => {
       registry.close();
-      await place.remove();
+      await workspace.remove();
     });
-    const shell = await openTerminal(place, engine.dockerHost);
+    const shell = await openTerminal(workspace, engine.dockerHost);
     const type = (line: string) => shell(`DOCKER_CONFIG=${registry.login} ${line}`);
     const image = `${registry.address}/node:1`;
     await engine.docker('tag', NODE_IMAGES.newest, image);
     await eventually('the registry takes it', 30_000, () => type(`docker push -q ${image}`));
     await engine.docker('rmi', image);
     const wanted = await demoLocalCluster();
-    const wish = await local({ ...NODE_FLAGS, image });
-    const { cure } = checkTestNode(await exam.tryNode(wish, false, never), { ...wanted, local: wish });
-    await obey(cure ?? '', ON_CONTROLLER_HOST.pull(image), type);
-    expect(await exam.tryNode(wish, false, never)).toMatchObject({ kind: 'runs' });
+    const overrides = await local({ ...NODE_FLAGS, image });
+    const { cure } = checkTestNode(await exam.tryNode(overrides, false, never), { ...wanted, local: overrides });
+    await runAdvice(cure ?? '', ON_CONTROLLER_HOST.pull(image), type);
+    expect(await exam.tryNode(overrides, false, never)).toMatchObject({ kind: 'runs' });
   });
 
   it('cleans up when it is interrupted, and removes the leftovers of an earlier run that was killed', async () => {

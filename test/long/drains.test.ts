@@ -3,15 +3,15 @@ import type { ApiService } from '../../src/providers/swarm/api.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { createSwarmApi, type SwarmApi } from '../support/engine/swarm-api.ts';
-import { countLeast } from '../support/kept-cluster/count-least.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
-import type { LocalWish } from '../support/kept-cluster/local-spec.ts';
+import { countLeast } from '../support/real-cluster/count-least.ts';
+import type { LocalSpecOptions } from '../support/real-cluster/local-spec.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 /** Services that a drain would hurt, with Docker's own rules about updates and restarts. Each case has one node fewer than the one before. */
 describe('a drain on real engines that emulate the Docker 29 API', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let api: SwarmApi;
-  const wish = (web: number): LocalWish => ({ managers: 1, workers: { web } });
+  const overrides = (web: number): LocalSpecOptions => ({ managers: 1, workers: { web } });
   const service = async (name: string, replicas: number, ...args: readonly string[]): Promise<void> => {
     const on = ['--constraint', 'node.labels.skep.pool==web', '--update-order', 'start-first'];
     const all = ['--detach', '--no-resolve-image', '--name', name, '--replicas', `${replicas}`, ...on, ...args];
@@ -24,9 +24,9 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
   const held = (why: RegExp) => c.until(`${why}`, (f) => f.status.holds.some((hold) => why.test(hold.why)));
 
   beforeAll(async () => {
-    c = await keptCluster('dn', 1, wish(3), undefined, { docker29: true });
+    c = await startRealCluster('dn', 1, overrides(3), undefined, { docker29: true });
     api = createSwarmApi(c.engine, c.name);
-    await c.whole(4);
+    await c.untilReady(4);
   });
   afterAll(async () => {
     api?.close();
@@ -46,13 +46,13 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
     const update = `/services/${ID}/update?version=${Version.Index}`;
     await api.post(await c.node('managers'), update, { ...Spec, TaskTemplate: task });
     const least = countLeast(api, 'moved');
-    await c.commit(wish(2));
+    await c.commit(overrides(2));
     const specOf = async (name: string) => (await api.ask<ApiService>(`/services/${name}`)).Spec;
     const isKeptOff = async () => JSON.stringify(await specOf('moved')).includes('node.id!=');
     await eventually('it is kept off a node', 60_000, isKeptOff);
-    await c.commit(wish(3)); // before the new task is up
+    await c.commit(overrides(3)); // before the new task is up
     await eventually('it is no longer', 60_000, async () => !(await isKeptOff()));
-    await c.whole(4);
+    await c.untilReady(4);
     expect((await c.members()).map((m) => m.availability)).toEqual(Array(4).fill('active'));
     expect(await least.stop()).toBe(3);
     expect((await specOf('moved')).TaskTemplate, 'Docker 29 erases it when it is spoken to as an older one').toEqual(
@@ -69,11 +69,11 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
       60_000,
       async () => (await inspect('web', '{{.UpdateStatus.State}}')) === 'paused',
     );
-    await c.commit(wish(2));
+    await c.commit(overrides(2));
     await held(/^service web could not run on any node: its update is paused/);
     expect(await running('web')).toHaveLength(3);
     await c.swarm('service', 'rollback', '--detach', 'web');
-    await c.whole(3);
+    await c.untilReady(3);
     await eventually('it is whole', 30_000, async () => (await running('web')).length === 3);
     await c.swarm('service', 'rm', 'web');
   });
@@ -84,7 +84,7 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
     await c.swarm('node', 'update', '--availability', 'drain', first);
     await eventually('it has moved', 30_000, async () => ![first, undefined].includes((await running('few'))[0]));
     await c.swarm('node', 'update', '--availability', 'active', first);
-    await c.commit(wish(0));
+    await c.commit(overrides(0));
     await held(/^service few could not run on any node: its 1 restart attempts are exhausted/);
     expect(await running('few')).toHaveLength(1);
   });

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { NODE_FLAGS, NODE_IMAGES, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { type KeptCluster, keptCluster, now, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
+import { now, type RealCluster, SHORT_HEALTH, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 /** What people and scripts change by hand: put right where it is ours, kept where it is theirs, told in any case. */
 describe('drift', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let worker = '';
   const label = async (key: string): Promise<string> =>
     (await c.members()).find((m) => m.hostname === worker)?.labels[key] ?? '';
-  const wish = (spec: Record<string, unknown> = {}) => ({
+  const overrides = (spec: Record<string, unknown> = {}) => ({
     managers: 1 as const,
     workers: { web: { count: 2, nodeLabels: { tier: 'web' } } },
     spec,
@@ -17,11 +17,11 @@ describe('drift', () => {
   });
 
   beforeAll(async () => {
-    c = await keptCluster('dr', 4, wish());
+    c = await startRealCluster('dr', 4, overrides());
   });
   afterAll(() => c?.down());
   beforeEach(async () => {
-    await c.whole(3);
+    await c.untilReady(3);
     worker = await c.node('web');
   });
 
@@ -45,9 +45,9 @@ describe('drift', () => {
 
   it('a label is updated and removed with the spec', async () => {
     const workers = { web: { count: 2, nodeLabels: { tier: 'web', disk: 'ssd' } } };
-    await c.commit({ ...wish(), workers });
+    await c.commit({ ...overrides(), workers });
     await eventually('the new label', 30_000, async () => (await label('disk')) === 'ssd');
-    await c.commit(wish());
+    await c.commit(overrides());
     await eventually('the old set', 30_000, async () => (await label('disk')) === '');
   });
 
@@ -71,9 +71,9 @@ describe('drift', () => {
     const limit = () => c.swarm('info', '-f', '{{.Swarm.Cluster.Spec.Orchestration.TaskHistoryRetentionLimit}}');
     await c.swarm('swarm', 'update', '--task-history-limit', '1');
     await eventually('the limit', 30_000, async () => (await limit()) === '5');
-    await c.commit(wish({ swarm: { taskHistoryLimit: 3 } }));
+    await c.commit(overrides({ swarm: { taskHistoryLimit: 3 } }));
     await eventually('the new limit', 30_000, async () => (await limit()) === '3');
-    await c.commit(wish());
+    await c.commit(overrides());
     await eventually('the old limit', 30_000, async () => (await limit()) === '5');
   });
 
@@ -84,9 +84,9 @@ describe('drift', () => {
     expect(JSON.stringify(shown.status.drift)).toContain(worker);
     await new Promise((resolve) => setTimeout(resolve, 3_000));
     expect(await availability()).toBe('drain');
-    await c.commit(wish({ health: { ...SHORT_HEALTH, undoManualDrain: true } }));
+    await c.commit(overrides({ health: { ...SHORT_HEALTH, undoManualDrain: true } }));
     await eventually('active again', 30_000, async () => (await availability()) === 'active');
-    await c.commit(wish());
+    await c.commit(overrides());
   });
 
   it('a node with the label skep.hold is left alone', async () => {
@@ -113,7 +113,7 @@ describe('drift', () => {
     const all = await c.engine.docker('network', 'inspect', '-f', '{{range .Containers}}{{.Name}} {{end}}', network);
     for (const name of all.trim().split(' ')) await c.engine.docker('network', 'disconnect', '-f', network, name);
     await c.engine.docker('network', 'rm', network);
-    await c.whole(3, since);
+    await c.untilReady(3, since);
     expect({ nodes: await c.nodes(), swarm: await c.swarmId() }).toEqual(before);
   });
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { containersOf, eventually } from '../support/engine/docker-oracle.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
-import { localSpec } from '../support/kept-cluster/local-spec.ts';
+import { localSpec } from '../support/real-cluster/local-spec.ts';
 import type { Write } from '../support/recording/ledger.ts';
 import { type Host, startTwoControllers, type TwoControllers } from '../support/recording/two-controllers.ts';
 
@@ -45,7 +45,7 @@ describe('a controller that stops during an upgrade', { timeout: 2 * ROLLOUT_MS 
   const commit = (n: number): Promise<void> => {
     const engineConfig = { config: { labels: [`n=${n}`] } };
     const spec = { engine: engineConfig, rollout: { settle: '0s', canary: false } };
-    return both.place.commit(
+    return both.workspace.commit(
       `${CLUSTER}.yaml`,
       localSpec(CLUSTER, engine, 0, { managers: 1, workers: { web: 2 }, spec }),
     );

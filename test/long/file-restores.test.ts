@@ -8,8 +8,8 @@ import type { Snapshot } from '../../src/model/data/snapshot.ts';
 import { PASSWORD } from '../support/engine/backup-bench.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { bind, type FileBench, fileBench, succeeded, volume } from '../support/engine/file-bench.ts';
-import { obey } from '../support/obey.ts';
 import { removeFolder } from '../support/remove-folder.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /** Backups of files with restic and BusyBox on one engine. test/long/file-backups.test.ts has more cases. */
 
@@ -84,7 +84,9 @@ describe('a restore of files', () => {
     const command = ON_SERVER.listFiles(uploads, '.skep_moved_1', store.image);
     const inShell = async (line: string) =>
       execFileSync('sh', ['-c', line], { env: { ...process.env, DOCKER_HOST: bench.dockerHost }, encoding: 'utf8' });
-    expect(await obey(command, ON_SERVER.listFiles(uploads, '.skep_moved_1', store.image), inShell)).toMatch(/ x\n$/);
+    expect(await runAdvice(command, ON_SERVER.listFiles(uploads, '.skep_moved_1', store.image), inShell)).toMatch(
+      / x\n$/,
+    );
     for (const { key } of found)
       expect(await data.removeReplaced(ref, machine, query, key, signal)).toMatchObject({ ok: true });
     expect([await list(), await bench.volumes('skep-re'), await contents()]).toEqual([[], [], backedUp]);

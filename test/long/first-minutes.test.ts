@@ -25,7 +25,7 @@ const path = (relative: string): string => fileURLToPath(new URL(`../../${relati
 
 let engine: RealEngine;
 let hosts: Hosts;
-let place: string;
+let workspace: string;
 let lines: readonly string[];
 
 async function typed(line: string, extra = ''): Promise<string> {
@@ -44,11 +44,11 @@ beforeAll(async () => {
     .trim()
     .split('\n')
     .map((line) => line.replace(/ *#.*/, ''));
-  place = await mkdtemp(join(tmpdir(), 'skep-first-'));
+  workspace = await mkdtemp(join(tmpdir(), 'skep-first-'));
   engine = await startEngine('first', ['--images', IMAGES]);
   const [image] = await Promise.all([
     run(path('test/env/server-image')),
-    run(process.execPath, [path('build/release.mjs'), join(place, 'release'), 'linux-x64']),
+    run(process.execPath, [path('build/release.mjs'), join(workspace, 'release'), 'linux-x64']),
   ]);
   await engine.docker('import', '--change', 'CMD ["sleep", "infinity"]', image.stdout.trim(), 'laptop');
   const names = ['m1', 'm2', 'm3', 'w1', 'w2'];
@@ -61,7 +61,7 @@ beforeAll(async () => {
   }
   const replicas = ['--no-resolve-image', '--name', 'web', '--replicas', '3'];
   await hosts.docker('m1', 'service', 'create', '-q', ...replicas, SERVICE_IMAGE, 'sleep', '100000');
-  const volumes = [`--volume=${place}:/srv/place:ro`, `--volume=${hosts.key}:/srv/key:ro`];
+  const volumes = [`--volume=${workspace}:/srv/place:ro`, `--volume=${hosts.key}:/srv/key:ro`];
   const flags = [...NODE_FLAGS.securityOpt.map((option) => `--security-opt=${option}`), ...volumes];
   await engine.docker('run', '-d', '--init', '--name', 'laptop', '--network=hosts-1', ...flags, 'laptop');
   const setUp = [
@@ -73,7 +73,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await hosts?.remove();
   await engine?.down();
-  await removeFolder(place);
+  await removeFolder(workspace);
 });
 
 it('the first steps lead from nothing to a managed swarm and back, without restarting a task', async () => {

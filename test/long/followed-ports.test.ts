@@ -3,16 +3,16 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
-import { openTerminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
+import { openTerminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /** Ports that services publish, asked at 127.0.0.1 as people do right after `docker service create -p`. */
 describe('ports that follow services', () => {
   const [WEB, API] = [18_087, 18_088];
-  let c: KeptCluster;
+  let c: RealCluster;
   beforeAll(async () => {
-    c = await keptCluster('fp', 9, { managers: 1, workers: { web: 1 }, local: { follow: undefined } });
+    c = await startRealCluster('fp', 9, { managers: 1, workers: { web: 1 }, local: { follow: undefined } });
   });
   afterAll(() => c?.down());
 
@@ -77,11 +77,11 @@ describe('ports that follow services', () => {
     await c.engine.docker('rm', '-f', 'harmed', name);
     const isTold = ({ what }: { readonly what: string }) => what.includes(ON_CONTROLLER_HOST.showLog(name));
     const { status } = await c.until('it says so', (f) => f.status.notices?.some(isTold) === true, 120_000);
-    const paste = await openTerminal(c.place, c.engine.dockerHost);
+    const paste = await openTerminal(c.workspace, c.engine.dockerHost);
     await eventually('its log says why', 30_000, async () =>
-      expect(await obey(status.notices?.find(isTold)?.what ?? '', ON_CONTROLLER_HOST.showLog(name), paste)).toContain(
-        'cannot forward',
-      ),
+      expect(
+        await runAdvice(status.notices?.find(isTold)?.what ?? '', ON_CONTROLLER_HOST.showLog(name), paste),
+      ).toContain('cannot forward'),
     );
     await c.engine.docker('tag', good, image);
     await c.engine.docker('rm', '-f', name);
@@ -97,8 +97,8 @@ describe('ports that follow services', () => {
   it('are removed with the cluster', async () => {
     await create('web', WEB);
     await eventually('it answers', 30_000, () => ask(WEB));
-    await c.place.uncommit('fp.yaml');
-    await c.place.untilPhase('fp', 'Deleted');
+    await c.workspace.uncommit('fp.yaml');
+    await c.workspace.untilPhase('fp', 'Deleted');
     expect(await c.engine.labelled('skep.cluster=fp')).toEqual([]);
   });
 });

@@ -1,13 +1,13 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { type KeptCluster, keptCluster, now, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
+import { now, type RealCluster, SHORT_HEALTH, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
-const wish = { managers: 3, workers: { web: 1 } } as const;
+const overrides = { managers: 3, workers: { web: 1 } } as const;
 /** Three managers and a worker, kept by all cases but the last. */
-let c: KeptCluster;
+let c: RealCluster;
 beforeAll(async () => {
-  c = await keptCluster('hm', 2, wish);
+  c = await startRealCluster('hm', 2, overrides);
 });
 afterAll(() => c?.down());
 
@@ -22,7 +22,7 @@ describe('a manager', () => {
     return found?.hostname ?? '';
   };
   const wasReplaced = async (victim: string): Promise<void> => {
-    await c.whole(4, since);
+    await c.untilReady(4, since);
     expect(await c.nodes('managers')).not.toContain(victim);
     expect(await c.engine.docker('ps', '-aq', '--filter', `name=${victim}`)).toBe('');
   };
@@ -34,7 +34,7 @@ describe('a manager', () => {
     await c.engine.docker('exec', node, 'sh', '-c', 'echo planted | docker secret create planted -');
   });
   beforeEach(async () => {
-    await c.whole(4);
+    await c.untilReady(4);
     since = now();
   });
   afterEach(async () => {
@@ -47,7 +47,7 @@ describe('a manager', () => {
     const victim = await manager(false);
     await c.engine.docker('kill', victim);
     await eventually('it runs', 60_000, async () => (await c.nodes()).includes(victim));
-    await c.whole(4);
+    await c.untilReady(4);
   });
 
   it('that was removed is replaced, after it is removed from Raft', async () => {
@@ -86,7 +86,7 @@ describe('a manager', () => {
     } finally {
       for (const node of frozen) await c.engine.docker('unpause', node);
     }
-    await c.whole(4);
+    await c.untilReady(4);
     expect(await c.nodes()).toEqual(nodes);
   });
 
@@ -94,17 +94,17 @@ describe('a manager', () => {
     const nodes = await c.nodes();
     await c.engine.docker('kill', ...nodes);
     await eventually('all run', 60_000, async () => (await c.nodes()).length === nodes.length);
-    await c.whole(4);
+    await c.untilReady(4);
     expect(await c.nodes()).toEqual(nodes);
   });
 
   it("returns with the same nodes and the same swarm after the host's engine restarts", async () => {
     const nodes = await c.nodes();
     // Its nodes come back one after the other, the last one when the swarm has called it Down.
-    await c.commit({ ...wish, spec: { health: { ...SHORT_HEALTH, unhealthyAfter: '60s' } } });
+    await c.commit({ ...overrides, spec: { health: { ...SHORT_HEALTH, unhealthyAfter: '60s' } } });
     await c.engine.restart();
     await eventually('all run', 90_000, async () => (await c.nodes()).length === nodes.length);
-    await c.whole(4);
+    await c.untilReady(4);
     expect(await c.nodes()).toEqual(nodes);
   });
 });

@@ -1,11 +1,11 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { type KeptCluster, keptCluster, now, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
+import { now, type RealCluster, SHORT_HEALTH, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
-const wish = { managers: 1, workers: { web: 3 } } as const;
-let c: KeptCluster;
+const overrides = { managers: 1, workers: { web: 3 } } as const;
+let c: RealCluster;
 beforeAll(async () => {
-  c = await keptCluster('hw', 1, wish);
+  c = await startRealCluster('hw', 1, overrides);
 });
 afterAll(() => c?.down());
 
@@ -20,7 +20,7 @@ describe('a worker', () => {
     swarm = await c.swarmId();
   });
   beforeEach(async () => {
-    await c.whole(4);
+    await c.untilReady(4);
     victim = await c.node('web');
     id = await c.swarm('node', 'inspect', '-f', '{{.ID}}', victim);
     since = now();
@@ -31,12 +31,12 @@ describe('a worker', () => {
 
   const cameBack = async (): Promise<void> => {
     await eventually('it runs', 60_000, async () => (await c.nodes('web')).includes(victim));
-    await c.whole(4);
+    await c.untilReady(4);
     expect(await c.nodes('web')).toContain(victim);
     expect(await c.swarm('node', 'inspect', '-f', '{{.ID}}', victim)).toBe(id);
   };
   const wasReplaced = async (): Promise<void> => {
-    await c.whole(4, since);
+    await c.untilReady(4, since);
     expect(await c.nodes('web')).not.toContain(victim);
     expect(await c.engine.docker('ps', '-aq', '--filter', `name=${victim}`)).toBe('');
   };
@@ -69,7 +69,7 @@ describe('a worker', () => {
   it('that left the swarm manually is joined again', async () => {
     await c.engine.inNode(victim, 'swarm', 'leave');
     await c.until('it is noticed', (file) => file.status.phase !== 'Ready');
-    await c.whole(4, since);
+    await c.untilReady(4, since);
   });
 
   it('that keeps dying is restarted three times and then replaced', async () => {
@@ -82,13 +82,13 @@ describe('a worker', () => {
 
   it('is not replaced while its zone and half of its pool are unhealthy: Braked until they return', async () => {
     // Longer than the swarm takes from the first to the last of three to call them Down.
-    await c.commit({ ...wish, spec: { health: { ...SHORT_HEALTH, unhealthyAfter: '10s' } } });
+    await c.commit({ ...overrides, spec: { health: { ...SHORT_HEALTH, unhealthyAfter: '10s' } } });
     const frozen = await c.nodes('web');
     for (const node of frozen) await c.engine.docker('pause', node);
     const held = await c.until('Braked', (file) => file.status.holds.some((hold) => hold.reason === 'Braked'));
     expect(held.status.because).toMatch(/Braked|are unhealthy/);
     for (const node of frozen) await c.engine.docker('unpause', node);
-    await c.whole(4);
+    await c.untilReady(4);
     expect(await c.nodes('web')).toEqual(frozen);
   });
 });

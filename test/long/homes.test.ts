@@ -4,19 +4,19 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 type Stack = NonNullable<StatusFile['status']['stacks']>[number];
 
 /** A service of a stack writes its first row, and has to find it again wherever skep lets it start. */
 describe('a service with local data', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let home = '';
 
   /** On a worker: the only manager has to answer while the node with the data does not. */
   async function write(version: number, constraint = 'node.role==worker'): Promise<void> {
-    const to = join(c.place.specs, 'stacks/compose.yaml');
+    const to = join(c.workspace.specs, 'stacks/compose.yaml');
     const db = {
       image: SERVICE_IMAGE,
       entrypoint: ['/bin/sh', '-c', 'test -e /data/row || hostname >/data/row; exec sleep 100000'],
@@ -55,7 +55,7 @@ describe('a service with local data', () => {
     );
 
   beforeAll(async () => {
-    c = await keptCluster('homes', 9, { managers: 1, workers: { web: 2 } });
+    c = await startRealCluster('homes', 9, { managers: 1, workers: { web: 2 } });
   });
   afterAll(() => c?.down());
 
@@ -103,7 +103,9 @@ describe('a service with local data', () => {
     const { change = '', because } = await until('Held');
     expect(because).toContain(`its files would start shop_db without shop_data of ${home}`);
     expect(await nodeOf()).toBe(home);
-    const confirm = startSkep(c.place, ['confirm', 'homes', '--change', change], { DOCKER_HOST: c.engine.dockerHost });
+    const confirm = startSkep(c.workspace, ['confirm', 'homes', '--change', change], {
+      DOCKER_HOST: c.engine.dockerHost,
+    });
     expect(await confirm.ended).toBe(0);
     await eventually('it moves', 60_000, async () => (await nodeOf()) === other);
     await until('Healthy');

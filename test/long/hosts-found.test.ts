@@ -4,15 +4,15 @@ import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/en
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
-} from '../support/kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
 
 const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo', 'foxtrot'];
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 let controller: ControllerProcess | null = null;
 
@@ -46,23 +46,23 @@ const LIMIT_MS = 240_000;
 const names = async () => (await membersOf(engine, 'alpha')).map(({ hostname }) => hostname);
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   engine = await startEngine('hosts-found', ['--images', IMAGES]);
   hosts = await startHosts(engine, NAMES, { image: NODE_IMAGES.newest, subnet: 1 });
-  controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
+  controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
 });
 afterAll(async () => {
   await controller?.stop();
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it(
   'a swarm is initialized on servers that have Docker, and the spare stays on standby',
   async () => {
-    await place.commit('prod.yaml', document());
-    await place.untilPhase('prod', 'Ready', LIMIT_MS);
+    await workspace.commit('prod.yaml', document());
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
     expect(await names()).toEqual(['alpha', 'bravo', 'charlie', 'delta', 'echo']);
     expect(await hosts.docker('foxtrot', 'info', '-f', '{{.Swarm.LocalNodeState}}')).toBe('inactive');
   },
@@ -77,7 +77,7 @@ it(
       const now = await names();
       return now.includes('foxtrot') && !now.includes('delta');
     });
-    await place.untilPhase('prod', 'Ready', LIMIT_MS);
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
     await engine.docker('start', 'delta');
     await eventually(
       'it has left the swarm that forgot it',
@@ -102,7 +102,7 @@ it(
   'a server that is removed from the spec is drained and leaves, even while SSH to a manager hangs',
   async () => {
     await signalSshd('alpha', 'STOP');
-    await place.commit('prod.yaml', document({ web: 1, lines: [] }));
+    await workspace.commit('prod.yaml', document({ web: 1, lines: [] }));
     await eventually('it is out', LIMIT_MS, async () => !(await names()).includes('echo'));
     await signalSshd('alpha', 'CONT');
     expect(await hosts.docker('echo', 'volume', 'ls', '-q')).toBe('');
@@ -113,12 +113,12 @@ it(
 it(
   'a lost swarm is never reinitialized automatically',
   async () => {
-    await place.untilPhase('prod', 'Ready', LIMIT_MS);
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
     await Promise.all(
       ['foxtrot', 'charlie', 'bravo', 'alpha'].map((name) => hosts.docker(name, 'swarm', 'leave', '--force')),
     );
     const words = 'skep never creates a second swarm automatically';
-    await place.until('prod', words, ({ status }) => status.because.includes(words), LIMIT_MS);
+    await workspace.until('prod', words, ({ status }) => status.because.includes(words), LIMIT_MS);
     expect(await hosts.docker('alpha', 'info', '-f', '{{.Swarm.LocalNodeState}}')).toBe('inactive');
   },
   2 * LIMIT_MS,

@@ -8,17 +8,17 @@ import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
-import { obey } from '../support/obey.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const NAMES = ['alpha', 'bravo', 'charlie'];
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 let instances: string;
 let reach: Reach | null = null;
@@ -28,20 +28,20 @@ const sh = (name: string, script: string) => hosts.on(name, 'sh', '-c', script);
 
 /** Debian 12 with systemd and no Docker; apt has 28.5.2 on offer. */
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   engine = await startEngine('hosts-new', []);
   instances = await made('instance-image');
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(instances, 'bare.tar'), 'bare');
   const packages = await made('host-packages');
   hosts = await startHosts(engine, NAMES, { image: 'bare', subnet: 1, packages, isBare: true });
-  controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
+  controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
 }, 600_000);
 afterAll(async () => {
   await controller?.stop();
   await reach?.close();
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 function document(name: string, version: string, machines: readonly string[]): string {
@@ -71,15 +71,15 @@ it('a swarm is initialized on servers without Docker, and a spare replaces one t
   await hosts.on('alpha', 'systemd-run', '-q', 'python3', '-c', holds);
   await sh('bravo', 'cp /bin/sleep /usr/local/bin/conmon; systemd-run -q --unit=podman /usr/local/bin/conmon 9999');
   const lines = [line('alpha', ', pool: managers'), line('bravo', ', pool: web'), line('charlie')];
-  await place.commit('prod.yaml', document('prod', '28.5.2', lines));
-  const doctor = startSkep(place, ['doctor', join(place.specs, 'prod.yaml')]);
+  await workspace.commit('prod.yaml', document('prod', '28.5.2', lines));
+  const doctor = startSkep(workspace, ['doctor', join(workspace.specs, 'prod.yaml')]);
   await doctor.ended;
   const said = doctor.log().replace(/\s+/g, ' ');
   expect(said).toContain('charlie: Docker is not installed yet: skep installs 28.5.2');
   expect(said).toContain(
     'bravo: Docker is not installed, and cannot be installed: containers are already running on the host (conmon',
   );
-  await place.untilPhase('prod', 'Ready', 300_000);
+  await workspace.untilPhase('prod', 'Ready', 300_000);
   expect((await membersOf(engine, 'alpha')).map(({ hostname }) => hostname)).toEqual(['alpha', 'charlie']);
   expect((await hosts.on('alpha', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');
   expect(await hosts.docker('alpha', 'volume', 'ls', '-q')).not.toContain('skep-unproven');
@@ -87,7 +87,7 @@ it('a swarm is initialized on servers without Docker, and a spare replaces one t
 }, 900_000);
 
 it("a non-root user is told what is missing, and a version that the host's sources lack comes from Docker's repository", async () => {
-  await place.commit(
+  await workspace.commit(
     'prod.yaml',
     document('prod', '28.5.2', [line('alpha', ', pool: managers'), line('charlie', ', pool: web')]),
   );
@@ -99,20 +99,20 @@ it("a non-root user is told what is missing, and a version that the host's sourc
   await reach.asDocker(join(instances, 'apt'), tls);
   await sh('bravo', `echo "${gateway} download.docker.com" >>/etc/hosts`);
   const because = (words: string) =>
-    place.until('solo', words, ({ status }) => status.because.includes(words), 300_000);
-  await place.commit('solo.yaml', document('solo', '20.10', [line('bravo', ', pool: managers', 'deploy@')]));
+    workspace.until('solo', words, ({ status }) => status.because.includes(words), 300_000);
+  await workspace.commit('solo.yaml', document('solo', '20.10', [line('bravo', ', pool: managers', 'deploy@')]));
   await because('or let this user run sudo without a password');
   await sh('bravo', 'echo "deploy ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/deploy');
   const { status } = await because(ON_SERVER.allowDocker('deploy'));
-  await obey(status.because, ON_SERVER.allowDocker('deploy'), (line) => sh('bravo', line));
-  await place.untilPhase('solo', 'Ready', 300_000);
+  await runAdvice(status.because, ON_SERVER.allowDocker('deploy'), (line) => sh('bravo', line));
+  await workspace.untilPhase('solo', 'Ready', 300_000);
   expect(await hosts.docker('bravo', 'version', '-f', '{{.Server.Version}}')).toMatch(/^20\.10\.24/);
   expect((await hosts.on('bravo', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');
 }, 900_000);
 
 it('apt upgrades Docker again after skep releases the servers', async () => {
-  const release = startSkep(place, ['release', 'prod', '--yes-i-know', 'prod']);
+  const release = startSkep(workspace, ['release', 'prod', '--yes-i-know', 'prod']);
   expect([await release.ended, release.log()]).toEqual([0, expect.stringContaining('Released prod')]);
-  await obey(release.log(), ON_SERVER.unholdPackages(), (line) => sh('alpha', line));
+  await runAdvice(release.log(), ON_SERVER.unholdPackages(), (line) => sh('alpha', line));
   expect(await hosts.on('alpha', 'apt-mark', 'showhold')).toBe('');
 }, 300_000);

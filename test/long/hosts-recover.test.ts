@@ -8,11 +8,11 @@ import type { Hosts } from '../support/hosts/hosts.ts';
 import { startSystemdHosts } from '../support/hosts/systemd-hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
 
 /** What is no loss of servers, and must not be taken for one. The tests follow each other on one swarm of three managers. */
 
@@ -20,13 +20,13 @@ const NAMES = ['alpha', 'bravo', 'charlie'];
 const LIMIT_MS = 120_000;
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 let controller: ControllerProcess | null = null;
 let swarm = '';
 
 const skep = async (...args: string[]): Promise<{ code: number | string; said: string }> => {
-  const command = startSkep(place, args);
+  const command = startSkep(workspace, args);
   const code = await command.ended;
   expect(command.log()).not.toMatch(/SWMTKN|SWMKEY|PRIVATE KEY/);
   return { code, said: command.log() };
@@ -34,7 +34,7 @@ const skep = async (...args: string[]): Promise<{ code: number | string; said: s
 const swarmOf = (name: string) => hosts.docker(name, 'info', '-f', '{{.Swarm.Cluster.ID}}');
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   ({ engine, hosts } = await startSystemdHosts('hosts-rec', NAMES, []));
   await hosts.makeSwarm(3, '--dispatcher-heartbeat', '2s');
   // bash reads this for each command that comes by ssh.
@@ -51,14 +51,14 @@ beforeAll(async () => {
     'prod',
   );
   expect([adopted.code, adopted.said]).toEqual([0, expect.stringContaining('Adopted prod')]);
-  controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
-  await place.untilPhase('prod', 'Ready', LIMIT_MS);
+  controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
+  await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
 });
 afterAll(async () => {
   await controller?.stop();
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 const moveKeys = (from: string, to: string) =>
@@ -72,7 +72,7 @@ const engines = () =>
     ]),
   );
 const heldWith = async (words: string) => {
-  const { status } = await place.until(
+  const { status } = await workspace.until(
     'prod',
     words,
     ({ status: now }) => now.holds.some(({ why }) => why.includes(words)),
@@ -94,7 +94,7 @@ it('a refused login does not count as a lost server, so no engine stops even if 
   const again = await skep('recover', 'prod');
   expect([again.code, again.said]).toEqual([1, expect.stringContaining('skep resumes managing the old swarm')]);
   await moveKeys('away', 'authorized');
-  await place.untilPhase('prod', 'Ready', LIMIT_MS);
+  await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
   const { code, said } = await giving;
   expect([code, said]).toEqual([0, expect.stringContaining('A server is therefore still running at that address')]);
   expect(await Promise.all(NAMES.map(swarmOf))).toEqual([swarm, swarm, swarm]);
@@ -102,24 +102,24 @@ it('a refused login does not count as a lost server, so no engine stops even if 
 }, 300_000);
 
 it('servers behind a bastion that is down do not count as lost, and another bastion reaches them', async () => {
-  const document = parse(await readFile(join(place.specs, 'prod.yaml'), 'utf8'));
+  const document = parse(await readFile(join(workspace.specs, 'prod.yaml'), 'utf8'));
   // The controller was started elsewhere: a relative path is found beside the document.
-  await copyFile(hosts.sshConfig, join(place.specs, 'ssh.conf'));
+  await copyFile(hosts.sshConfig, join(workspace.specs, 'ssh.conf'));
   const through = (...names: string[]) => {
     const [jump, ...more] = names.map((name) => `root@${hosts.addressOf(name)}`);
     document.spec.hosts.ssh = { config: 'ssh.conf', jump: more.length > 0 ? [jump, ...more] : jump };
-    return place.commit('prod.yaml', stringify(document));
+    return workspace.commit('prod.yaml', stringify(document));
   };
-  const before = (await place.statusOf('prod'))?.status.observedGeneration ?? 0;
+  const before = (await workspace.statusOf('prod'))?.status.observedGeneration ?? 0;
   await through('alpha');
   const isNew = ({ status }: StatusFile) => status.phase === 'Ready' && status.observedGeneration > before;
-  await place.until('prod', 'reached through the bastion', isNew, LIMIT_MS);
+  await workspace.until('prod', 'reached through the bastion', isNew, LIMIT_MS);
   await engine.docker('kill', 'alpha');
   const release = await heldWith(`alpha, bravo, charlie can be reached only through root@${hosts.addressOf('alpha')}`);
   expect(release).toContain('set ssh.jump to another server in the cluster spec');
   expect(release).not.toContain('--lost');
   await through('alpha', 'bravo');
-  await place.until('prod', 'seen again', ({ status }) => status.managers?.reachable === 2, LIMIT_MS);
+  await workspace.until('prod', 'seen again', ({ status }) => status.managers?.reachable === 2, LIMIT_MS);
   await engine.docker('start', 'alpha');
-  await place.untilPhase('prod', 'Ready', LIMIT_MS);
+  await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
 }, 300_000);

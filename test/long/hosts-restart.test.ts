@@ -9,11 +9,16 @@ import { type RealEngine, SERVICE_IMAGE } from '../support/engine/real-engine.ts
 import { createSwarmApi, type SwarmApi } from '../support/engine/swarm-api.ts';
 import type { Hosts } from '../support/hosts/hosts.ts';
 import { startSystemdHosts } from '../support/hosts/systemd-hosts.ts';
-import { createPlace, type Place, startController, startSkep } from '../support/kept-cluster/controller-process.ts';
-import { killing } from '../support/kept-cluster/killing.ts';
-import { startLoad } from '../support/kept-cluster/request-load.ts';
-import { openTerminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+import {
+  createWorkspace,
+  startController,
+  startSkep,
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { killing } from '../support/real-cluster/killing.ts';
+import { startLoad } from '../support/real-cluster/request-load.ts';
+import { openTerminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const rebootNotice = ({ status }: StatusFile) => status.notices?.find(({ kind }) => kind === 'RebootNeeded');
 
@@ -27,7 +32,7 @@ const POINTS = ['drain', 'restart-machine', 'set-node', 'write-record'].flatMap(
 ]);
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 let api: SwarmApi;
 let board: ReturnType<typeof createBoard>;
@@ -72,7 +77,7 @@ const isWell = ({ status, metadata }: StatusFile): boolean =>
   status.phase === 'Ready' && status.observedGeneration === metadata.generation;
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   ({ engine, hosts } = await startSystemdHosts('hosts-re', NAMES));
   await hosts.makeSwarm(3);
   await hosts.docker('delta', 'run', '-d', '--name', 'byhand', '--network=none', SERVICE_IMAGE, 'sleep', '99999');
@@ -84,31 +89,38 @@ afterAll(async () => {
   api?.close();
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it('two managers and a worker that all need a reboot are rebooted one at a time, and no request is lost', async () => {
-  const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
+  const adopted = startSkep(workspace, [
+    'adopt',
+    hosts.addressOf('alpha'),
+    '-F',
+    hosts.sshConfig,
+    '--yes-i-know',
+    'swarm',
+  ]);
   expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('Adopted swarm')]);
   await needRestart('bravo', 'charlie', 'delta');
-  const file = join(place.specs, 'swarm.yaml');
+  const file = join(workspace.specs, 'swarm.yaml');
   const document = await readFile(file, 'utf8');
   const [, pool = ''] = /workers:\s+- \{?name: ([\w-]+)/.exec(document) ?? [];
   const swarm = (...args: string[]) => hosts.docker('alpha', ...args);
   const load = await startLoad({ engine, name: 'swarm', swarm }, api, {
     ...{ pool, nodes: 2, network: 'hosts-1', isOnHosts: true },
   });
-  await place.commit('swarm.yaml', document.replace('  managers:\n', '  rollout: {settle: 2s}\n  managers:\n'));
-  const terminal = await openTerminal(place, engine.dockerHost);
+  await workspace.commit('swarm.yaml', document.replace('  managers:\n', '  rollout: {settle: 2s}\n  managers:\n'));
+  const terminal = await openTerminal(workspace, engine.dockerHost);
   const left = new Set(POINTS);
-  await killing(place, engine, left, async () => {
-    const told = await place.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
+  await killing(workspace, engine, left, async () => {
+    const told = await workspace.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
     expect(rebootNotice(told)?.what).toContain('bravo');
     expect(board.restarted).toEqual([]);
     const cure = rebootNotice(told)?.cure ?? '';
-    await obey(cure, SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
+    await runAdvice(cure, SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
     await eventually('all three restarted', 600_000, async () => board.restarted.length >= 3);
-    await place.until('swarm', 'well', isWell, 240_000);
+    await workspace.until('swarm', 'well', isWell, 240_000);
   });
   const asked = await load.stop();
   console.log(`requests ${JSON.stringify(asked)}, restarted ${board.restarted.join(', ')}`);
@@ -124,16 +136,16 @@ it('two managers and a worker that all need a reboot are rebooted one at a time,
 
 it('a server that does not return blocks further reboots, and the advised command reboots servers', async () => {
   board.restarted.length = 0;
-  const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
-  await place.commit('swarm.yaml', document.replace('WhenNeeded', 'Report'));
+  const document = await readFile(join(workspace.specs, 'swarm.yaml'), 'utf8');
+  await workspace.commit('swarm.yaml', document.replace('WhenNeeded', 'Report'));
   await needRestart('echo');
-  const controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
+  const controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
   try {
-    await place.until('swarm', 'well', isWell, 120_000);
+    await workspace.until('swarm', 'well', isWell, 120_000);
     board.dead.add('echo');
-    const terminal = await openTerminal(place, engine.dockerHost);
-    const told = await place.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
-    await obey(rebootNotice(told)?.cure ?? '', SKEP.reboot('swarm'), (line) => terminal(line, 'yes'));
+    const terminal = await openTerminal(workspace, engine.dockerHost);
+    const told = await workspace.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
+    await runAdvice(rebootNotice(told)?.cure ?? '', SKEP.reboot('swarm'), (line) => terminal(line, 'yes'));
     const isOff = async () => (await engine.docker('inspect', '-f', '{{.State.Status}}', 'echo')) === 'exited';
     await eventually('echo is off', 240_000, isOff);
     await terminal(SKEP.reboot('swarm', 'delta'), 'yes');
@@ -141,7 +153,7 @@ it('a server that does not return blocks further reboots, and the advised comman
     expect(board.restarted).toEqual([]);
     board.dead.delete('echo');
     await eventually('both restarted', 300_000, async () => board.restarted.join() === 'echo,delta');
-    await place.until('swarm', 'well', isWell, 240_000);
+    await workspace.until('swarm', 'well', isWell, 240_000);
   } finally {
     await controller.stop();
   }

@@ -9,14 +9,14 @@ import type { Hosts } from '../support/hosts/hosts.ts';
 import { startSystemdHosts } from '../support/hosts/systemd-hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
-import { killing } from '../support/kept-cluster/killing.ts';
-import { openTerminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { killing } from '../support/real-cluster/killing.ts';
+import { openTerminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const rebootNotice = ({ status }: StatusFile) => status.notices?.find(({ kind }) => kind === 'RebootNeeded');
 
@@ -25,7 +25,7 @@ const rebootNotice = ({ status }: StatusFile) => status.notices?.find(({ kind })
 const NAMES = ['alpha', 'bravo', 'charlie'];
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 let controller: ControllerProcess | null = null;
 
@@ -36,7 +36,7 @@ const isByHandThere = async () =>
 const availabilities = async () => (await membersOf(engine, 'alpha')).map(({ availability }) => availability);
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   ({ engine, hosts } = await startSystemdHosts('hosts-up', NAMES));
   await hosts.makeSwarm(3);
   const api = ['--detach', '--no-resolve-image', '--name', 'api', '--replicas', '2', '--network=host'];
@@ -50,20 +50,27 @@ afterAll(async () => {
   await controller?.stop();
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it('manager engines are upgraded one at a time despite controller crashes, and standalone containers are restarted', async () => {
-  const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
+  const adopted = startSkep(workspace, [
+    'adopt',
+    hosts.addressOf('alpha'),
+    '-F',
+    hosts.sshConfig,
+    '--yes-i-know',
+    'swarm',
+  ]);
   expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('Adopted swarm')]);
-  const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
-  const wish = '  engine: {version: "28.5.2"}\n  rollout: {settle: 1s}\n';
-  await place.commit('swarm.yaml', document.replace('  managers:\n', `${wish}  managers:\n`));
+  const document = await readFile(join(workspace.specs, 'swarm.yaml'), 'utf8');
+  const overrides = '  engine: {version: "28.5.2"}\n  rollout: {settle: 1s}\n';
+  await workspace.commit('swarm.yaml', document.replace('  managers:\n', `${overrides}  managers:\n`));
   const left = new Set(['drain:after', 'remake-machine:after']);
   const versions = () => hosts.docker('alpha', 'node', 'ls', '--format', '{{.EngineVersion}}');
-  await killing(place, engine, left, async () => {
+  await killing(workspace, engine, left, async () => {
     await eventually('all are upgraded', 400_000, async () => /^(28\.5\.2\S*\s*){3}$/.test(await versions()));
-    await place.until('swarm', 'well', isWell, 240_000);
+    await workspace.until('swarm', 'well', isWell, 240_000);
   });
   expect([...left]).toEqual([]);
   expect(await availabilities()).toEqual(['active', 'active', 'active']);
@@ -75,17 +82,17 @@ it('manager engines are upgraded one at a time despite controller crashes, and s
 it('a manager that needs a reboot is drained and rebooted once an operator runs the advised command', async () => {
   const reason = 'echo linux-image-6.1.0-31 >/run/reboot-required.pkgs; touch /run/reboot-required';
   await hosts.on('bravo', 'sh', '-c', reason);
-  controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
-  const told = await place.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
+  controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
+  const told = await workspace.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
   expect(rebootNotice(told)?.what).toContain('bravo');
-  const terminal = await openTerminal(place, engine.dockerHost);
-  await obey(rebootNotice(told)?.cure ?? '', SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
+  const terminal = await openTerminal(workspace, engine.dockerHost);
+  await runAdvice(rebootNotice(told)?.cure ?? '', SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
   // A restart ends the container. The test starts it again, as a board would.
   const state = () => engine.docker('inspect', '-f', '{{.State.Status}}', 'bravo');
   await eventually('bravo is off', 240_000, async () => (await state()) === 'exited');
   await eventually('it was drained', 60_000, async () => (await availabilities())[1] === 'drain');
   await engine.docker('start', 'bravo');
   await eventually('it serves again', 240_000, async () => (await availabilities())[1] === 'active');
-  await place.until('swarm', 'well', isWell, 240_000);
+  await workspace.until('swarm', 'well', isWell, 240_000);
   await eventually('what people started there runs', 120_000, isByHandThere);
 });

@@ -9,12 +9,12 @@ import type { Hosts } from '../support/hosts/hosts.ts';
 import { startSystemdHosts } from '../support/hosts/systemd-hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
-import { killing } from '../support/kept-cluster/killing.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { killing } from '../support/real-cluster/killing.ts';
 
 const NAMES = ['alpha', 'bravo', 'charlie', 'delta'];
 const RUNC = '/usr/sbin/runc';
@@ -25,7 +25,7 @@ const POINTS = [
 ];
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 let controller: ControllerProcess | null = null;
 
@@ -33,7 +33,7 @@ const versions = async () =>
   (await hosts.docker('alpha', 'node', 'ls', '--format', '{{.Hostname}} {{.EngineVersion}}')).split('\n').sort();
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   ({ engine, hosts } = await startSystemdHosts('hosts-up', NAMES));
   await hosts.makeSwarm(3);
   const options = [
@@ -58,7 +58,7 @@ afterAll(async () => {
   await controller?.stop();
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 /** The most managers whose engines are down at the same time, asked twice a second. */
@@ -99,8 +99,8 @@ const isHeldFor =
     status.holds.some((hold) => hold.reason === reason);
 
 /** Waits for a hold on delta, and types the service update that it tells. */
-async function obey(reason: string, update: RegExp): Promise<void> {
-  const { status } = await place.until('swarm', reason, isHeldFor(reason), 300_000);
+async function runAdvice(reason: string, update: RegExp): Promise<void> {
+  const { status } = await workspace.until('swarm', reason, isHeldFor(reason), 300_000);
   const [hold] = status.holds;
   expect(hold?.what).toBe('upgrade delta in place');
   const [typed = ''] = update.exec(hold?.release ?? '') ?? [];
@@ -108,11 +108,18 @@ async function obey(reason: string, update: RegExp): Promise<void> {
 }
 
 it('engines are upgraded in place one at a time, despite a controller crash at each step', async () => {
-  const adopted = startSkep(place, ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--yes-i-know', 'swarm']);
+  const adopted = startSkep(workspace, [
+    'adopt',
+    hosts.addressOf('alpha'),
+    '-F',
+    hosts.sshConfig,
+    '--yes-i-know',
+    'swarm',
+  ]);
   expect([await adopted.ended, adopted.log()]).toEqual([0, expect.stringContaining('Adopted swarm')]);
-  const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
-  const wish = '  engine: {version: "28.5.2"}\n  rollout: {settle: 2s}\n';
-  await place.commit('swarm.yaml', document.replace('  managers:\n', `${wish}  managers:\n`));
+  const document = await readFile(join(workspace.specs, 'swarm.yaml'), 'utf8');
+  const overrides = '  engine: {version: "28.5.2"}\n  rollout: {settle: 2s}\n';
+  await workspace.commit('swarm.yaml', document.replace('  managers:\n', `${overrides}  managers:\n`));
   // Its engine will answer, and start nothing.
   await hosts.on('delta', 'dpkg-divert', '--quiet', '--add', '--rename', '--divert', '/usr/sbin/runc.good', RUNC);
   await hosts.on('delta', 'sh', '-c', `printf '#!/bin/sh\\nexit 1\\n' >${RUNC}; chmod +x ${RUNC}`);
@@ -120,21 +127,21 @@ it('engines are upgraded in place one at a time, despite a controller crash at e
   await hosts.on('delta', 'sh', '-c', 'dpkg -s hostname >/var/lib/dpkg/updates/0001');
   const stop = watch();
   const left = new Set(POINTS);
-  await killing(place, engine, left, async () => {
-    const { status } = await place.until('swarm', 'told', (file) => file.status.phase === 'Held', 600_000);
+  await killing(workspace, engine, left, async () => {
+    const { status } = await workspace.until('swarm', 'told', (file) => file.status.phase === 'Held', 600_000);
     expect(status.holds).toMatchObject([{ why: expect.stringContaining('dpkg was interrupted') }]);
     expect((await membersOf(engine, 'alpha')).map(({ availability }) => availability)).not.toContain('drain');
     await hosts.on('delta', 'dpkg', '--configure', '-a');
-    await place.until('swarm', 'held for data', isHeldFor('LocalDataHeld'), 600_000);
+    await workspace.until('swarm', 'held for data', isHeldFor('LocalDataHeld'), 600_000);
   });
   expect([...left]).toEqual([]);
-  controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
+  controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
   const started = () => hosts.docker('delta', 'ps', '-q', '--filter', 'label=com.docker.swarm.service.name=db');
   const first = await started();
-  await obey('LocalDataHeld', /--constraint-add \S+(?= db)/);
-  await obey('Unplaceable', /--label-add skep.drain=force(?= db)/);
+  await runAdvice('LocalDataHeld', /--constraint-add \S+(?= db)/);
+  await runAdvice('Unplaceable', /--label-add skep.drain=force(?= db)/);
   expect(await started()).toBe(first);
-  const { status } = await place.until('swarm', 'held for runc', isHeldFor('CanaryFailed'), 300_000);
+  const { status } = await workspace.until('swarm', 'held for runc', isHeldFor('CanaryFailed'), 300_000);
   expect(status.holds).toMatchObject([
     { why: expect.stringContaining('its engine is running, but cannot start a container') },
   ]);
@@ -142,7 +149,7 @@ it('engines are upgraded in place one at a time, despite a controller crash at e
   expect(before.map(({ availability }) => availability).sort()).toEqual(['active', 'active', 'active', 'drain']);
   await hosts.on('delta', 'rm', RUNC);
   await hosts.on('delta', 'dpkg-divert', '--quiet', '--rename', '--remove', RUNC);
-  await place.until('swarm', 'upgraded', ({ status }) => status.phase === 'Ready', 240_000);
+  await workspace.until('swarm', 'upgraded', ({ status }) => status.phase === 'Ready', 240_000);
   expect(await stop()).toBe(1);
   const tasks = await tasksOfApi();
   expect(tasks.length).toBeGreaterThan(1);
@@ -169,9 +176,9 @@ it('engines are upgraded in place one at a time, despite a controller crash at e
 }, 1_200_000);
 
 it('a blocker on one host is reported before any host is changed', async () => {
-  const document = await readFile(join(place.specs, 'swarm.yaml'), 'utf8');
-  await place.commit('swarm.yaml', document.replace('28.5.2', '29.9.9'));
-  const told = await place.until('swarm', 'held', ({ status }) => status.holds.length > 0, 60_000);
+  const document = await readFile(join(workspace.specs, 'swarm.yaml'), 'utf8');
+  await workspace.commit('swarm.yaml', document.replace('28.5.2', '29.9.9'));
+  const told = await workspace.until('swarm', 'held', ({ status }) => status.holds.length > 0, 60_000);
   expect(told.status.because).toContain('apt has no docker-ce 29.9.9; available: 5:28.5.2');
   expect((await membersOf(engine, 'alpha')).map(({ availability }) => availability)).not.toContain('drain');
 });

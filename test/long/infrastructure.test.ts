@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startController } from '../support/kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster, now } from '../support/kept-cluster/kept-cluster.ts';
+import { startController } from '../support/real-cluster/controller-process.ts';
+import { now, type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 const NAMES = '{{range .Containers}}{{.Name}} {{end}}';
 const CONFIG = { 'log-opts': { 'max-size': '7m' }, labels: ['rack=7'], 'shutdown-timeout': 3 };
 
 /** What carries the machines and what their engines are told, asked of Docker. */
 describe('a cluster whose network and forwarder are removed', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   const options = {
     workers: { web: 1 },
     managers: 1,
@@ -21,8 +21,8 @@ describe('a cluster whose network and forwarder are removed', () => {
     (await c.members()).map(({ hostname, address, status }) => ({ hostname, address, status }));
 
   beforeAll(async () => {
-    c = await keptCluster('ca', 7, options);
-    await c.whole(2);
+    c = await startRealCluster('ca', 7, options);
+    await c.untilReady(2);
   });
   afterAll(() => c?.down());
 
@@ -39,8 +39,8 @@ describe('a cluster whose network and forwarder are removed', () => {
     for (const name of await onNetwork()) await c.engine.docker('kill', name);
     await c.engine.docker('network', 'rm', network());
     const since = now();
-    c.controller = startController(c.place, c.engine.dockerHost, {}, ['--resync', '5s']);
-    await c.whole(2, since);
+    c.controller = startController(c.workspace, c.engine.dockerHost, {}, ['--resync', '5s']);
+    await c.untilReady(2, since);
     expect({ swarm: await c.swarmId(), nodes: await c.nodes(), addresses: await addresses() }).toEqual(before);
     expect(await onNetwork()).toEqual(expect.arrayContaining([...before.nodes, `${network()}-forwarder`]));
     expect(c.controller.log()).toMatch(/SKP208/);

@@ -16,7 +16,7 @@ import {
 } from '../support/hosts/failures.ts';
 import { reportOn, shopEnvOn, typeOnLaptop, UNIT, writeShop } from '../support/hosts/installed.ts';
 import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
 const ROUNDS = [1, 2, 3, 4, 5];
@@ -74,7 +74,7 @@ describe('failures of skep on three managers', () => {
     await systemctl(behind, 'start');
     // It is the only copy, so it observes and reports why it does not lead.
     await eventually('it observes', 90_000, async () => (await statusOn(behind)).includes('lacks the current files'));
-    await obey(await statusOn(behind), ON_SERVER.showControllerLog(), (line) =>
+    await runAdvice(await statusOn(behind), ON_SERVER.showControllerLog(), (line) =>
       site.hosts.on(behind, 'sh', '-c', line.replace('sudo ', '')),
     );
     expect(await shopEnvOn(site, behind)).toContain('two');
@@ -101,7 +101,7 @@ describe('failures of skep on three managers', () => {
     expect(rejected.code, rejected.text).toBe(1);
 
     const recoverAt = Date.now();
-    await obey(await statusOn('m3'), SKEP.recover('prod', { lost }), typeOnLaptop(site, '--yes-i-know', 'prod'));
+    await runAdvice(await statusOn('m3'), SKEP.recover('prod', { lost }), typeOnLaptop(site, '--yes-i-know', 'prod'));
     printFigure('skep recover', Date.now() - recoverAt);
     await eventually('the lease is in raft again', 90_000, async () =>
       /m3-\d+/.test(await site.hosts.docker('m3', 'config', 'inspect', 'skep-lease')),

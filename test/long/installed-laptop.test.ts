@@ -14,7 +14,7 @@ import {
   writeShop,
 } from '../support/hosts/installed.ts';
 import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
 const SERVERS = [...MANAGERS, 'w1'];
@@ -131,7 +131,7 @@ describe('the laptop, with skep on the managers', () => {
     writeShop(site, 'two');
     const refused = await site.skep('push');
     expect(refused).toMatchObject({ code: 1, text: expect.stringContaining('changed shop.yaml') });
-    await obey(refused.text, SKEP.push('prod', { force: true }), typeOnLaptop(site));
+    await runAdvice(refused.text, SKEP.push('prod', { force: true }), typeOnLaptop(site));
     await eventually('it is deployed', 60_000, async () => (await shopEnvOn(site, 'm1')).includes('VERSION=two'));
   });
 
@@ -183,7 +183,7 @@ describe('the laptop, with skep on the managers', () => {
     expect((await footprints()).join('\n')).not.toMatch(/skep-controller|skep:prod|skep-lease/);
     expect(await site.hosts.on('w1', 'cat', '/home/deploy/.ssh/authorized_keys')).toBe('ssh-ed25519 AAAA ada');
     writeShop(site, 'three');
-    await obey(text, SKEP.run(), typeOnLaptop(site, '--once'));
+    await runAdvice(text, SKEP.run(), typeOnLaptop(site, '--once'));
     expect(await shopEnvOn(site, 'm1')).toContain('VERSION=three');
   });
 

@@ -5,7 +5,7 @@ import { ON_SERVER } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { leaderAmong, reportOn, shopEnvOn, typeOnLaptop, writeShop } from '../support/hosts/installed.ts';
 import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
 const { version: OLD } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
@@ -53,7 +53,7 @@ describe('upgrading skep on the managers', () => {
     const { code, text } = await site.skep(...(await upgradeTo('9.0.0', CRASH_AT_START)));
     const [, failed = ''] = /The upgrade failed\. (\w+): the new release exited/.exec(text) ?? [];
     expect([code, failed, text]).toEqual([1, MANAGERS.find((name) => name !== leader), text]);
-    const log = await obey(text, ON_SERVER.showControllerLog(), (line) => site.hosts.on(failed, 'sh', '-c', line));
+    const log = await runAdvice(text, ON_SERVER.showControllerLog(), (line) => site.hosts.on(failed, 'sh', '-c', line));
     expect(log).toContain('planted crash');
     await allRun(OLD);
     expect(await reportOn(site, leader)).toMatchObject({ role: 'leader', term });

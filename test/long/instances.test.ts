@@ -87,7 +87,7 @@ async function withInstances<T>(use: (instances: Instances, signal: AbortSignal)
   }
 }
 
-const wish = (userData: string): InstanceSpec => ({
+const overrides = (userData: string): InstanceSpec => ({
   ...{
     account: context.account,
     image: 'ami-1',
@@ -109,7 +109,7 @@ it('an instance runs its user data, calls AWS, and is found again after a restar
     cfn-signal -e $? --region eu-west-1 --stack shop --resource Manager`;
   const waiting = { to: [signalAddressOf(context, 'shop/Manager')], from: () => ['i-1'], count: 1, limitMs: 60_000 };
   await withInstances(async (instances, signal) => {
-    await instances.start('i-1', { group: 'g', launch: 'l' }, wish(userData), signal);
+    await instances.start('i-1', { group: 'g', launch: 'l' }, overrides(userData), signal);
     expect(await instances.signals.wait(waiting, signal)).toMatchObject({ ok: true });
   });
   expect(said.splice(0)).toEqual([expect.stringMatching(/^Building the image for instances/)]);
@@ -139,7 +139,7 @@ it('failed user data reports the failing command, and its log is retained', asyn
     '#!/bin/bash -e\necho begins\ncurl -fsS http://get.docker.com/ | cat\ncurl -fsS http://get.docker.com/\n';
   const waiting = { to: [signalAddressOf(context, 'shop/Workers')], from: () => ['i-2'], count: 1, limitMs: 60_000 };
   const result = await withInstances(async (instances, signal) => {
-    await instances.start('i-2', null, wish(userData), signal);
+    await instances.start('i-2', null, overrides(userData), signal);
     return instances.signals.wait(waiting, signal);
   });
   // The next process hears it again, and does not say it again.

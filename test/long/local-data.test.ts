@@ -2,12 +2,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { NODE_IMAGES, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { type KeptCluster, keptCluster, now } from '../support/kept-cluster/kept-cluster.ts';
-import type { LocalWish } from '../support/kept-cluster/local-spec.ts';
+import type { LocalSpecOptions } from '../support/real-cluster/local-spec.ts';
+import { now, type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 /** What real engines keep on a node's disk when its tasks are elsewhere, and what becomes of the node. */
 describe('local data', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   /** Where the service's volume was made first. */
   let left = '';
   /** Where its task is now. */
@@ -15,7 +15,7 @@ describe('local data', () => {
   /** Has a container that the swarm did not make. */
   let own = '';
 
-  const wish = (web: number): LocalWish => ({
+  const overrides = (web: number): LocalSpecOptions => ({
     managers: 1,
     workers: { web },
     spec: { rollout: { drainTimeout: '20s' } },
@@ -33,8 +33,8 @@ describe('local data', () => {
     });
 
   beforeAll(async () => {
-    c = await keptCluster('data', 7, wish(3));
-    await c.whole(4);
+    c = await startRealCluster('data', 7, overrides(3));
+    await c.untilReady(4);
     [left = '', home = '', own = ''] = await c.nodes('web');
     const on = (node: string) => `node.hostname==${node}`;
     const mounts = ['--mount', 'type=volume,source=rows,target=/rows', '--mount', 'type=volume,target=/scratch'];
@@ -49,7 +49,7 @@ describe('local data', () => {
   afterAll(() => c?.down());
 
   it('blocks the removal of its node: a volume whose task has moved, and a standalone container', async () => {
-    await c.commit(wish(0));
+    await c.commit(overrides(0));
     await heldFor(home, 'volume rows of service db');
     await heldFor(own, 'container mydb');
     const { status } = await heldFor(left, 'volume rows of service db');
@@ -72,8 +72,8 @@ describe('local data', () => {
   it('stops blocking once the container is removed', async () => {
     await c.engine.inNode(own, 'rm', '--force', 'mydb');
     await eventually(`${own} is gone`, 60_000, async () => !(await c.nodes('web')).includes(own));
-    await c.commit(wish(1));
-    await c.whole(2);
+    await c.commit(overrides(1));
+    await c.untilReady(2);
     expect(await c.nodes('web')).toEqual([home]);
   });
 
@@ -93,7 +93,7 @@ describe('local data', () => {
       await c.engine.docker('run', '--rm', '-v', `${disk}:/disk`, NODE_IMAGES.newest, 'ls', '/disk/volumes'),
     ).toContain('rows');
     await c.engine.docker('volume', 'rm', disk);
-    await c.whole(2);
+    await c.untilReady(2);
   });
 
   it('is not reported for a node that had none, which leaves nothing behind when it is removed manually', async () => {
@@ -102,6 +102,6 @@ describe('local data', () => {
     // Docker takes a second to remove so many files, and skep looks meanwhile.
     await c.engine.docker('exec', node, 'sh', '-c', 'mkdir /many && cd /many && seq 30000 | xargs touch');
     await c.engine.docker('rm', '-f', node);
-    await c.whole(2, before);
+    await c.untilReady(2, before);
   });
 });

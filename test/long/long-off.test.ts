@@ -4,19 +4,19 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { expire, knownAuthority } from '../support/kept-cluster/expired.ts';
-import { type KeptCluster, keptCluster, now } from '../support/kept-cluster/kept-cluster.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { expire, knownAuthority } from '../support/real-cluster/expired.ts';
+import { now, type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 describe('a cluster that was down until its certificates expired', { timeout: 1_200_000 }, () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let dir = '';
 
   beforeAll(async () => {
     // The worker takes half a minute to find the recovered manager.
     const spec = { swarm: { dispatcherHeartbeat: '5s' } };
-    c = await keptCluster('off', 8, { managers: 1, workers: { web: 1 }, spec });
+    c = await startRealCluster('off', 8, { managers: 1, workers: { web: 1 }, spec });
     dir = await mkdtemp(join(tmpdir(), 'skep-ca-'));
     await knownAuthority(c.engine, await c.node('managers'), dir);
   });
@@ -39,10 +39,10 @@ describe('a cluster that was down until its certificates expired', { timeout: 1_
     c.restart();
     const { status } = await c.until('held', (f) => f.status.holds.some((h) => h.reason === 'QuorumLost'), 60_000);
     expect(status.holds).toMatchObject([{ release: 'skep recover off' }]);
-    const run = startSkep(c.place, ['recover', 'off', '--yes-i-know', 'off'], { DOCKER_HOST: c.engine.dockerHost });
+    const run = startSkep(c.workspace, ['recover', 'off', '--yes-i-know', 'off'], { DOCKER_HOST: c.engine.dockerHost });
     expect([await run.ended, run.log()]).toEqual([0, expect.stringContaining('the swarm is recovered')]);
 
-    await c.whole(2, since);
+    await c.untilReady(2, since);
     expect([await c.nodes(), await c.swarmId()]).toEqual([nodes, swarm]);
     const replicas = () => c.swarm('service', 'ls', '--format', '{{.Name}} {{.Replicas}}');
     await eventually('its service runs', 60_000, async () => (await replicas()) === 'kept 1/1');

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { type MovingCluster, movingCluster } from '../support/kept-cluster/moving-cluster.ts';
+import { type MovingCluster, movingCluster } from '../support/real-cluster/moving-cluster.ts';
 
 const MOVES = Number(process.env.SKEP_TEST_MOVES ?? 2);
 

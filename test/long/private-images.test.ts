@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { type Registry, startRegistry } from '../support/engine/registry.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 const PLATFORMS = '{{json .Spec.TaskTemplate.Placement.Platforms}}';
 
 /** A real registry whose logins run out, as those of clouds do within hours. */
 describe('a stack with a private image', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let registry: Registry;
-  const wish = (web: number, stacks: readonly object[] = []) => ({
+  const overrides = (web: number, stacks: readonly object[] = []) => ({
     managers: 1 as const,
     workers: { web },
     spec: { stacks, engine: { config: { 'insecure-registries': ['10.0.0.0/8'] } } },
@@ -23,7 +23,7 @@ describe('a stack with a private image', () => {
     const deploy = { mode: 'global', placement: { constraints: ['node.role==worker'] } };
     const service = { image: `${registry.address}/web:1`, command: ['sleep', '100000'], deploy };
     const services = { web: service, api: { ...service, environment: { version } } };
-    await writeFile(join(c.place.specs, 'stacks/shop.yaml'), JSON.stringify({ services }));
+    await writeFile(join(c.workspace.specs, 'stacks/shop.yaml'), JSON.stringify({ services }));
   }
   const until = (state: string, tasks: number, check = (_: string) => true) =>
     c.until(`${state} with ${tasks}`, ({ status: { stacks: [stack] = [] } }) =>
@@ -37,7 +37,7 @@ describe('a stack with a private image', () => {
   }
 
   beforeAll(async () => {
-    c = await keptCluster('pi', 9, wish(1));
+    c = await startRealCluster('pi', 9, overrides(1));
     const [a, b] = c.engine.subnet(0).split('.');
     registry = startRegistry(`${a}.${b}.255.1:5443`);
     await c.swarm('login', '-u', 'skep', '-p', 'first', registry.address);
@@ -46,7 +46,7 @@ describe('a stack with a private image', () => {
     await c.swarm('logout', registry.address);
     await c.controller.stop();
     c.restart({ DOCKER_CONFIG: registry.login });
-    await mkdir(join(c.place.specs, 'stacks'));
+    await mkdir(join(c.workspace.specs, 'stacks'));
   });
   afterAll(async () => {
     registry?.close();
@@ -55,7 +55,7 @@ describe('a stack with a private image', () => {
 
   it('keeps the tasks of an unchanged service when the registry login changes', async () => {
     await write('1');
-    await c.commit(wish(1, [shop]));
+    await c.commit(overrides(1, [shop]));
     await until('Healthy', 2);
     const [web, api] = [await running('shop_web'), await running('shop_api')];
     renew('second');
@@ -84,7 +84,7 @@ describe('a stack with a private image', () => {
 
   it('gets a new image when its tag moves and images is Follow', async () => {
     const digest = () => c.swarm('service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'shop_web');
-    await c.commit(wish(1, [{ ...shop, images: 'Follow' }]));
+    await c.commit(overrides(1, [{ ...shop, images: 'Follow' }]));
     await until('Healthy', 2);
     const [web, before] = [await running('shop_web'), await digest()];
     await c.swarm('create', '--name', 'next', SERVICE_IMAGE);
@@ -103,7 +103,7 @@ describe('a stack with a private image', () => {
   it('pulls its image on a new node with a fresh login, without restarting a task', async () => {
     const web = await running('shop_web');
     renew('third');
-    await c.commit(wish(2, [shop]));
+    await c.commit(overrides(2, [shop]));
     await until('Healthy', 4);
     expect(await running('shop_web')).toEqual(expect.arrayContaining([...web]));
   });
@@ -111,10 +111,10 @@ describe('a stack with a private image', () => {
   it('reports where to log in when the registry denies access, and continues after a login and a retry', async () => {
     const web = await running('shop_web');
     registry.setPassword('fourth');
-    await c.commit(wish(3, [shop]));
+    await c.commit(overrides(3, [shop]));
     await until('Degraded', 6, (because) => because.includes('run docker login on the controller host'));
     registry.logIn('fourth');
-    await startSkep(c.place, ['retry', 'pi'], { DOCKER_HOST: c.engine.dockerHost }).ended;
+    await startSkep(c.workspace, ['retry', 'pi'], { DOCKER_HOST: c.engine.dockerHost }).ended;
     await until('Healthy', 6);
     expect(await running('shop_web')).toEqual(expect.arrayContaining([...web]));
   });

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
-import { localSpec } from '../support/kept-cluster/local-spec.ts';
-import { createPromotion, expectPromotion, type Promotion } from '../support/kept-cluster/promotion.ts';
+import { localSpec } from '../support/real-cluster/local-spec.ts';
+import { createPromotion, expectPromotion, type Promotion } from '../support/real-cluster/promotion.ts';
 
 const quick = { interval: '1s', timeout: '1s', retries: 2 };
 

@@ -6,22 +6,22 @@ import { containersOf, eventually, membersOf } from '../support/engine/docker-or
 import { type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
-} from '../support/kept-cluster/controller-process.ts';
-import { localSpec } from '../support/kept-cluster/local-spec.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { localSpec } from '../support/real-cluster/local-spec.ts';
 
 /** What people reach of a cluster, and what nobody may: published ports, and the tokens that would let anybody join. */
 describe('published ports and planted secrets', () => {
   let engine: RealEngine;
-  let place: Place;
+  let workspace: Workspace;
   let controller: ControllerProcess;
   const HOST_PORT = 18_080;
   /** Copied without a name, as by a digest. A node that is never told to have it is never admitted. */
   let imageId: string;
   const commit = (web: number): Promise<void> =>
-    place.commit(
+    workspace.commit(
       'shop.yaml',
       localSpec('shop', engine, 2, {
         managers: 1,
@@ -30,7 +30,7 @@ describe('published ports and planted secrets', () => {
       }),
     );
   const ready = (nodes: number) =>
-    place.until('shop', `${nodes} nodes`, (f) => f.status.phase === 'Ready' && f.status.nodes.length === nodes);
+    workspace.until('shop', `${nodes} nodes`, (f) => f.status.phase === 'Ready' && f.status.nodes.length === nodes);
   const manager = async (): Promise<string> =>
     (await containersOf(engine, 'shop')).find((name) => name.includes('-managers-')) ?? '';
   const ask = async (): Promise<string> =>
@@ -39,13 +39,13 @@ describe('published ports and planted secrets', () => {
   beforeAll(async () => {
     engine = await startEngine('publish');
     imageId = await engine.docker('image', 'inspect', '-f', '{{.Id}}', SERVICE_IMAGE);
-    place = await createPlace();
-    controller = startController(place, engine.dockerHost);
+    workspace = await createWorkspace();
+    controller = startController(workspace, engine.dockerHost);
   });
   afterAll(async () => {
     await controller?.stop();
     await engine?.down();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   it('forwards a host port to the nodes, and reports it in the status', async () => {
@@ -55,7 +55,7 @@ describe('published ports and planted secrets', () => {
     const publish = ['--publish', 'mode=host,target=8080,published=8080'];
     await engine.inNode(await manager(), ...service, ...publish, SERVICE_IMAGE, 'serve');
     expect(await eventually('it answers', 30_000, ask)).not.toBe('');
-    const { endpoints } = (await place.statusOf('shop'))?.status ?? {};
+    const { endpoints } = (await workspace.statusOf('shop'))?.status ?? {};
     expect(JSON.stringify(endpoints)).toContain(String(HOST_PORT));
   });
 
@@ -111,7 +111,7 @@ describe('published ports and planted secrets', () => {
     const secrets = [await token('worker'), await token('manager')];
     for (const secret of secrets) expect(secret).toMatch(/^SWMTKN-1-/);
     const outputs = [controller.log()];
-    for (const folder of [place.status, place.state]) {
+    for (const folder of [workspace.status, workspace.state]) {
       for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
         if (entry.isFile()) outputs.push(await readFile(join(entry.parentPath, entry.name), 'latin1'));
       }
@@ -125,8 +125,8 @@ describe('published ports and planted secrets', () => {
   });
 
   it('frees the port when the cluster is deleted', async () => {
-    await place.uncommit('shop.yaml');
-    await place.untilPhase('shop', 'Deleted');
+    await workspace.uncommit('shop.yaml');
+    await workspace.untilPhase('shop', 'Deleted');
     await expect(ask()).rejects.toThrow();
     expect(await engine.labelled('skep.cluster=shop')).toEqual([]);
   });

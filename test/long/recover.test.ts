@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster, now, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { now, type RealCluster, SHORT_HEALTH, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 /**
@@ -14,7 +14,7 @@ import { removeFolder } from '../support/remove-folder.ts';
  * managers and a worker, on which a service runs all the while. Its root certificate was rotated, and autolock is on.
  */
 describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let dir = '';
   let swarm = '';
   let worker = '';
@@ -25,7 +25,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
   const unlockKey = () => ['--unlock-key-file', join(dir, 'unlock-key')];
   const file = () => join(dir, 'rec.skepbackup');
   const skep = async (...args: string[]): Promise<{ code: number | string; said: string }> => {
-    const run = startSkep(c.place, args, { DOCKER_HOST: c.engine.dockerHost });
+    const run = startSkep(c.workspace, args, { DOCKER_HOST: c.engine.dockerHost });
     const code = await run.ended;
     expect(run.log()).not.toMatch(/SWMTKN|SWMKEY|PRIVATE KEY/);
     return { code, said: run.log() };
@@ -60,7 +60,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     const health = { ...SHORT_HEALTH, unhealthyAfter: '90s' };
     const swarmOptions = { dispatcherHeartbeat: '10s' };
     const workers = { web: { count: 1, nodeLabels: { tier: 'web' } } };
-    c = await keptCluster('rec', 5, { managers: 3, workers, spec: { health, swarm: swarmOptions } });
+    c = await startRealCluster('rec', 5, { managers: 3, workers, spec: { health, swarm: swarmOptions } });
     dir = await mkdtemp(join(tmpdir(), 'skep-key-'));
     await writeFile(key(), 'c0ffee00'.repeat(8));
     swarm = await c.swarmId();
@@ -122,7 +122,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     const isLocked = (f: StatusFile): boolean => f.status.holds.some((h) => h.reason === 'Locked');
     await c.until('one waits for its key, or all are well', (f) => isLocked(f) || f.status.phase === 'Ready');
     await unlockAll();
-    await c.whole(4, since);
+    await c.untilReady(4, since);
     expect(await c.nodes('managers')).toContain(survivor);
     await sameSwarm();
     expect(await readFile(join(dir, 'unlock-key'), 'utf8')).toContain(await c.swarm('swarm', 'unlock-key', '-q'));
@@ -136,7 +136,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     expect(code).toBe(0);
     expect((await stat(file())).mode & 0o777).toBe(0o600);
     await unlockAll();
-    await c.whole(4);
+    await c.untilReady(4);
     expect(await c.nodes()).toEqual(nodes);
     expect((await c.members()).find((m) => m.manager === 'leader')?.hostname).toBe(leader);
     await sameSwarm();
@@ -152,7 +152,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     const { code, said } = await skep('recover', 'rec', ...from, ...unlockKey(), '--yes-i-know', 'rec');
     expect(said).toContain('the swarm is recovered');
     expect(code).toBe(0);
-    await c.whole(4, since);
+    await c.untilReady(4, since);
     await sameSwarm();
   });
 
@@ -163,7 +163,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     const { code, said } = await skep('recover', 'rec', '--start-over', '--yes-i-know', 'rec');
     expect(said).toContain('skep is creating a new one');
     expect(code).toBe(0);
-    await c.whole(4, since);
+    await c.untilReady(4, since);
     expect(await c.swarmId()).not.toBe(swarm);
     expect(await c.nodes('web')).toEqual([worker]);
     expect(await c.swarm('service', 'ls', '-q')).toBe('');

@@ -12,14 +12,14 @@ const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const TARGET = 'linux-x64';
 
-let place: string;
+let workspace: string;
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'skep-release-test-'));
+  workspace = await mkdtemp(join(tmpdir(), 'skep-release-test-'));
 });
-afterAll(() => removeFolder(place));
+afterAll(() => removeFolder(workspace));
 
 it.runIf(`${process.platform}-${process.arch}` === TARGET)('an installed release manages a cluster', async () => {
-  const release = join(place, 'release');
+  const release = join(workspace, 'release');
   await run(process.execPath, ['build/release.mjs', release, TARGET], {
     cwd: root,
   });
@@ -34,7 +34,7 @@ it.runIf(`${process.platform}-${process.arch}` === TARGET)('an installed release
     '',
   );
 
-  const [home, bin] = [join(place, 'home'), join(place, 'bin')];
+  const [home, bin] = [join(workspace, 'home'), join(workspace, 'bin')];
   await Promise.all([mkdir(home), mkdir(bin)]);
   await writeFile(join(bin, 'id'), '#!/bin/sh\necho 1000\n', { mode: 0o755 });
   const env = { HOME: home, PATH: `${bin}:${home}/.local/bin:/usr/bin:/bin`, DOCKER_HOST: 'unix:///nonexistent.sock' };

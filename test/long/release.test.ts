@@ -16,32 +16,32 @@ const run = promisify(execFile);
 const LIMIT_MS = 1_800_000;
 const path = (relative: string): string => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 
-let place: string;
+let workspace: string;
 let release: string;
 /** Somebody may commit while the tests run. */
 let commit: string;
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'skep-release-test-'));
-  release = join(place, 'release');
+  workspace = await mkdtemp(join(tmpdir(), 'skep-release-test-'));
+  release = join(workspace, 'release');
   commit = (await run('git', ['rev-parse', 'HEAD'], { cwd: path('.') })).stdout.trim();
   await run(process.execPath, [path('build/release.mjs'), release]);
 }, LIMIT_MS);
-afterAll(() => removeFolder(place));
+afterAll(() => removeFolder(workspace));
 
 it('a release is installed on an arm64 server, manages a cluster there, and is uninstalled', async () => {
   const arm64 = async (...args: readonly string[]) => (await run(path('test/env/arm64'), args)).stdout;
   const script = 'sh release/install.sh && skep create one --provider simulated && skep validate clusters';
-  expect(await arm64(place, 'sh', '-c', script)).toContain('1 cluster spec in 1 file: valid.');
-  const skep = join(place, '.local/share/skep');
-  await arm64('--only', place, join(skep, 'node'), join(skep, 'bin/skep.js'), 'run', '--once', '--web', 'off');
-  expect(await readFile(join(place, 'status/one.json'), 'utf8')).toContain('"phase": "Ready"');
-  expect(await arm64(place, 'sh', '.local/share/skep/manifests/install.sh', '--remove')).toContain(
+  expect(await arm64(workspace, 'sh', '-c', script)).toContain('1 cluster spec in 1 file: valid.');
+  const skep = join(workspace, '.local/share/skep');
+  await arm64('--only', workspace, join(skep, 'node'), join(skep, 'bin/skep.js'), 'run', '--once', '--web', 'off');
+  expect(await readFile(join(workspace, 'status/one.json'), 'utf8')).toContain('"phase": "Ready"');
+  expect(await arm64(workspace, 'sh', '.local/share/skep/manifests/install.sh', '--remove')).toContain(
     'skep is uninstalled',
   );
 });
 
 it('a release has binaries for Apple silicon', async () => {
-  const at = join(place, 'mac');
+  const at = join(workspace, 'mac');
   await mkdir(at);
   await run('sh', ['-c', `tar -xzf ${release}/skep-*-darwin-arm64.tgz -C ${at}`]);
   for (const file of ['node', 'node_modules/better-sqlite3/prebuilds/darwin-arm64.node']) {
@@ -55,11 +55,11 @@ it('a release has binaries for Apple silicon', async () => {
 
 it("a release is published by the pipeline's script, and is reproducible byte for byte from that clone", async () => {
   const { version } = JSON.parse(await readFile(path('package.json'), 'utf8'));
-  const clone = join(place, 'clone');
+  const clone = join(workspace, 'clone');
   await run('git', ['clone', '--quiet', path('.'), clone]);
   await run('git', ['checkout', '--quiet', commit], { cwd: clone });
   await run('npm', ['ci', '--ignore-scripts'], { cwd: clone });
-  const bin = join(place, 'bin');
+  const bin = join(workspace, 'bin');
   await mkdir(bin);
   await writeFile(join(bin, 'said'), '');
   for (const name of ['gh', 'docker']) {
@@ -102,20 +102,20 @@ describe('the image', () => {
 
   it('manages a swarm on servers with the commands in the docs', async () => {
     const typed = typedIn(await readFile(path('docs/guides/server.md'), 'utf8'));
-    const plugins = join(place, 'docker/cli-plugins');
+    const plugins = join(workspace, 'docker/cli-plugins');
     await mkdir(plugins, { recursive: true });
     await symlink((await run(path('test/env/compose'))).stdout.trim(), join(plugins, 'docker-compose'));
     // The servers are on a network of this test's engine.
     const network = 'networks: {default: {name: hosts-1, external: true}}\n';
-    await writeFile(join(place, 'network.yaml'), network);
+    await writeFile(join(workspace, 'network.yaml'), network);
     const env = {
       ...process.env,
       DOCKER_HOST: engine.dockerHost,
-      DOCKER_CONFIG: join(place, 'docker'),
+      DOCKER_CONFIG: join(workspace, 'docker'),
       COMPOSE_FILE: 'compose.yaml:network.yaml',
     };
     const type = async (script: string) =>
-      (await run('bash', ['-euc', script], { cwd: place, env, maxBuffer: 1e8 })).stdout.trim();
+      (await run('bash', ['-euc', script], { cwd: workspace, env, maxBuffer: 1e8 })).stdout.trim();
     // The port of the page may be taken on this machine.
     const copied = 'cp release/image/hosts.compose.yaml compose.yaml';
     const portless = "sed '/ports:/d' release/image/hosts.compose.yaml >compose.yaml";

@@ -11,14 +11,14 @@ const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 it('skep can be installed from a git repository that contains no build output', async () => {
-  const place = await mkdtemp(join(tmpdir(), 'skep-repository-'));
-  onTestFinished(() => removeFolder(place));
+  const workspace = await mkdtemp(join(tmpdir(), 'skep-repository-'));
+  onTestFinished(() => removeFolder(workspace));
   // People get better-sqlite3 prebuilt from its releases; here it comes from what was compiled for the project.
-  await run('node', ['test/env/prebuilt.mjs', place], { cwd: root });
-  await writeFile(join(place, 'package.json'), '{"private": true, "allowScripts": {"better-sqlite3": true}}\n');
-  const env = { ...process.env, npm_config_better_sqlite3_local_prebuilds: place };
-  await run('npm', ['install', '--no-audit', '--no-fund', `git+file://${root}`], { cwd: place, env });
-  const skep = (...args: string[]) => run(join(place, 'node_modules/.bin/skep'), args, { cwd: place });
+  await run('node', ['test/env/prebuilt.mjs', workspace], { cwd: root });
+  await writeFile(join(workspace, 'package.json'), '{"private": true, "allowScripts": {"better-sqlite3": true}}\n');
+  const env = { ...process.env, npm_config_better_sqlite3_local_prebuilds: workspace };
+  await run('npm', ['install', '--no-audit', '--no-fund', `git+file://${root}`], { cwd: workspace, env });
+  const skep = (...args: string[]) => run(join(workspace, 'node_modules/.bin/skep'), args, { cwd: workspace });
   await skep('create', 'one', '--provider', 'simulated');
   expect((await skep('validate', 'clusters')).stdout).toContain('1 cluster spec in 1 file: valid.');
 });

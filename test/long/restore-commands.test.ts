@@ -49,7 +49,7 @@ describe('the backup commands, with a controller and a real repository', () => {
 
   beforeAll(async () => {
     site = await startShopSite('commands', [SERVER]);
-    await writeFile(join(site.place.specs, 'stacks/shop.yaml'), COMPOSE);
+    await writeFile(join(site.workspace.specs, 'stacks/shop.yaml'), COMPOSE);
     site.startController();
     await skep(0, 'wait', 'prod', '--for', 'Deployed');
     for (const volume of ['shop_media', 'shop_notes']) await inVolume(volume, 'echo one >/v/a');
@@ -113,7 +113,7 @@ describe('the backup commands, with a controller and a real repository', () => {
     await docker('service', 'rm', 'shop_notes');
     await eventually('the volume is removed', 60_000, () => docker('volume', 'rm', 'shop_notes'));
     site.startController();
-    await site.place.until('prod', 'waiting for the data', ({ status }) =>
+    await site.workspace.until('prod', 'waiting for the data', ({ status }) =>
       (status.backups ?? []).some(({ state }) => state === 'AwaitingRestore'),
     );
     expect(await skep(1, 'wait', 'prod', '--for', 'Deployed')).toContain('skep restore prod');

@@ -57,7 +57,7 @@ describe('a restore whose controller is killed at every step', () => {
       // Without a controller the request stays queued.
       expect(await site.skep('restore', 'prod', service, '--no-wait', '--yes-i-know', 'prod').ended).toBe(1);
       const request = async () =>
-        (await site.place.statusOf('prod'))?.status.backupRequests?.find(
+        (await site.workspace.statusOf('prod'))?.status.backupRequests?.find(
           (one) => one.service === service && one.kind === 'Restore',
         );
       const killedDuring = new Set(['', await startedWork()]);

@@ -11,11 +11,11 @@ import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/en
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
 
 type Backup = NonNullable<StatusFile['status']['backups']>[number];
 
@@ -45,20 +45,20 @@ const NAMES: readonly Database[] = ['pg', 'maria'];
 describe('a service whose node is lost', () => {
   const script = fileURLToPath(new URL('../env/data-image', import.meta.url));
   let engine: RealEngine;
-  let place: Place;
+  let workspace: Workspace;
   let hosts: Hosts;
   let controller: ControllerProcess | null = null;
   let to = '';
 
   const skep = async (...args: string[]): Promise<void> => {
-    const program = startSkep(place, args);
+    const program = startSkep(workspace, args);
     expect(await program.ended, program.log()).toBe(0);
   };
   const restore = (service: string, ...args: string[]) =>
     skep('restore', 'prod', service, ...args, '--yes-i-know', 'prod');
   const until = async (service: string, what: string, check: (backup: Backup) => boolean): Promise<void> => {
     const isSo = ({ status }: StatusFile) => status.backups?.some((one) => one.service === service && check(one));
-    await place.until('prod', `${service}: ${what}`, (file) => isSo(file) === true, 180_000);
+    await workspace.until('prod', `${service}: ${what}`, (file) => isSo(file) === true, 180_000);
   };
   const nodeOf = (service: string): Promise<string> => {
     const format = ['--format', '{{.Node}} {{.CurrentState}}'];
@@ -80,7 +80,7 @@ describe('a service whose node is lost', () => {
   };
 
   beforeAll(async () => {
-    place = await createPlace();
+    workspace = await createWorkspace();
     engine = await startEngine('restores', ['--images', IMAGES]);
     hosts = await startHosts(engine, ['alpha', 'bravo', 'charlie'], { image: NODE_IMAGES.newest, subnet: 1 });
     await hosts.makeSwarm(1);
@@ -118,18 +118,18 @@ describe('a service whose node is lost', () => {
     const files = ['--name', 'rows', '--mount', 'source=rows,target=/data', '--stop-grace-period', '1s'];
     await hosts.docker('alpha', ...create, ...files, '--label', 'skep.backup=stop', RESTIC_IMAGE, ...writes);
     await skep('adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--name', 'prod', '--yes-i-know', 'prod');
-    const document = join(place.specs, 'prod.yaml');
+    const document = join(workspace.specs, 'prod.yaml');
     const backups = `  backups: { to: '${to}', env: backup.env, image: '${RESTIC_IMAGE}' }`;
-    await writeFile(join(place.specs, 'backup.env'), 'RESTIC_PASSWORD=secret\n');
+    await writeFile(join(workspace.specs, 'backup.env'), 'RESTIC_PASSWORD=secret\n');
     await writeFile(document, (await readFile(document, 'utf8')).replace(/^spec:$/m, `spec:\n${backups}`));
-    controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '2s' });
+    controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '2s' });
     await until('rows', 'it is to be backed up', ({ state }) => state === 'Waiting');
   }, 900_000);
   afterAll(async () => {
     await controller?.stop();
     await hosts?.remove();
     await engine?.down();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   it('has backups that pause file writes for a few seconds, but not databases', async () => {
@@ -159,7 +159,7 @@ describe('a service whose node is lost', () => {
 
   it('lists the replaced data, and removes it', async () => {
     const list = async () => {
-      const program = startSkep(place, ['replaced', 'prod']);
+      const program = startSkep(workspace, ['replaced', 'prod']);
       expect(await program.ended, program.log()).toBe(0);
       return program.log().match(/^[0-9a-f]{8}(?= +bravo)/gm) ?? [];
     };

@@ -2,20 +2,20 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { NODE_IMAGES, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { createSwarmApi, type SwarmApi } from '../support/engine/swarm-api.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { countLeast } from '../support/kept-cluster/count-least.ts';
-import { type KeptCluster, keptCluster, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
-import type { LocalWish } from '../support/kept-cluster/local-spec.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { countLeast } from '../support/real-cluster/count-least.ts';
+import type { LocalSpecOptions } from '../support/real-cluster/local-spec.ts';
+import { type RealCluster, SHORT_HEALTH, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 /** What goes wrong on the way of a rollout, and what is asked of it there. Every case begins and ends with a whole cluster. */
 describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let api: SwarmApi;
   let swarm = '';
   let generation = 0;
 
   /** Each value of `config` makes other machines: a daemon.json that does nothing else. */
-  const wish = (managers: 1 | 3 | 5, config: number, more: LocalWish['local'] = {}): LocalWish => ({
+  const overrides = (managers: 1 | 3 | 5, config: number, more: LocalSpecOptions['local'] = {}): LocalSpecOptions => ({
     managers,
     workers: { web: 2 },
     spec: {
@@ -33,15 +33,15 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
       const tasks = await runningTasks(c.engine, await c.node('managers'), name);
       return tasks.length === count;
     });
-  const declare = async (next: LocalWish): Promise<void> => {
+  const declare = async (next: LocalSpecOptions): Promise<void> => {
     await c.commit(next);
     generation += 1;
     await c.until('accepted', (f) => f.status.observedGeneration > generation);
   };
-  const whole = (nodes: number): Promise<unknown> => c.whole(nodes);
+  const untilReady = (nodes: number): Promise<unknown> => c.untilReady(nodes);
 
   beforeAll(async () => {
-    c = await keptCluster('ro', 1, wish(1, 0));
+    c = await startRealCluster('ro', 1, overrides(1, 0));
     api = createSwarmApi(c.engine, c.name);
     swarm = await c.swarmId();
   });
@@ -58,11 +58,11 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     await running('surge', 2);
     const before = await c.nodes();
     const least = countLeast(api, 'surge');
-    await declare(wish(1, 1));
-    const planned = startSkep(c.place, ['plan'], { DOCKER_HOST: c.engine.dockerHost });
+    await declare(overrides(1, 1));
+    const planned = startSkep(c.workspace, ['plan'], { DOCKER_HOST: c.engine.dockerHost });
     await planned.ended;
     expect(planned.log()).toContain('1 manager tolerates no loss');
-    await whole(3);
+    await untilReady(3);
     expect((await c.nodes()).filter((name) => before.includes(name))).toEqual([]);
     expect(await least.stop()).toBe(2);
     await running('surge', 2);
@@ -79,14 +79,14 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
 
   it('scales from 1 to 3 to 5 to 3 managers', async () => {
     for (const managers of [3, 5, 3] as const) {
-      await declare(wish(managers, 1));
-      await whole(managers + 2);
+      await declare(overrides(managers, 1));
+      await untilReady(managers + 2);
     }
   });
 
   it('continues when the leader is lost and a worker dies midway', async () => {
     const before = await c.nodes();
-    await declare(wish(3, 2));
+    await declare(overrides(3, 2));
     await c.until('a new manager', (f) =>
       f.status.nodes.some(({ name, pool }) => pool === 'managers' && !before.includes(name)),
     );
@@ -95,28 +95,28 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     const old = (await c.members()).filter(({ manager, hostname }) => manager !== '' && before.includes(hostname));
     const victim = old.find(({ manager }) => manager === 'leader') ?? old[0];
     await c.engine.docker('rm', '-f', '-v', victim?.hostname ?? '');
-    await whole(5);
+    await untilReady(5);
     expect((await c.nodes()).filter((name) => before.includes(name))).toEqual([]);
   });
 
   it('scales from 3 managers to 1', async () => {
-    await declare(wish(1, 2));
-    await whole(3);
+    await declare(overrides(1, 2));
+    await untilReady(3);
   });
 
   it('stops at a canary that never starts, and continues with a corrected or reverted spec', async () => {
     const before = await c.nodes();
     // It ends at once however often it is started.
-    await declare(wish(1, 2, { image: SERVICE_IMAGE }));
+    await declare(overrides(1, 2, { image: SERVICE_IMAGE }));
     const held = await c.until('held', (f) => f.status.holds.some((h) => /CanaryFailed|StartupFailed/.test(h.reason)));
     expect(held.status.because).toMatch(/CanaryFailed|StartupFailed|never responded|is stopped/);
     expect((await c.members()).filter((m) => m.availability === 'active').map((m) => m.hostname)).toEqual(before);
-    await declare(wish(1, 3));
+    await declare(overrides(1, 3));
     const anew = (f: { status: { nodes: readonly { name: string; state: string }[] } }): number =>
       f.status.nodes.filter(({ name, state }) => state === 'ready' && !before.includes(name)).length;
     await c.until('it goes on', (f) => anew(f) > 0);
-    await declare(wish(1, 2, { image: NODE_IMAGES.newest }));
-    await whole(3);
+    await declare(overrides(1, 2, { image: NODE_IMAGES.newest }));
+    await untilReady(3);
     const kept = (await c.nodes()).filter((name) => before.includes(name));
     expect(kept.length).toBeGreaterThanOrEqual(2);
   });
@@ -139,7 +139,7 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     await service('stuck', ...elsewhere, ...stubborn, SERVICE_IMAGE, '-c', 'trap "" TERM; while :; do sleep 1; done');
     await running('data', 1);
     await running('stuck', 1);
-    await declare(wish(1, 4));
+    await declare(overrides(1, 4));
     const held = await c.until('held', (f) => f.status.holds.some((h) => h.reason === 'LocalDataHeld'));
     expect(JSON.stringify(held.status.holds)).toContain('data');
     await c.until('timed out', (f) => f.status.holds.some((h) => h.reason === 'DrainTimedOut'));
@@ -149,7 +149,7 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     await c.swarm('service', 'update', '--detach', '--label-add', 'skep.data=discard', 'data');
     await c.swarm('service', 'update', '--detach', '--label-add', 'skep.drain=force', 'stuck');
     await c.swarm('service', 'update', '--detach', '--constraint-rm', at(one)[1] ?? '', 'data');
-    await whole(3);
+    await untilReady(3);
     expect(await c.nodes('web')).not.toContain(one);
   });
 
@@ -161,13 +161,13 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
     await c.swarm('node', 'update', '--availability', 'active', one ?? '');
     const on = async (): Promise<readonly string[]> =>
       [...(await runningTasks(c.engine, await c.node('managers'), 'crowd'))].sort();
-    await whole(3);
+    await untilReady(3);
     expect(await on()).toEqual([other, other, other, other]);
-    const asked = startSkep(c.place, ['rebalance', c.name, '--reason', 'a node is empty']);
+    const asked = startSkep(c.workspace, ['rebalance', c.name, '--reason', 'a node is empty']);
     expect(await asked.ended).toBe(0);
     const even = [one, one, other, other].sort();
     await eventually('its tasks are spread', 60_000, async () => `${await on()}` === `${even}`);
-    await whole(3);
+    await untilReady(3);
     await c.swarm('service', 'rm', 'crowd');
   });
 });

@@ -10,7 +10,7 @@ import { makeTableAt, type TestTable } from '../stores/tables.ts';
 import { startOwnTables } from '../support/aws/own-tables.ts';
 import type { StandIn } from '../support/aws/stand-ins.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
-import { composeFlags } from '../support/kept-cluster/compose.ts';
+import { composeFlags } from '../support/real-cluster/compose.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 /** The controller as docs/guides/aws.md has it run, its state in a table; its clusters are simulated. */
@@ -27,7 +27,7 @@ const document = stringify({
 let engine: RealEngine;
 let store: StandIn;
 let table: TestTable;
-let place: string;
+let workspace: string;
 /** Settings that only a stand-in for AWS needs. */
 let standIn: Readonly<Record<string, string>>;
 
@@ -39,23 +39,23 @@ const lease = async (owner: string) => {
 };
 
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'skep-running-'));
-  await mkdir(join(place, 'clusters'));
-  await chmod(join(place, 'clusters'), 0o777);
-  await writeFile(join(place, 'clusters', 'sim.yaml'), document);
+  workspace = await mkdtemp(join(tmpdir(), 'skep-running-'));
+  await mkdir(join(workspace, 'clusters'));
+  await chmod(join(workspace, 'clusters'), 0o777);
+  await writeFile(join(workspace, 'clusters', 'sim.yaml'), document);
   [engine, store] = await Promise.all([startEngine('running', ['--images', 'service']), startOwnTables()]);
   table = await makeTableAt(store.url, 'skep');
   standIn = { AWS_ENDPOINT_URL_DYNAMODB: store.url, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' };
   const [images] = await Promise.all([
     run(path('test/env/instance-image')),
-    run(process.execPath, [path('build/archive.mjs'), 'controller', join(place, 'archive')]),
+    run(process.execPath, [path('build/archive.mjs'), 'controller', join(workspace, 'archive')]),
   ]);
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(images.stdout.trim(), 'bare.tar'), 'debian');
 }, 300_000);
 afterAll(async () => {
   table?.close();
   await Promise.all([engine?.down(), store?.end()]);
-  await removeFolder(place);
+  await removeFolder(workspace);
 });
 
 describe('the controller in a container', () => {
@@ -67,10 +67,10 @@ describe('the controller in a container', () => {
     await engine.docker('import', base.trim(), 'debian:packages');
     const file = path('manifests/docker/Dockerfile');
     const how = ['--build-arg', 'BASE=debian:packages', '--file', file, '--tag', 'skep'];
-    await engine.docker('build', '-q', ...how, join(place, 'archive'));
+    await engine.docker('build', '-q', ...how, join(workspace, 'archive'));
     const compose = await readFile(path('manifests/docker/compose.yaml'), 'utf8');
     const settings = { AWS_REGION: 'eu-west-3', SKEP_OWNER: 'composed' };
-    flags = composeFlags(compose, { settings, directory: place, more: standIn });
+    flags = composeFlags(compose, { settings, directory: workspace, more: standIn });
   });
   const start = (name: string) => engine.docker('run', '-d', '--name', name, ...flags);
 
@@ -119,7 +119,7 @@ describe('the controller under systemd', () => {
   const host = (script: string) => engine.docker('exec', 'host', 'sh', '-ec', script);
 
   beforeAll(async () => {
-    const mounts = [`${place}:/srv/place:ro`, `${path('manifests')}:/srv/manifests:ro`];
+    const mounts = [`${workspace}:/srv/place:ro`, `${path('manifests')}:/srv/manifests:ro`];
     await engine.docker(
       'run',
       '-d',
@@ -132,7 +132,7 @@ describe('the controller under systemd', () => {
     await host('systemctl is-system-running --wait || true');
     const environment = { AWS_REGION: 'eu-west-3', SKEP_OWNER: 'unit', ...standIn };
     const lines = Object.entries(environment).map(([key, value]) => `${key}=${value}`);
-    await writeFile(join(place, 'environment'), `${lines.join('\n')}\n`);
+    await writeFile(join(workspace, 'environment'), `${lines.join('\n')}\n`);
     await host(`
       tar -xzf /srv/place/archive/skep-*.tgz -C /opt
       useradd --system --home-dir /var/lib/skep --shell /usr/sbin/nologin skep

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { type MovingCluster, movingCluster } from '../support/kept-cluster/moving-cluster.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { type MovingCluster, movingCluster } from '../support/real-cluster/moving-cluster.ts';
 
 type Backup = NonNullable<StatusFile['status']['backups']>[number];
 
@@ -21,10 +21,10 @@ const SECRETS = { password: 'of-the-backups', key: 'of-the-store', wrongKey: 'of
 /** Debian's rclone has no `serve s3` yet. SKEP_TEST_RCLONE names one of 1.65 or later, linked statically; otherwise micromamba fetches it. */
 function rclone(): string {
   const { SKEP_TEST_RCLONE: own, SKEP_TEST_CACHE: cache = join(homedir(), '.cache/skep-test') } = process.env;
-  const place = join(cache, 'rclone-1.73');
-  const program = own ?? join(place, 'bin/rclone');
+  const workspace = join(cache, 'rclone-1.73');
+  const program = own ?? join(workspace, 'bin/rclone');
   if (!own && !existsSync(program))
-    execFileSync('micromamba', ['create', '-q', '-y', '-p', place, '-c', 'conda-forge', 'rclone=1.73']);
+    execFileSync('micromamba', ['create', '-q', '-y', '-p', workspace, '-c', 'conda-forge', 'rclone=1.73']);
   return program;
 }
 
@@ -41,7 +41,7 @@ describe('an S3 repository', () => {
     'AWS_ACCESS_KEY_ID=skep',
     `AWS_SECRET_ACCESS_KEY=${key}`,
   ];
-  const giveKey = (key: string) => writeFile(join(c.place.specs, 'backup.env'), keys(key).join('\n'));
+  const giveKey = (key: string) => writeFile(join(c.workspace.specs, 'backup.env'), keys(key).join('\n'));
   const psql = ['psql', '-U', 'postgres', '-Atc'];
   const sql = (text: string) => c.engine.inNode(node, 'exec', task, ...psql, text);
   /** 5 MB that restic can neither pack nor find in the store. */
@@ -63,7 +63,7 @@ describe('an S3 repository', () => {
       ...args,
     );
   };
-  const now = async (): Promise<Backup | undefined> => (await c.place.statusOf(NAME))?.status.backups?.[0];
+  const now = async (): Promise<Backup | undefined> => (await c.workspace.statusOf(NAME))?.status.backups?.[0];
   async function until(what: string, check: (backup: Backup) => boolean): Promise<Backup> {
     const since = Date.now();
     const found = await eventually(what, 420_000, async () => {
@@ -74,7 +74,7 @@ describe('an S3 repository', () => {
     return found;
   }
   async function backUp(): Promise<void> {
-    const asked = startSkep(c.place, ['backup', NAME, 'db', '--no-wait'], { DOCKER_HOST: c.engine.dockerHost });
+    const asked = startSkep(c.workspace, ['backup', NAME, 'db', '--no-wait'], { DOCKER_HOST: c.engine.dockerHost });
     expect(await asked.ended, asked.log()).toBe(0);
   }
   /** restic itself finds the store whole, and each row in the newest backup. */
@@ -164,7 +164,7 @@ describe('an S3 repository', () => {
   });
 
   it('has keys that skep never discloses', async () => {
-    const shown = JSON.stringify(await c.place.statusOf(NAME)) + c.controller.log();
+    const shown = JSON.stringify(await c.workspace.statusOf(NAME)) + c.controller.log();
     for (const secret of Object.values(SECRETS)) expect(shown).not.toContain(secret);
   });
 });

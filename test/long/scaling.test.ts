@@ -1,18 +1,21 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 /** `npm run test:long -- scaling` asks often enough for a p95. */
 const ROUNDS = Number(process.env.SKEP_TEST_SCALING_ROUNDS ?? 1);
 
 /** Reservations are not use: every local node reports all memory of the host, and these tasks sleep. */
 describe('an autoscaled pool on real engines', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   const asked: number[] = [];
 
   beforeAll(async () => {
-    c = await keptCluster('sc', 1, { managers: 1, workers: { web: { count: { min: 1, max: 4 }, idleAfter: '3s' } } });
+    c = await startRealCluster('sc', 1, {
+      managers: 1,
+      workers: { web: { count: { min: 1, max: 4 }, idleAfter: '3s' } },
+    });
   });
   afterAll(async () => {
     if (ROUNDS > 1) console.log(`service made → machine made, ms: ${asked.sort((a, b) => a - b).join(', ')}`);
@@ -22,7 +25,7 @@ describe('an autoscaled pool on real engines', () => {
   it.each(Array.from({ length: ROUNDS }, (_, i) => i + 1))(
     'scales to three nodes for three tasks that each reserve most of a node, and down when they are removed (round %i)',
     async () => {
-      await c.whole(2);
+      await c.untilReady(2);
       const first = await c.nodes('web');
       const total = Number(await c.swarm('info', '-f', '{{.MemTotal}}'));
       const how = ['--replicas', '3', '--reserve-memory', `${Math.floor(total * 0.6)}`];

@@ -21,7 +21,7 @@ const PASSWORD = 'correct horse battery';
 
 let engine: RealEngine;
 let hosts: Hosts;
-let place: string;
+let workspace: string;
 let typed: ReturnType<typeof typedIn>;
 
 const on = (name: string, script: string, user = 'root'): Promise<string> =>
@@ -41,14 +41,14 @@ const nodes = () => hosts.docker('m1', 'node', 'ls', '--format', '{{.ID}} {{.Hos
 
 beforeAll(async () => {
   typed = typedIn(await readFile(path('docs/guides/server.md'), 'utf8'));
-  place = await mkdtemp(join(tmpdir(), 'skep-server-'));
+  workspace = await mkdtemp(join(tmpdir(), 'skep-server-'));
   engine = await startEngine('server', ['--images', IMAGES]);
   const [image] = await Promise.all([
     run(path('test/env/server-image')),
-    run(process.execPath, [path('build/release.mjs'), join(place, 'release'), 'linux-x64']),
+    run(process.execPath, [path('build/release.mjs'), join(workspace, 'release'), 'linux-x64']),
   ]);
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', image.stdout.trim(), 'server');
-  await run('sh', ['-c', `cp "$(command -v docker)" ${place}`]);
+  await run('sh', ['-c', `cp "$(command -v docker)" ${workspace}`]);
   hosts = await startHosts(engine, ['m1', 'w1'], { image: NODE_IMAGES.newest, subnet: 1 });
   await hosts.makeSwarm(1);
   const flags = [
@@ -56,7 +56,7 @@ beforeAll(async () => {
     ...NODE_FLAGS.securityOpt.map((option) => `--security-opt=${option}`),
     ...NODE_FLAGS.binds.map((bind) => `--volume=${bind}`),
     ...['--cgroupns=host', '--tmpfs=/run', '--tmpfs=/tmp', '--env=container=docker', '--network=hosts-1'],
-    ...[`--volume=${place}:/srv/place:ro`, `--volume=${hosts.key}:/srv/key:ro`],
+    ...[`--volume=${workspace}:/srv/place:ro`, `--volume=${hosts.key}:/srv/key:ro`],
   ];
   for (const [name, alias] of [
     ['laptop', 'git.example.com'],
@@ -87,7 +87,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await hosts?.remove();
   await engine?.down();
-  await removeFolder(place);
+  await removeFolder(workspace);
 });
 
 it('a controller on a server takes over the clusters from a laptop without changing them', async () => {

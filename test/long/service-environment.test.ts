@@ -18,25 +18,25 @@ else console.log(JSON.stringify(process.env));
 `;
 
 let engine: RealEngine;
-let place: string;
+let workspace: string;
 const onServer = (script: string): Promise<string> => engine.docker('exec', 'server', 'sh', '-euc', script);
 const settingsIn = (json: string) =>
   Object.fromEntries(Object.entries(JSON.parse(json)).filter(([name]) => /^(T_|SKEP_)|_proxy$/i.test(name)));
 
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'skep-systemd-'));
+  workspace = await mkdtemp(join(tmpdir(), 'skep-systemd-'));
   for (const [file, text] of Object.entries({ ...SETTINGS, '/opt/skep/skep': PRINT_ENVIRONMENT })) {
-    await mkdir(dirname(join(place, file)), { recursive: true });
-    await writeFile(join(place, file), text, { mode: file.startsWith('/opt') ? 0o755 : 0o644 });
+    await mkdir(dirname(join(workspace, file)), { recursive: true });
+    await writeFile(join(workspace, file), text, { mode: file.startsWith('/opt') ? 0o755 : 0o644 });
   }
   for (const part of ['manifests/systemd', 'dist/main/systemd', 'dist/base', 'package.json'])
-    await cp(path(part), join(place, 'opt/skep', part), { recursive: true });
-  await cp(process.execPath, join(place, 'opt/skep/node'));
+    await cp(path(part), join(workspace, 'opt/skep', part), { recursive: true });
+  await cp(process.execPath, join(workspace, 'opt/skep/node'));
   engine = await startEngine('service-env');
   const images = (await run(path('test/env/instance-image'))).stdout.trim();
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(images, 'bare.tar'), 'server');
   await engine.docker(
-    ...['run', '-d', '--name', 'server', '--network=none', `--volume=${place}:/srv/place:ro`],
+    ...['run', '-d', '--name', 'server', '--network=none', `--volume=${workspace}:/srv/place:ro`],
     ...NODE_FLAGS.capAdd.map((cap) => `--cap-add=${cap}`),
     ...NODE_FLAGS.securityOpt.map((option) => `--security-opt=${option}`),
     ...NODE_FLAGS.binds.map((bind) => `--volume=${bind}`),
@@ -52,7 +52,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await engine?.down();
-  await removeFolder(place);
+  await removeFolder(workspace);
 });
 
 it('the wrapper gives commands the same settings as systemd gives the service, also while the service is stopped', async () => {

@@ -18,7 +18,7 @@ import {
   scripted,
   startFailingSite,
 } from '../support/failing-services.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 let site: FailingSite;
 const docker = (...args: string[]) => site.hosts.docker('m1', ...args);
@@ -48,7 +48,7 @@ describe('six failures on real engines', () => {
     const { code, stderr } = await site.skep('wait', 'prod', '--for', 'Deployed');
     expect(code).toBe(1);
     expect(stderr).toContain(`Cause in shop_constraint: no node satisfies the ${SIX_FAILURES.shop_constraint.shows}`);
-    const written = (await readFile(join(site.place.status, 'prod.json'), 'utf8')) + site.controller.log();
+    const written = (await readFile(join(site.workspace.status, 'prod.json'), 'utf8')) + site.controller.log();
     for (const text of ['authentication failed', 'loading the catalog', 'queue is stuck', ...Object.values(PASSWORDS)])
       expect(written).not.toContain(text);
   });
@@ -88,7 +88,7 @@ describe('a healthy stack on real engines', () => {
 
   async function follow(service: string): Promise<readonly LogLine[]> {
     const file = await site.until('observed', () => true);
-    const { specs, state } = site.place;
+    const { specs, state } = site.workspace;
     const basics = { clock: systemClock, random: systemRandom, failpoint: noFailpoint, variable: () => undefined };
     const needs = { ...basics, version: '0.0.0', owner: file.status.controller?.owner ?? '', specs, state };
     const provider = await buildProvider('hosts', { ...needs, table: undefined, stateTable: undefined });
@@ -158,7 +158,7 @@ describe('a healthy stack on real engines', () => {
     await site.until('aware of it', ({ services = [] }) => services.some(({ name }) => name === 'shop_migrate'));
     const { code, stderr } = await site.skep('restart', 'prod', 'shop_migrate');
     expect(code).not.toBe(0);
-    await obey(stderr, withName(REMEDIATION_COMMANDS.forceUpdate('shop_migrate'), 'prod'), async (line) => {
+    await runAdvice(stderr, withName(REMEDIATION_COMMANDS.forceUpdate('shop_migrate'), 'prod'), async (line) => {
       site.start(...line.split(' ').slice(1));
       await expect.poll(states, PATIENT).toMatch(/^Complete.*\nComplete/);
     });

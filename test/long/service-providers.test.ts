@@ -3,10 +3,10 @@ import { openAccount } from '../support/aws/account.ts';
 import { awsSpec } from '../support/aws/document.ts';
 import { offerSsh } from '../support/aws/ssh.ts';
 import { webOf } from '../support/browser.ts';
-import { MACHINE_IMAGES, rentFrom } from '../support/cloud/rented.ts';
+import { MACHINE_IMAGES, startCloudEngine } from '../support/cloud/cloud-engine.ts';
 import { IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
-import { createPlace, startSkep } from '../support/kept-cluster/controller-process.ts';
-import { localSpec } from '../support/kept-cluster/local-spec.ts';
+import { createWorkspace, startSkep } from '../support/real-cluster/controller-process.ts';
+import { localSpec } from '../support/real-cluster/local-spec.ts';
 import { CRASH_LINE, expectServiceCommands } from '../support/service-commands.ts';
 
 const CLUSTER = 'prod';
@@ -24,11 +24,11 @@ const PROVIDERS: Readonly<Record<string, () => Promise<Infrastructure>>> = {
   async local() {
     const engine = await startEngine('svc-local', ['--images', IMAGES]);
     onTestFinished(() => engine.down(), LIMIT_MS);
-    const wish = { managers: 1, workers: { web: 1 }, local: { preloadImages: [SERVICE_IMAGE] } } as const;
-    return { engine, spec: localSpec(CLUSTER, engine, 5, wish), env: { DOCKER_HOST: engine.dockerHost } };
+    const overrides = { managers: 1, workers: { web: 1 }, local: { preloadImages: [SERVICE_IMAGE] } } as const;
+    return { engine, spec: localSpec(CLUSTER, engine, 5, overrides), env: { DOCKER_HOST: engine.dockerHost } };
   },
   async cloud() {
-    const { engine, key, options, down } = await rentFrom('svc-cloud', CLUSTER);
+    const { engine, key, options, down } = await startCloudEngine('svc-cloud', CLUSTER);
     onTestFinished(down, LIMIT_MS);
     const cloud = { program: 'docker', ssh: { identityFile: key }, machine: { image: MACHINE_IMAGES[0], options } };
     const spec = { provider: 'cloud', managers: { count: 1 }, workers: [{ name: 'web', count: 1 }], cloud };
@@ -39,7 +39,7 @@ const PROVIDERS: Readonly<Record<string, () => Promise<Infrastructure>>> = {
     const account = await openAccount('svc-aws');
     onTestFinished(() => account.close(), LIMIT_MS);
     const ssh = offerSsh(account);
-    const spec = awsSpec(CLUSTER, account, { managers: 1, workers: { web: 1 }, ...ssh.wish });
+    const spec = awsSpec(CLUSTER, account, { managers: 1, workers: { web: 1 }, ...ssh.overrides });
     return { engine: account.engine, spec, env: { ...account.env, ...ssh.env } };
   },
 };
@@ -47,11 +47,11 @@ const PROVIDERS: Readonly<Record<string, () => Promise<Infrastructure>>> = {
 describe('skep ps, explain and restart, and the web page of a service', { timeout: 1_200_000 }, () => {
   it.each(Object.entries(PROVIDERS))('work on the provider %s', async (_, open) => {
     const { engine, spec, env } = await open();
-    const place = await createPlace();
-    onTestFinished(() => place.remove(), LIMIT_MS);
-    await place.commit('prod.yaml', spec);
-    const controller = startSkep(place, ['run', '--resync', '5s', '--web', '127.0.0.1:0'], env);
-    const { status } = await place.untilPhase(CLUSTER, 'Ready', LIMIT_MS);
+    const workspace = await createWorkspace();
+    onTestFinished(() => workspace.remove(), LIMIT_MS);
+    await workspace.commit('prod.yaml', spec);
+    const controller = startSkep(workspace, ['run', '--resync', '5s', '--web', '127.0.0.1:0'], env);
+    const { status } = await workspace.untilPhase(CLUSTER, 'Ready', LIMIT_MS);
     const manager = status.nodes.find(({ role }) => role === 'manager')?.name ?? '';
 
     await expectServiceCommands({
@@ -59,14 +59,14 @@ describe('skep ps, explain and restart, and the web page of a service', { timeou
       image: SERVICE_IMAGE,
       docker: (...args) => engine.inNode(manager, ...args),
       async skep(...args) {
-        const command = startSkep(place, args, { ...env, COLUMNS: '200' });
+        const command = startSkep(workspace, args, { ...env, COLUMNS: '200' });
         expect(await command.ended, command.log()).toBe(0);
         return command.log();
       },
-      until: (what, check) => place.until(CLUSTER, what, (file) => check(file.status), 120_000),
+      until: (what, check) => workspace.until(CLUSTER, what, (file) => check(file.status), 120_000),
     });
 
-    const { url, token } = await webOf(controller, place);
+    const { url, token } = await webOf(controller, workspace);
     const page = async (service: string) => {
       const headers = { Authorization: `Bearer ${token}` };
       return (await fetch(`${url}clusters/${CLUSTER}/services/${service}`, { headers })).text();

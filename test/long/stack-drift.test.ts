@@ -4,8 +4,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Difference } from '../../src/model/plan.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { FULL_SERVICE, SERVICE_CHANGES } from '../support/engine/service-changes.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 interface Service {
   readonly Version: { readonly Index: number };
@@ -14,7 +14,7 @@ interface Service {
 
 /** One service for each change, all in one stack on one node, and none with a running task. */
 describe('drift of a service on a real engine', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let node: string;
   const rows = SERVICE_CHANGES.map((change, i) => ({
     ...change,
@@ -22,7 +22,7 @@ describe('drift of a service on a real engine', () => {
     key: `s${i}`,
     name: `table_s${i}`,
   }));
-  const wish = (stacks: readonly object[]) => ({ managers: 1 as const, workers: {}, spec: { stacks } });
+  const overrides = (stacks: readonly object[]) => ({ managers: 1 as const, workers: {}, spec: { stacks } });
   const shell = (lines: readonly string[]) => c.engine.docker('exec', node, 'sh', '-ec', lines.join('\n'));
   async function services(): Promise<ReadonlyMap<string, Service>> {
     const all = JSON.parse(await shell(['docker service inspect $(docker service ls -q)'])) as readonly Service[];
@@ -36,7 +36,7 @@ describe('drift of a service on a real engine', () => {
     );
   /** Subject → change. */
   async function plan(): Promise<ReadonlyMap<string, string>> {
-    const run = startSkep(c.place, ['plan', '--output', 'json'], { DOCKER_HOST: c.engine.dockerHost });
+    const run = startSkep(c.workspace, ['plan', '--output', 'json'], { DOCKER_HOST: c.engine.dockerHost });
     expect(await run.ended, run.log()).toBe(0);
     const { plans } = JSON.parse(run.log()) as { plans: { differences: Difference[] }[] };
     return new Map(plans.flatMap(({ differences }) => differences.map(({ subject, change }) => [subject, change])));
@@ -53,7 +53,7 @@ describe('drift of a service on a real engine', () => {
   let planned: ReadonlyMap<string, string>;
 
   beforeAll(async () => {
-    c = await keptCluster('sd', 5, wish([]));
+    c = await startRealCluster('sd', 5, overrides([]));
     node = await c.node('managers');
     await shell([
       'docker network create -d overlay other',
@@ -67,9 +67,9 @@ describe('drift of a service on a real engine', () => {
       configs: { settings: { name: 'table_settings', external: true } },
       secrets: { key: { name: 'table_key', external: true } },
     };
-    await mkdir(join(c.place.specs, 'stacks'));
-    await writeFile(join(c.place.specs, 'stacks/table.yaml'), JSON.stringify(compose));
-    await c.commit(wish([{ name: 'table', compose: ['stacks/table.yaml'] }]));
+    await mkdir(join(c.workspace.specs, 'stacks'));
+    await writeFile(join(c.workspace.specs, 'stacks/table.yaml'), JSON.stringify(compose));
+    await c.commit(overrides([{ name: 'table', compose: ['stacks/table.yaml'] }]));
     // The autoscaled service starts with a replica that no node can take.
     const live = rows.find(({ commands }) => commands[0]?.includes('--replicas 0'));
     await c.until('the services exist', ({ status }) => /has 0 of 1/.test(status.stacks?.[0]?.because ?? ''), 240_000);

@@ -5,8 +5,8 @@ import { eventually } from '../support/engine/docker-oracle.ts';
 import { type RealEngine, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import type { Hosts } from '../support/hosts/hosts.ts';
 import { startSystemdHosts } from '../support/hosts/systemd-hosts.ts';
-import { createPlace, type Place, startSkep } from '../support/kept-cluster/controller-process.ts';
-import { obey } from '../support/obey.ts';
+import { createWorkspace, startSkep, type Workspace } from '../support/real-cluster/controller-process.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /** What `skep doctor` finds in Docker's own tables, and what it says against it, on servers of Debian. */
 
@@ -14,7 +14,7 @@ const NAMES = ['alpha', 'bravo', 'charlie'];
 
 let engine: RealEngine;
 let hosts: Hosts;
-let place: Place;
+let workspace: Workspace;
 
 const on =
   (name: string) =>
@@ -22,7 +22,7 @@ const on =
     hosts.on(name, 'bash', '-c', line);
 async function examine(...names: readonly string[]): Promise<{ code: number | string; said: string }> {
   const servers = (names.length > 0 ? names : ['alpha']).map((name) => `root@${hosts.addressOf(name)}`);
-  const command = startSkep(place, ['doctor', ...servers, '-F', hosts.sshConfig]);
+  const command = startSkep(workspace, ['doctor', ...servers, '-F', hosts.sshConfig]);
   return { code: await command.ended, said: command.log() };
 }
 /** Docker's table of the only network with tasks, as the server has it. */
@@ -32,13 +32,13 @@ const tableOn = async (name: string): Promise<string> => {
 };
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   ({ engine, hosts } = await startSystemdHosts('doctor', NAMES));
 }, 600_000);
 afterAll(async () => {
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it('the doctor finds a closed port between servers that are not in a swarm yet, and its advice opens it', async () => {
@@ -49,7 +49,7 @@ it('the doctor finds a closed port between servers that are not in a swarm yet, 
     said: expect.stringMatching(/no response on TCP 7946 of charlie when probed from\s+alpha\s+and\s+bravo/),
   });
   const others = ['alpha', 'bravo'].map(hosts.addressOf);
-  await obey(closed.said, ON_SERVER.openPort(7946, 'tcp', others), on('charlie'));
+  await runAdvice(closed.said, ON_SERVER.openPort(7946, 'tcp', others), on('charlie'));
   expect(await examine(...NAMES)).toEqual({ code: 0, said: expect.stringContaining('are open between all servers') });
 }, 600_000);
 
@@ -85,12 +85,12 @@ describe('the doctor in a swarm', () => {
       1,
       expect.stringContaining('alpha is missing the VXLAN forwarding (FDB) or neighbor entry for api on bravo'),
     ]);
-    await obey(way.said, ON_SERVER.restoreFdbEntry(table, address, via), on('alpha'));
+    await runAdvice(way.said, ON_SERVER.restoreFdbEntry(table, address, via), on('alpha'));
 
     await inTable(`ip neigh del ${address} dev vxlan0`);
     const neighbour = await examine();
     expect(neighbour.code).toBe(1);
-    await obey(neighbour.said, ON_SERVER.restoreNeighbour(table, address), on('alpha'));
+    await runAdvice(neighbour.said, ON_SERVER.restoreNeighbour(table, address), on('alpha'));
     expect((await examine()).code).toBe(0);
   }, 600_000);
 });

@@ -19,8 +19,8 @@ import { startOwnTables } from '../support/aws/own-tables.ts';
 import type { StandIn } from '../support/aws/stand-ins.ts';
 import { eventually, membersOf, runningTasks } from '../support/engine/docker-oracle.ts';
 import { NODE_FLAGS, NODE_IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
-import { BUSY } from '../support/kept-cluster/busy.ts';
 import { aMachine, aRef } from '../support/planner/builders.ts';
+import { BUSY } from '../support/real-cluster/busy.ts';
 
 const NAME = 'te';
 const IDS = [0, 1, 2, 3].map((i) => `${NAME}-managers-m00${i}` as MachineId);

@@ -3,15 +3,15 @@ import { followContainers } from '../support/engine/docker-events.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { engineIn, NODE_IMAGES } from '../support/engine/real-engine.ts';
 import { createSwarmApi, type SwarmApi } from '../support/engine/swarm-api.ts';
-import { type ControllerProcess, startController } from '../support/kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster, now } from '../support/kept-cluster/kept-cluster.ts';
-import { type QuorumSeen, sampleQuorum } from '../support/kept-cluster/quorum-sampler.ts';
-import { type LoadSeen, startLoad } from '../support/kept-cluster/request-load.ts';
+import { type ControllerProcess, startController } from '../support/real-cluster/controller-process.ts';
+import { type QuorumSeen, sampleQuorum } from '../support/real-cluster/quorum-sampler.ts';
+import { now, type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
+import { type LoadSeen, startLoad } from '../support/real-cluster/request-load.ts';
 
 /** A whole roll took 60–135 s on two cores, with others at work beside it; the longer ones die at every effect. */
 const ROLL_MS = 400_000;
 const WORKERS = 2;
-const wish = (image: string) => ({
+const overrides = (image: string) => ({
   managers: 3 as const,
   workers: { web: WORKERS },
   spec: { rollout: { settle: '2s', drainTimeout: '2m' } },
@@ -38,14 +38,14 @@ const WITHOUT_BETWEEN = ['drain', 'write-status'];
 /** The failpoints of each roll: a few, after which a standby takes over; then all of them, in a roll for each of the three places. */
 const ROLLS: readonly (readonly string[])[] = [
   THREE,
-  ...['before', 'during', 'after'].map((place) =>
-    EFFECTS.filter((e) => place !== 'during' || !WITHOUT_BETWEEN.includes(e)).map((e) => `${e}:${place}`),
+  ...['before', 'during', 'after'].map((workspace) =>
+    EFFECTS.filter((e) => workspace !== 'during' || !WITHOUT_BETWEEN.includes(e)).map((e) => `${e}:${workspace}`),
   ),
 ];
 
 /** From 20.10 to 28.5 and back again, under load: Docker says what became of the cluster, a client what it was answered. */
 describe('3 managers and 2 workers replaced by another engine version', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let api: SwarmApi;
   let image: string = NODE_IMAGES.oldest;
   let swarm = '';
@@ -55,7 +55,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
   let quorum: { stop(): Promise<QuorumSeen> };
 
   beforeAll(async () => {
-    c = await keptCluster('up', 1, wish(image), '20.10,28.5,service');
+    c = await startRealCluster('up', 1, overrides(image), '20.10,28.5,service');
     api = createSwarmApi(c.engine, c.name);
     swarm = await c.swarmId();
   });
@@ -77,7 +77,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
   const begin = async (): Promise<void> => {
     image = image === NODE_IMAGES.oldest ? NODE_IMAGES.newest : NODE_IMAGES.oldest;
     since = now();
-    await c.commit(wish(image));
+    await c.commit(overrides(image));
     await c.until('rolling', (f) => f.status.phase !== 'Ready');
   };
   /** Other machines, the same swarm, all engines of the new version, every service at strength, nothing left over. */
@@ -87,7 +87,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
       (f) => f.status.phase === 'Ready' && f.metadata.generation === f.status.observedGeneration,
       ROLL_MS,
     );
-    await c.whole(3 + WORKERS, since);
+    await c.untilReady(3 + WORKERS, since);
     const nodes = await c.nodes();
     expect(nodes.filter((name) => before.includes(name))).toEqual([]);
     const manager = await c.node('managers');
@@ -157,7 +157,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
   /** A second controller stands by; the first dies while machines are on their way. */
   async function takeOver(): Promise<ControllerProcess> {
     await eventually('the first one leads', 30_000, async () => c.controller.log().includes('SKP401'));
-    const standby = startController(c.place, c.engine.dockerHost, {}, ['--resync', '5s']);
+    const standby = startController(c.workspace, c.engine.dockerHost, {}, ['--resync', '5s']);
     await eventually('it stands by', 30_000, async () => standby.log().includes('SKP402'));
     await c.until('a machine is on its way', (f) => /boots|joins|drains/.test(f.status.because));
     await c.controller.kill();

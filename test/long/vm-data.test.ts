@@ -38,11 +38,11 @@ describe('stateful services on real kernels', { timeout: 3_600_000 }, () => {
     expect(await on('vm2')("docker info -f '{{.CgroupVersion}} {{.SecurityOptions}}'")).toMatch(/^2 .*apparmor/);
     const tar = resticTar();
     await Promise.all([importRestic('vm2', tar), importRestic('vm3', tar)]);
-    const root = join(lab.place.state, 'rest-server');
+    const root = join(lab.workspace.state, 'rest-server');
     mkdirSync(root);
     execFileSync('tar', ['-xf', tar, '-C', root]);
     spawnInLab('chroot', root, 'rclone', 'serve', 'restic', '--quiet', '--addr', REPOSITORY, '/data');
-    await lab.place.commit('backup.env', 'RESTIC_PASSWORD=lab\n');
+    await lab.workspace.commit('backup.env', 'RESTIC_PASSWORD=lab\n');
     await lab.set('backups', { to: `rest:http://${REPOSITORY}/`, env: 'backup.env', image: RESTIC_IMAGE });
 
     onTestFinished(async () => void (await on('vm1')('docker service rm notes')), 120_000);

@@ -7,8 +7,8 @@ import { ON_SERVER, REMEDIATION_COMMANDS, withName } from '../../src/model/comma
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { DATA_PLANE_PROBE } from '../../src/providers/swarm/network/data-plane-script.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
-import { obey } from '../support/obey.ts';
+import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
+import { runAdvice } from '../support/run-advice.ts';
 import { record } from '../support/vm-lab/recordings.ts';
 import {
   addressOf,
@@ -30,7 +30,7 @@ const QUIET_MINUTES = Number(process.env.SKEP_TEST_QUIET_MINUTES ?? 30);
 const TIMEOUT_MS = 120_000;
 const INGRESS = 'nsenter --net=/var/run/docker/netns/ingress_sbox';
 
-let place: Place;
+let workspace: Workspace;
 let closeLab: () => Promise<void>;
 let controller: ReturnType<typeof startSkepInLab> | undefined;
 
@@ -50,7 +50,7 @@ const alarmsOf = ({ unreached = [], notices = [] }: ClusterStatus): readonly str
 async function reported(...alarms: readonly string[]) {
   const started = Date.now();
   const expected = [...alarms].sort().join(', ');
-  const { status } = await place.until(
+  const { status } = await workspace.until(
     'lab',
     expected,
     (file) => alarmsOf(file.status).join(', ') === expected,
@@ -70,22 +70,22 @@ const isHealthy = (status: ClusterStatus): boolean =>
   [8080, 8081].every((port) => status.ports?.find((row) => row.port === port)?.answering.length === GUESTS.length);
 
 async function untilHealthy(): Promise<void> {
-  await place.until('lab', 'healthy', ({ status }) => isHealthy(status), TIMEOUT_MS);
+  await workspace.until('lab', 'healthy', ({ status }) => isHealthy(status), TIMEOUT_MS);
   for (const guest of GUESTS)
     for (const path of ['/large', '/cgi-bin/api', '/cgi-bin/vault'])
       await eventually(`${path} loads through ${guest}`, 60_000, () => responds(guest, path));
 }
 
 async function doctor() {
-  const { code, output } = await startSkepInLab(place, 'doctor', `root@${addressOf('vm1')}`).result;
+  const { code, output } = await startSkepInLab(workspace, 'doctor', `root@${addressOf('vm1')}`).result;
   log(output);
   return { code, output: output.replace(/\s+/g, ' ') };
 }
 
 async function setCare(network: 'Report' | 'Mend'): Promise<void> {
-  const spec = parseDocument(readFileSync(join(place.specs, 'lab.yaml'), 'utf8'));
+  const spec = parseDocument(readFileSync(join(workspace.specs, 'lab.yaml'), 'utf8'));
   spec.setIn(['spec', 'care', 'network'], network);
-  await place.commit('lab.yaml', `${spec}`);
+  await workspace.commit('lab.yaml', `${spec}`);
 }
 
 /** Runs a script in a guest, and the second one when the test ends, so that a failure leaves the lab healthy. */
@@ -117,10 +117,10 @@ const plantPortRule = (guest: Guest) =>
   plant(guest, `iptables -I DOCKER-USER ${PORT_RULE}`, `iptables -D DOCKER-USER ${PORT_RULE}`);
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   closeLab = await openLab();
   const adopted = await startSkepInLab(
-    place,
+    workspace,
     'adopt',
     `root@${addressOf('vm1')}`,
     '--name',
@@ -129,16 +129,16 @@ beforeAll(async () => {
     'lab',
   ).result;
   expect(adopted).toMatchObject({ code: 0 });
-  controller = startSkepInLab(place, 'run');
+  controller = startSkepInLab(workspace, 'run');
   await untilHealthy();
 }, 1_800_000);
 
 afterAll(async () => {
   if (controller) {
-    await startSkepInLab(place, 'release', 'lab', '--yes-i-know', 'lab').result;
+    await startSkepInLab(workspace, 'release', 'lab', '--yes-i-know', 'lab').result;
     log(controller.output());
   }
-  await place?.remove();
+  await workspace?.remove();
   await closeLab?.();
 });
 
@@ -166,17 +166,17 @@ describe('skep on real kernels', () => {
     expect(status.endpoints).toContain('8080 (web) not answering on 10.77.0.11, 10.77.0.12, 10.77.0.13');
     expect(await Promise.all(GUESTS.map((guest) => responds(guest)))).toEqual([false, false, false]);
     await recordIfAsked('forwarding');
-    await obey(advice, ON_SERVER.enableForwarding(), on('vm2'));
-    await obey(advice, ON_SERVER.enableForwarding('ingress_sbox'), on('vm3'));
+    await runAdvice(advice, ON_SERVER.enableForwarding(), on('vm2'));
+    await runAdvice(advice, ON_SERVER.enableForwarding('ingress_sbox'), on('vm3'));
 
     const probeAgain = () => on('vm1')('docker service update --detach --label-rm skep.probe web');
     onTestFinished(async () => void (await probeAgain()));
-    await obey(advice, withName(REMEDIATION_COMMANDS.stopProbing('web'), 'lab'), async (line) => {
+    await runAdvice(advice, withName(REMEDIATION_COMMANDS.stopProbing('web'), 'lab'), async (line) => {
       const [, command = '', ...args] = line.split(' ');
-      expect(await startSkepInLab(place, command, ...args).result).toMatchObject({ code: 0 });
+      expect(await startSkepInLab(workspace, command, ...args).result).toMatchObject({ code: 0 });
     });
     expect((await reported()).status.ports?.map(({ port }) => port)).toEqual([8081]);
-    await obey(advice, ON_SERVER.deleteUserRule(PORT_RULE), on('vm1'));
+    await runAdvice(advice, ON_SERVER.deleteUserRule(PORT_RULE), on('vm1'));
     await probeAgain();
     await untilHealthy();
   });
@@ -199,9 +199,9 @@ describe('skep on real kernels', () => {
     ]);
     expect(code).toBe(1);
     await recordIfAsked('backends');
-    await obey(output, ON_SERVER.removeBackend('ingress_sbox', stale.mark, '10.0.0.250'), on('vm2'));
-    await obey(output, ON_SERVER.addBackend('ingress_sbox', missing.mark, missing.backend), on('vm3'));
-    await obey(output, ON_SERVER.removeEntry(namespace, '10.0.0.251'), on('vm1'));
+    await runAdvice(output, ON_SERVER.removeBackend('ingress_sbox', stale.mark, '10.0.0.250'), on('vm2'));
+    await runAdvice(output, ON_SERVER.addBackend('ingress_sbox', missing.mark, missing.backend), on('vm3'));
+    await runAdvice(output, ON_SERVER.removeEntry(namespace, '10.0.0.251'), on('vm1'));
     await untilHealthy();
   });
 
@@ -217,7 +217,7 @@ describe('skep on real kernels', () => {
       ),
     );
     const started = Date.now();
-    await place.until(
+    await workspace.until(
       'lab',
       'in cleartext',
       ({ status }) => status.unreached?.[0]?.kind === 'TrafficUnencrypted',
@@ -230,9 +230,9 @@ describe('skep on real kernels', () => {
     await recordIfAsked('flushed');
     await Promise.all(
       flushed.map(async (guest) => {
-        await obey(advice, ON_SERVER.flushOwnTablesOnly('/etc/nftables.conf', ['inet filter']), on(guest));
-        await obey(advice, ON_SERVER.keepRulesOnStop(), on(guest));
-        await obey(advice, ON_SERVER.restartEngine(), on(guest));
+        await runAdvice(advice, ON_SERVER.flushOwnTablesOnly('/etc/nftables.conf', ['inet filter']), on(guest));
+        await runAdvice(advice, ON_SERVER.keepRulesOnStop(), on(guest));
+        await runAdvice(advice, ON_SERVER.restartEngine(), on(guest));
       }),
     );
     await untilHealthy();
@@ -254,7 +254,7 @@ describe('skep on real kernels', () => {
     const { output } = await doctor();
     const printed = /on vm2: iptables -I INPUT -s (\S+) -p esp/.exec(output)?.[1]?.split(',') ?? [];
     expect([...printed].sort()).toEqual(peers);
-    await obey(output, ON_SERVER.allowEsp(printed), on('vm2'));
+    await runAdvice(output, ON_SERVER.allowEsp(printed), on('vm2'));
     await untilHealthy();
   });
 
@@ -282,10 +282,10 @@ describe('skep on real kernels', () => {
     const canLoadIpvs = async () =>
       (await on('vm2')(`has() { false; }${DATA_PLANE_PROBE}host_state`)).includes('ipvs-loadable');
     expect(await canLoadIpvs()).toBe(false);
-    await obey(advice, ON_SERVER.unblockIpvs(file), on('vm2'));
+    await runAdvice(advice, ON_SERVER.unblockIpvs(file), on('vm2'));
     expect(await canLoadIpvs()).toBe(true);
-    await obey(advice, ON_SERVER.loadModule('ip_vs'), on('vm2'));
-    await obey(advice, ON_SERVER.restartEngine(), on('vm2'));
+    await runAdvice(advice, ON_SERVER.loadModule('ip_vs'), on('vm2'));
+    await runAdvice(advice, ON_SERVER.restartEngine(), on('vm2'));
     await untilHealthy();
   });
 
@@ -296,7 +296,12 @@ describe('skep on real kernels', () => {
     const before = await tasks();
     await Promise.all([plantPortRule('vm1'), plantNoForwarding('vm2'), plantNoForwarding('vm3', INGRESS)]);
     await plantBackendFaults('vm2', 'vm3');
-    await place.until('lab', 'repairing', ({ status }) => alarmsOf(status).includes('StaleBackend vm2'), TIMEOUT_MS);
+    await workspace.until(
+      'lab',
+      'repairing',
+      ({ status }) => alarmsOf(status).includes('StaleBackend vm2'),
+      TIMEOUT_MS,
+    );
     await reported('PortFiltered vm1', 'ForwardingDisabled vm2', 'BackendsIncomplete vm3');
     expect(await Promise.all(GUESTS.map((guest) => responds(guest)))).toEqual([false, false, true]);
     expect(await tasks()).toBe(before);
@@ -312,7 +317,7 @@ describe('skep on real kernels', () => {
     const skipped = new Set<string>();
     async function watch(during: () => Promise<unknown>): Promise<void> {
       for (const end = Date.now() + halfMs; Date.now() < end; await Promise.all([during(), sleep(1_000)])) {
-        const file = await place.statusOf('lab');
+        const file = await workspace.statusOf('lab');
         for (const alarm of file ? alarmsOf(file.status) : ['no status']) alarms.add(alarm);
         for (const { kind, what } of file?.status.notices ?? []) if (kind === 'CheckSkipped') skipped.add(what);
       }

@@ -41,7 +41,7 @@ async function deployHealthy(services: object, subject: string): Promise<void> {
 beforeAll(async () => {
   site = await startFailingSite('web-failures', ['--web', '127.0.0.1:0']);
   await site.until('Ready', ({ phase }) => phase === 'Ready');
-  const web = await webOf(site.controller, site.place);
+  const web = await webOf(site.controller, site.workspace);
   url = web.url;
   browser = await launchBrowser();
   page = await openPage(browser, `${url}?token=${web.token}`, errors, { viewport: LAPTOP });
@@ -83,7 +83,11 @@ describe('six failures on real engines, in a browser', () => {
     const texts = await Promise.all(
       ['', path, `api/${path}`, 'history?all'].map(async (to) => (await fetch(url + to)).text()),
     );
-    const all = [...texts, site.controller.log(), await readFile(join(site.place.status, 'prod.json'), 'utf8')].join();
+    const all = [
+      ...texts,
+      site.controller.log(),
+      await readFile(join(site.workspace.status, 'prod.json'), 'utf8'),
+    ].join();
     expect(all).toContain('exits with code');
     for (const text of ['authentication failed', 'queue is stuck', ...Object.values(PASSWORDS)])
       expect(all).not.toContain(text);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { launchBrowser, openPage, violationsOf, webOf } from '../support/browser.ts';
-import { createPlace, type Place, startController } from '../support/kept-cluster/controller-process.ts';
+import { createWorkspace, startController, type Workspace } from '../support/real-cluster/controller-process.ts';
 
 /** The web UI for a simulated cluster with 60 services. SKEP_TEST_PICTURES names a directory for screenshots. */
 
@@ -36,7 +36,7 @@ function composeOf(stack: string, failures: typeof FAILURES = {}): string {
 }
 
 let browser: Browser;
-let place: Place;
+let workspace: Workspace;
 let web: { url: string; token: string };
 
 async function inLayout(colorScheme: 'light' | 'dark', width: number, visit: (page: Page) => Promise<void>) {
@@ -56,12 +56,12 @@ async function expectAccessible(page: Page, picture: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  place = await createPlace();
-  for (const stack of STACKS) await place.commit(`${stack}.compose`, composeOf(stack));
-  await place.commit('prod.yaml', SPEC);
-  const controller = startController(place, 'unix:///nowhere', { SKEP_WEB: '127.0.0.1:0' });
-  [browser, web] = await Promise.all([launchBrowser(), webOf(controller, place)]);
-  await place.until(
+  workspace = await createWorkspace();
+  for (const stack of STACKS) await workspace.commit(`${stack}.compose`, composeOf(stack));
+  await workspace.commit('prod.yaml', SPEC);
+  const controller = startController(workspace, 'unix:///nowhere', { SKEP_WEB: '127.0.0.1:0' });
+  [browser, web] = await Promise.all([launchBrowser(), webOf(controller, workspace)]);
+  await workspace.until(
     'prod',
     'deployed',
     ({ status }) => status.stacks?.filter(({ state }) => state === 'Healthy').length === STACKS.length,
@@ -70,7 +70,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close();
-  await place?.remove();
+  await workspace?.remove();
 });
 
 it.each(LAYOUTS)('the page of a healthy cluster is accessible and fits: %s, %i px', (colorScheme, width) =>
@@ -82,8 +82,12 @@ it.each(LAYOUTS)('the page of a healthy cluster is accessible and fits: %s, %i p
 );
 
 it.each(LAYOUTS)('failing services are on the first screen: %s, %i px', async (colorScheme, width) => {
-  await place.commit('billing.compose', composeOf('billing', FAILURES));
-  await place.until('prod', 'diagnosed', ({ status }) => status.services?.filter(({ cause }) => cause).length === 2);
+  await workspace.commit('billing.compose', composeOf('billing', FAILURES));
+  await workspace.until(
+    'prod',
+    'diagnosed',
+    ({ status }) => status.services?.filter(({ cause }) => cause).length === 2,
+  );
   await inLayout(colorScheme, width, async (page) => {
     const link = page.locator('#problems').getByRole('link', { name: 'billing_worker7' });
     expect((await link.boundingBox())?.y).toBeLessThan(768);

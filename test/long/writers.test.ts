@@ -5,13 +5,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../src/base/random.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
-import { localSpec } from '../support/kept-cluster/local-spec.ts';
+import { localSpec } from '../support/real-cluster/local-spec.ts';
 import { lateOnes, type Write } from '../support/recording/ledger.ts';
 import { type Host, startTwoControllers, type TwoControllers } from '../support/recording/two-controllers.ts';
 
 const LONG = process.env.SKEP_TEST_WRITERS_ROUNDS !== undefined;
 const ROUNDS = Number(process.env.SKEP_TEST_WRITERS_ROUNDS ?? 5);
-/** Of the lease: the shipped one, or test/support/kept-cluster/launch.mjs's. */
+/** Of the lease: the shipped one, or test/support/real-cluster/launch.mjs's. */
 const LEASE_MS = LONG ? 12_000 : 1_500;
 /** A lease, the looks around it, and patience with a busy machine. */
 const TAKEOVER_MS = 2 * LEASE_MS + 90_000;
@@ -41,7 +41,7 @@ describe('two controllers on two hosts', { timeout: 120_000 + ROUNDS * 4 * TAKEO
     both = await startTwoControllers(engine, LONG ? 'shipped' : 'quick');
     await commit(0);
     both.hosts[0].start();
-    await both.place.untilPhase(CLUSTER, 'Ready', 120_000);
+    await both.workspace.untilPhase(CLUSTER, 'Ready', 120_000);
     both.hosts[1].start();
     editing = edit();
   });
@@ -57,8 +57,8 @@ describe('two controllers on two hosts', { timeout: 120_000 + ROUNDS * 4 * TAKEO
 
   const commit = (n: number): Promise<void> => {
     const nodeLabels = { n: String(n) };
-    const wish = { workers: { web: { count: 1, nodeLabels } }, spec: { managers: { count: 1, nodeLabels } } };
-    return both.place.commit(`${CLUSTER}.yaml`, localSpec(CLUSTER, engine, 0, wish));
+    const overrides = { workers: { web: { count: 1, nodeLabels } }, spec: { managers: { count: 1, nodeLabels } } };
+    return both.workspace.commit(`${CLUSTER}.yaml`, localSpec(CLUSTER, engine, 0, overrides));
   };
   async function edit(): Promise<void> {
     for (let n = 1; !isOver; n += 1) {

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
-import { createPlace, type Place, startProgram } from '../support/kept-cluster/controller-process.ts';
+import { createWorkspace, startProgram, type Workspace } from '../support/real-cluster/controller-process.ts';
 
 const file = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
@@ -47,25 +47,25 @@ Resources:
 
 describe('user data for Amazon Linux', () => {
   let engine: RealEngine;
-  let place: Place;
+  let workspace: Workspace;
 
   beforeAll(async () => {
     const image = promisify(execFile)(file('test/env/dnf-image'));
-    [engine, place] = await Promise.all([startEngine('yum', []), createPlace()]);
+    [engine, workspace] = await Promise.all([startEngine('yum', []), createWorkspace()]);
     const tar = join((await image).stdout.trim(), 'dnf.tar');
     await engine.docker('import', '--change', 'CMD ["/sbin/init"]', tar, 'with-dnf');
   });
   afterAll(async () => {
     await engine?.down();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   it('installs Docker with yum on the substitute image, from a script and from cloud-config', async () => {
-    const template = join(place.specs, 'web.yaml');
+    const template = join(workspace.specs, 'web.yaml');
     await writeFile(template, TEMPLATE);
-    const env = { DOCKER_HOST: engine.dockerHost, SKEP_STATE: place.state };
+    const env = { DOCKER_HOST: engine.dockerHost, SKEP_STATE: workspace.state };
     const args = ['cloudformation', 'up', template, '--image', 'with-dnf'];
-    const up = startProgram(file('bin/skep.js'), place, args, env, []);
+    const up = startProgram(file('bin/skep.js'), workspace, args, env, []);
     expect(await up.ended, up.log()).toBe(0);
     const [, manager = ''] = /docker exec (\S+) docker node ls/.exec(up.log()) ?? [];
     expect(await engine.inNode(manager, 'node', 'ls', '--format', '{{.Status}}')).toBe('Ready');

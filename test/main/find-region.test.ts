@@ -11,7 +11,7 @@ import type { Region } from '../../src/cli/cloudformation/region.ts';
 import { findRegion } from '../../src/main/find-region.ts';
 
 /** A directory, and a Docker engine without any containers. */
-async function createPlace() {
+async function createWorkspace() {
   const directory = await mkdtemp(join(tmpdir(), 'skep-region-'));
   const socket = join(directory, 'docker.sock');
   const engine = createServer((_, response) => response.end('[]'));
@@ -31,7 +31,7 @@ async function createPlace() {
 
 describe('the local AWS region of a directory', () => {
   it('is served by one process, used by the others, and taken over when that process exits', async () => {
-    const { open } = await createPlace();
+    const { open } = await createWorkspace();
     const [first, second] = [await open(), await open()];
     expect([first.isInProcess, second.isInProcess, second.url]).toEqual([true, false, first.url]);
     expect(await second.call('DescribeStacks', {})).toEqual({ Stacks: [] });
@@ -41,14 +41,14 @@ describe('the local AWS region of a directory', () => {
   });
 
   it('is not opened while Docker is unreachable, because operations in progress would fail', async () => {
-    const { directory, open } = await createPlace();
+    const { directory, open } = await createWorkspace();
     await expect(open(0, join(directory, 'none.sock'))).rejects.toThrow('Docker is unreachable');
     expect((await open()).isInProcess).toBe(true);
   });
 
   it('is not opened on an engine other than that of its stacks', async () => {
-    const { directory, open } = await createPlace();
-    const other = await createPlace();
+    const { directory, open } = await createWorkspace();
+    const other = await createWorkspace();
     const first = await open();
     const template = join(directory, 'topic.yaml');
     await writeFile(template, 'Resources: {Topic: {Type: AWS::SNS::Topic}}');
@@ -68,7 +68,7 @@ describe('the local AWS region of a directory', () => {
   });
 
   it('responds only at its full address, which is stable', async () => {
-    const { open } = await createPlace();
+    const { open } = await createWorkspace();
     const first = await open();
     const { url } = first;
     const ask = async (at: string) => (await fetch(new URL(at, url), { method: 'POST' })).text();
@@ -79,7 +79,7 @@ describe('the local AWS region of a directory', () => {
   });
 
   it('lets the AWS SDK clients store objects', async () => {
-    const { open } = await createPlace();
+    const { open } = await createWorkspace();
     const credentials = { accessKeyId: 'skep', secretAccessKey: 'skep' };
     const s3 = new S3Client({ endpoint: (await open()).url, region: 'eu-west-3', credentials });
     const at = { Bucket: 'templates', Key: 'swarm/a.yaml' };
@@ -88,7 +88,7 @@ describe('the local AWS region of a directory', () => {
   });
 
   it('reports that its port is in use', async () => {
-    const [a, b] = [await createPlace(), await createPlace()];
+    const [a, b] = [await createWorkspace(), await createWorkspace()];
     const port = Number(new URL((await a.open()).url).port);
     await expect(b.open(port)).rejects.toThrow(`Port ${port} is already in use. Specify another one with --port`);
   });

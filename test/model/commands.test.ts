@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { buildProgram } from '../../src/cli/run-cli.ts';
 import { REMEDIATION_COMMANDS, SKEP, withName } from '../../src/model/commands.ts';
-import { createBench } from '../cli/support/cli-context.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
 import { sourceStrings } from '../support/docs/source-strings.ts';
 
 it('a remediation command includes the cluster name', () => {
@@ -81,7 +81,7 @@ describe('a command that skep prints is accepted by the CLI', () => {
       .slice(1, -1);
 
   it.each(Object.values(PRINTED).flat())('%s', async (line) => {
-    const { context, stderr } = await createBench();
+    const { context, stderr } = await createCliBench();
     let wasUnderstood = false;
     const program = buildProgram(context, () => async () => {
       wasUnderstood = true;
@@ -130,7 +130,7 @@ const NOT_ADVICE =
   /^(simulation|local-aws\/services\/ec2\/(boot-script|cloud-config)|model\/(commands|status\/legacy-text)|providers\/(aws\/shipped\/legacy-pools|cloud\/renew-key|swarm\/network\/data-plane-script|remote\/(care|engine|ssh\/ssh-args))|web\/sentence)\b/;
 
 it('commands for users are defined only in model/commands.ts', async () => {
-  const { context } = await createBench();
+  const { context } = await createCliBench();
   const ours = buildProgram(context, () => async () => {}).commands.map((command) => command.name());
   const commands = [
     `\\bskep (${ours.join('|')})\\b`,

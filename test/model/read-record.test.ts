@@ -6,7 +6,7 @@ import type { ClusterName } from '../../src/model/ids.ts';
 import { readRecord } from '../../src/model/read-record.ts';
 import type { ClusterRecord } from '../../src/model/record.ts';
 import { aRecord, aSpec } from '../support/planner/builders.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const cluster = 'demo' as ClusterName;
 
@@ -32,17 +32,17 @@ describe('a record', () => {
   });
 
   it('from an older skep is not a spec change: nothing is written, counted or replaced (S14)', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    const { worlds } = keeper;
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    const { worlds } = sim;
     await worlds.change(cluster, null, new AbortController().signal, ({ world }) => {
       if (world?.record) world.record = byOlderSkep(world.record);
     });
     const before = worlds.read(cluster);
-    const outcome = await keeper.pass();
+    const outcome = await sim.pass();
     expect(outcome.rest).toEqual({ ok: true, because: 'as declared' });
-    expect(keeper.status().metadata.generation).toBe(1);
+    expect(sim.status().metadata.generation).toBe(1);
     expect(worlds.read(cluster)).toEqual(before);
   });
 
@@ -75,21 +75,21 @@ describe('a record', () => {
 
 describe('a cluster with an unreadable record', () => {
   it('is held and left unchanged, with or without its spec', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    const good = keeper.status();
-    await keeper.worlds.change(cluster, null, new AbortController().signal, ({ world }) => {
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    const good = sim.status();
+    await sim.worlds.change(cluster, null, new AbortController().signal, ({ world }) => {
       if (world?.record) Object.assign(world.record, { format: 2, writer: '9.0' });
     });
-    const before = keeper.worlds.read(cluster);
+    const before = sim.worlds.read(cluster);
     for (const without of [false, true]) {
       if (without) {
         const absence = { firstMissedAt: 1, settled: true, settlesAt: null, suspicion: null };
-        keeper.say({ kind: 'absent', absence });
-      } else keeper.declare({ workers: { web: 5 } });
-      await keeper.pass();
-      const { status, metadata } = keeper.status();
+        sim.say({ kind: 'absent', absence });
+      } else sim.declare({ workers: { web: 5 } });
+      await sim.pass();
+      const { status, metadata } = sim.status();
       expect(status).toMatchObject({
         phase: 'Held',
         provider: 'simulated',
@@ -97,7 +97,7 @@ describe('a cluster with an unreadable record', () => {
         holds: [{ reason: 'NewerWriter', why: expect.stringContaining('written by skep 9.0 in format 2') }],
       });
       expect(metadata.generation).toBe(1);
-      expect(keeper.worlds.read(cluster)).toEqual(before);
+      expect(sim.worlds.read(cluster)).toEqual(before);
     }
   });
 });

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { indexFileSchema, sourceFileSchema } from '../../src/model/status/fleet-status.ts';
 import { statusFileSchema } from '../../src/model/status/status.ts';
 import { STATUS_FILE_KINDS, schemaFileOf, statusJsonSchema } from '../../src/model/status/status-schema.ts';
-import { createBench } from '../cli/support/cli-context.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 interface Schema {
   readonly description?: string;
@@ -40,20 +40,20 @@ describe('the JSON Schema of a status file', () => {
   });
 
   it.each(STATUS_FILE_KINDS)('is what `skep schema` prints: %s', async (file) => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('schema', file)).toBe(0);
     expect(JSON.parse(bench.stdout.text())).toEqual(statusJsonSchema(file));
   });
 
   it("accepts every file written during a cluster's lifecycle, as read back from disk", async () => {
-    const keeper = createKeeper();
+    const sim = createSimulatedController();
     const seen = [];
     for (const web of [2, 0]) {
-      keeper.declare({ managers: 3, workers: { web } });
-      seen.push(...(await keeper.keep()));
+      sim.declare({ managers: 3, workers: { web } });
+      seen.push(...(await sim.keep()));
     }
-    keeper.say({ kind: 'absent', absence: { firstMissedAt: 1, settled: true, settlesAt: null, suspicion: null } });
-    seen.push(...(await keeper.keep()));
+    sim.say({ kind: 'absent', absence: { firstMissedAt: 1, settled: true, settlesAt: null, suspicion: null } });
+    seen.push(...(await sim.keep()));
     expect(new Set(seen.map((file) => file.status.phase))).toContain('Deleting');
     for (const file of seen) {
       const back: unknown = JSON.parse(JSON.stringify(file));

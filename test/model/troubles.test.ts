@@ -3,7 +3,7 @@ import type { MachineId } from '../../src/model/ids.ts';
 import { type ClusterStatus, PHASES } from '../../src/model/status/status.ts';
 import { alertDelayMs, alertsOf } from '../../src/model/status/troubles.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const hold = (reason: ClusterStatus['holds'][number]['reason'], what = 'it') => ({
   reason,
@@ -13,7 +13,7 @@ const hold = (reason: ClusterStatus['holds'][number]['reason'], what = 'it') => 
   release: 'that',
 });
 const reasonsOf = (status: ClusterStatus) => alertsOf(status).map(({ reason }) => reason);
-const troubles = (wish: Partial<ClusterStatus>) => reasonsOf(aStatus('demo', wish).status);
+const troubles = (overrides: Partial<ClusterStatus>) => reasonsOf(aStatus('demo', overrides).status);
 
 describe('troublesOf', () => {
   it('lists each hold reason once, and a degraded cluster', () => {
@@ -63,18 +63,18 @@ describe('troublesOf', () => {
   });
 
   it('reports a lost quorum, where the fault tolerance is unknown', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ managers: 3 });
-    await keeper.keep();
-    expect(reasonsOf(keeper.status().status)).toEqual([]);
-    const lost = keeper
+    const sim = createSimulatedController();
+    sim.declare({ managers: 3 });
+    await sim.keep();
+    expect(reasonsOf(sim.status().status)).toEqual([]);
+    const lost = sim
       .status()
       .status.nodes.slice(1)
       .map(({ name }) => name as MachineId);
-    for (const name of lost) await keeper.acts.removeMachine(keeper.cluster, name);
-    await keeper.clock.step(60_000);
-    await keeper.pass();
-    const { status } = keeper.status();
+    for (const name of lost) await sim.acts.removeMachine(sim.cluster, name);
+    await sim.clock.step(60_000);
+    await sim.pass();
+    const { status } = sim.status();
     expect(status.managers).toBeNull();
     expect(reasonsOf(status)).toEqual(['QuorumLost']);
   });

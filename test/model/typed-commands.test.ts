@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { AWS_CLI, ON_CONTROLLER_HOST, ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../src/model/commands.ts';
 
 /**
- * Each command that skep prints is taken out of what skep printed, and typed where skep says it, by a call of `obey`. This
+ * Each command that skep prints is taken out of what skep printed, and typed where skep says it, by a call of `runAdvice`. This
  * finds those calls, and the names of the tests are the table of them.
  */
 
@@ -20,7 +20,8 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
 
 const tests = fileURLToPath(new URL('..', import.meta.url));
 const GROUPS = { SKEP, REMEDIATION_COMMANDS, ON_SERVER, ON_CONTROLLER_HOST, AWS_CLI };
-const CALL = /\bobey\w*\([^;]*?\b((?:SKEP|REMEDIATION_COMMANDS|ON_SERVER|ON_CONTROLLER_HOST|AWS_CLI)\.\w+)\(/g;
+const CALL =
+  /\b(?:runAdvice|applyRemediation)\w*\([^;]*?\b((?:SKEP|REMEDIATION_COMMANDS|ON_SERVER|ON_CONTROLLER_HOST|AWS_CLI)\.\w+)\(/g;
 
 const calls = readdirSync(tests, { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.test.ts'))

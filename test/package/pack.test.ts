@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { NEWEST_NODE } from '../support/newest-node.ts';
-import { obey } from '../support/obey.ts';
 import { removeFolder } from '../support/remove-folder.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -82,7 +82,7 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
       const [command = ''] = /npm run install --prefix .*/.exec(String(refused)) ?? [];
       // Compiled once on a machine, where it keeps such files.
       const kept = process.env.npm_config_better_sqlite3_local_prebuilds ?? place;
-      await obey(String(refused), command, (line) =>
+      await runAdvice(String(refused), command, (line) =>
         type(line, { npm_config_better_sqlite3_local_prebuilds: kept, npm_config_nodedir: HEADERS, JOBS: 'max' }),
       );
       await run(NEWEST_NODE, ['test/env/prebuilt.mjs', kept, join(place, 'node_modules')], { cwd: root });

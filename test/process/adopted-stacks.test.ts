@@ -19,7 +19,7 @@ import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { ApiService } from '../../src/providers/swarm/api.ts';
 import { parseService } from '../../src/providers/swarm/service-view.ts';
-import { createBench } from '../cli/support/cli-context.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
 import { aRef } from '../support/planner/builders.ts';
 import { removeFolder } from '../support/remove-folder.ts';
@@ -308,7 +308,7 @@ describe('skep adopt --stacks', () => {
       dial: dialFakeManager(({ kind }) => [200, all[kind as keyof LiveSwarm] ?? {}]),
       close: async () => {},
     } as unknown as Provider;
-    const bench = await createBench({ provider: async () => provider, env: process.env });
+    const bench = await createCliBench({ provider: async () => provider, env: process.env });
     await put(bench.dir, 'status/demo.json', aStatus('demo'));
     const document = `apiVersion: skep/v1alpha1
 kind: ClusterSpec
@@ -365,7 +365,7 @@ spec:
 });
 
 it('the plan for a takeover reports which services restart and why, without showing values', async () => {
-  const { dir, context } = await createBench({ env: process.env });
+  const { dir, context } = await createCliBench({ env: process.env });
   const file = (word: string, more: object = {}) => ({
     services: {
       same: { image: 'web', environment: { KEY: 'hunter1' }, deploy: { labels: { word } } },

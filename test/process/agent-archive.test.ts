@@ -13,18 +13,18 @@ import { removeFolder } from '../support/remove-folder.ts';
 const run = promisify(execFile);
 const script = fileURLToPath(new URL('../../build/archive.mjs', import.meta.url));
 
-let place: string;
+let workspace: string;
 let said: string;
 let skep: string;
 
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'skep-archive-'));
-  ({ stdout: said } = await run(process.execPath, [script, 'agent', join(place, 'one')]));
+  workspace = await mkdtemp(join(tmpdir(), 'skep-archive-'));
+  ({ stdout: said } = await run(process.execPath, [script, 'agent', join(workspace, 'one')]));
   const [archive = ''] = said.split('\n');
-  await run('tar', ['-xzf', archive, '-C', place]);
-  skep = join(place, 'skep-agent', 'skep');
+  await run('tar', ['-xzf', archive, '-C', workspace]);
+  skep = join(workspace, 'skep-agent', 'skep');
 });
-afterAll(() => removeFolder(place));
+afterAll(() => removeFolder(workspace));
 
 it('the agent archive is reproducible, and the build prints its name and sha256', async () => {
   const [archive = '', sum = ''] = said.split('\n');
@@ -34,22 +34,22 @@ it('the agent archive is reproducible, and the build prints its name and sha256'
       .update(await readFile(archive))
       .digest('hex')}`,
   );
-  const { stdout: again } = await run(process.execPath, [script, 'agent', join(place, 'two')]);
+  const { stdout: again } = await run(process.execPath, [script, 'agent', join(workspace, 'two')]);
   expect(again.split('\n').slice(1)).toEqual(said.split('\n').slice(1));
 });
 
 it('the agent archive bundles Node.js, and no controller or development dependencies', async () => {
-  const { stdout } = await run(join(place, 'skep-agent', 'node'), ['--version'], { env: {} });
+  const { stdout } = await run(join(workspace, 'skep-agent', 'node'), ['--version'], { env: {} });
   expect(stdout.trim()).toBe(process.version);
-  const packages = await readdir(join(place, 'skep-agent', 'node_modules'));
+  const packages = await readdir(join(workspace, 'skep-agent', 'node_modules'));
   for (const name of ['better-sqlite3', 'typescript', 'vitest', '@types']) expect(packages).not.toContain(name);
-  for (const name of ['LICENSE', 'LICENSE.node']) expect(existsSync(join(place, 'skep-agent', name))).toBe(true);
+  for (const name of ['LICENSE', 'LICENSE.node']) expect(existsSync(join(workspace, 'skep-agent', name))).toBe(true);
 });
 
 it('the agent archive runs with nothing else installed', async () => {
-  const bare = { env: { PATH: '' }, cwd: place };
+  const bare = { env: { PATH: '' }, cwd: workspace };
   expect((await run(skep, ['--version'], bare)).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
-  expect((await run('./skep', ['agent', '--help'], { ...bare, cwd: join(place, 'skep-agent') })).stdout).toContain(
+  expect((await run('./skep', ['agent', '--help'], { ...bare, cwd: join(workspace, 'skep-agent') })).stdout).toContain(
     '--cluster',
   );
 });
@@ -69,7 +69,7 @@ it('the agent archive starts the agent on an instance, which exits on SIGTERM', 
     AWS_ACCESS_KEY_ID: 'test',
     AWS_SECRET_ACCESS_KEY: 'test',
   };
-  const agent = spawn(skep, ['agent', '--cluster', 'one', '--table', 'skep'], { env, cwd: place });
+  const agent = spawn(skep, ['agent', '--cluster', 'one', '--table', 'skep'], { env, cwd: workspace });
   try {
     let log = '';
     agent.stderr.on('data', (text) => {

@@ -22,19 +22,19 @@ interface Ran {
   readonly stderr: string;
 }
 
-let place: string;
+let workspace: string;
 let repository: string;
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'skep-ci-'));
-  await mkdir(join(place, 'bin'));
-  await mkdir(join(place, 'modules'));
-  await symlink(ROOT, join(place, 'modules', 'skep'));
+  workspace = await mkdtemp(join(tmpdir(), 'skep-ci-'));
+  await mkdir(join(workspace, 'bin'));
+  await mkdir(join(workspace, 'modules'));
+  await symlink(ROOT, join(workspace, 'modules', 'skep'));
   await stub('skep', `exec "${process.execPath}" "${join(ROOT, 'bin/skep.js')}" "$@"`);
-  await stub('npm', `[ "$*" = "root --global" ] && echo "${join(place, 'modules')}"`);
+  await stub('npm', `[ "$*" = "root --global" ] && echo "${join(workspace, 'modules')}"`);
 });
-afterAll(() => removeFolder(place));
+afterAll(() => removeFolder(workspace));
 beforeEach(async () => {
-  repository = await mkdtemp(join(place, 'repository-'));
+  repository = await mkdtemp(join(workspace, 'repository-'));
   await mkdir(join(repository, 'clusters'));
   const example = await readFile(join(ROOT, 'manifests/examples/simulated.yaml'), 'utf8');
   const small = example.replace('count: 5', 'count: 1').replace('count: 20', 'count: 1').replace('2s', '100ms');
@@ -42,14 +42,14 @@ beforeEach(async () => {
 });
 
 async function stub(name: string, script: string): Promise<void> {
-  const path = join(place, 'bin', name);
+  const path = join(workspace, 'bin', name);
   await writeFile(path, `#!/bin/sh\n${script}\n`);
   await chmod(path, 0o755);
 }
 
 function run(command: string, env: Readonly<Record<string, string>> = {}): Promise<Ran> {
   const { GITHUB_ACTIONS: _, GITHUB_OUTPUT: __, GITHUB_STEP_SUMMARY: ___, ...own } = process.env;
-  const PATH = `${join(place, 'bin')}:${own.PATH}`;
+  const PATH = `${join(workspace, 'bin')}:${own.PATH}`;
   return new Promise((resolve) => {
     const options = { cwd: repository, env: { ...own, PATH, DOCKER_HOST: NO_DOCKER, ...env } };
     execFile('sh', ['-c', command], options, (error, stdout, stderr) => {

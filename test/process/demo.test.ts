@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
-import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
-import { openTerminal, type RunningCommand, type Terminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
+import { openTerminal, type RunningCommand, type Terminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const stateOf = ({ stacks }: StatusFile['status'], stack: string) => stacks?.find(({ name }) => name === stack)?.state;
 const isDeployed = ({ status }: StatusFile): boolean =>
@@ -13,42 +13,42 @@ const isDeployed = ({ status }: StatusFile): boolean =>
 const namesOf = (file: StatusFile | null): string[] => file?.status.nodes.map(({ name }) => name) ?? [];
 
 describe('the suggestions of the simulated demo', () => {
-  let place: Place;
+  let workspace: Workspace;
   let type: Terminal;
   let demo: RunningCommand;
   beforeAll(async () => {
-    place = await createPlace();
-    type = await openTerminal(place, 'unix:///nonexistent.sock');
+    workspace = await createWorkspace();
+    type = await openTerminal(workspace, 'unix:///nonexistent.sock');
     demo = await type.keep(SKEP.runDemo(), { SKEP_WEB: 'off', SKEP_RESYNC: '1h' });
-    await place.until('demo', 'running its stack', isDeployed);
+    await workspace.until('demo', 'running its stack', isDeployed);
   });
   afterAll(async () => {
     await demo?.end();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   it('list the services and diagnose the failing one, whose restarts are counted', async () => {
-    await place.until('demo', 'counting restarts', ({ status }) => status.taskHistory?.restarts.length === 1);
-    expect(await obey(demo.said(), SKEP.ps('demo'), type)).toMatch(/Down +billing_api|billing_api +.*Down/);
-    expect(await obey(demo.said(), SKEP.explain('demo', 'billing_api'), type)).toContain('password');
+    await workspace.until('demo', 'counting restarts', ({ status }) => status.taskHistory?.restarts.length === 1);
+    expect(await runAdvice(demo.said(), SKEP.ps('demo'), type)).toMatch(/Down +billing_api|billing_api +.*Down/);
+    expect(await runAdvice(demo.said(), SKEP.explain('demo', 'billing_api'), type)).toContain('password');
   });
 
   it('back up the database', async () => {
-    await obey(demo.said(), SKEP.backUp('demo', 'shop_db'), type);
-    await place.until('demo', 'backed up', ({ status }) => status.backupHistory?.[0]?.service === 'shop_db');
+    await runAdvice(demo.said(), SKEP.backUp('demo', 'shop_db'), type);
+    await workspace.until('demo', 'backed up', ({ status }) => status.backupHistory?.[0]?.service === 'shop_db');
     expect(await type('skep events demo')).toContain('backup of shop_db by ');
   });
 
   it('scale a pool', async () => {
-    await obey(demo.said(), SKEP.scale('demo', 'web', 3), type);
-    await place.until('demo', 'Ready with 4 nodes', (file) => isDeployed(file) && file.status.nodes.length === 4);
+    await runAdvice(demo.said(), SKEP.scale('demo', 'web', 3), type);
+    await workspace.until('demo', 'Ready with 4 nodes', (file) => isDeployed(file) && file.status.nodes.length === 4);
   });
 
   it('destroy a worker, which skep replaces', async () => {
-    const before = namesOf(await place.statusOf('demo'));
-    const lost = /Destroyed (\S+)\./.exec(await obey(demo.said(), SKEP.crash('demo'), type))?.[1] ?? '';
+    const before = namesOf(await workspace.statusOf('demo'));
+    const lost = /Destroyed (\S+)\./.exec(await runAdvice(demo.said(), SKEP.crash('demo'), type))?.[1] ?? '';
     expect(before).toContain(lost);
-    await place.until(
+    await workspace.until(
       'demo',
       'healed',
       (file) => isDeployed(file) && file.status.nodes.length === 4 && !namesOf(file).includes(lost),
@@ -57,9 +57,9 @@ describe('the suggestions of the simulated demo', () => {
   });
 
   it('upgrade every node, without a hold or an outage on the way', async () => {
-    await obey(demo.said(), SKEP.update('demo', 'engine.version', '29.7.2'), type);
+    await runAdvice(demo.said(), SKEP.update('demo', 'engine.version', '29.7.2'), type);
     await type('skep wait demo');
-    const { status } = (await place.statusOf('demo')) as StatusFile;
+    const { status } = (await workspace.statusOf('demo')) as StatusFile;
     expect(status.nodes.map(({ engine }) => engine)).toEqual(Array(4).fill('29.7.2'));
     expect(demo.said()).not.toMatch(/Held|shop_web is down/);
   });
@@ -67,8 +67,8 @@ describe('the suggestions of the simulated demo', () => {
   it('fix the failing service', async () => {
     const path = 'stacks/billing/compose.yaml';
     expect(demo.said()).toContain(path);
-    const text = await readFile(join(place.specs, path), 'utf8');
-    await writeFile(join(place.specs, path), text.replace(/(?<=# Delete the next line.*\n).*\n/, ''));
+    const text = await readFile(join(workspace.specs, path), 'utf8');
+    await writeFile(join(workspace.specs, path), text.replace(/(?<=# Delete the next line.*\n).*\n/, ''));
     await type('skep wait demo --for Deployed');
   });
 });

@@ -4,8 +4,8 @@ import { ok } from '../../src/base/result.ts';
 import type { Finding } from '../../src/model/finding.ts';
 import type { ServiceView } from '../../src/model/swarm/swarm-view.ts';
 import type { Provider } from '../../src/providers/provider.ts';
-import { aBackup } from '../cli/support/backup-place.ts';
-import { createBench } from '../cli/support/cli-context.ts';
+import { aBackup } from '../cli/support/backup-cli.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
 import { aStatus, put, putStatus } from '../cli/support/status-builder.ts';
 import { aCheckUp } from '../support/network/check-ups.ts';
 import { aService } from '../support/planner/builders.ts';
@@ -35,7 +35,10 @@ const SPEC = {
 async function doctor(services: readonly ServiceView[], compose: string, ignored: string | null) {
   const seen = aCheckUp({ swarm: { ...aCheckUp().swarm, services, tasks: [] } });
   const provider = { checkUp: async () => ok(seen), close: async () => {} } as unknown as Provider;
-  const { dir, run, stdout } = await createBench({ provider: async () => provider, env: { PATH: process.env.PATH } });
+  const { dir, run, stdout } = await createCliBench({
+    provider: async () => provider,
+    env: { PATH: process.env.PATH },
+  });
   await put(dir, 'clusters/prod.yaml', SPEC);
   await put(dir, 'clusters/stacks/shop.yaml', `services:\n  db:\n    image: postgres:17\n${compose}`);
   for (const file of ['backup.env', 'stacks/db.env', 'stacks/key']) await put(dir, `clusters/${file}`, 'A=1\n');

@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { type StandIn, startHetzner, TOKEN } from '../support/hetzner/stand-in.ts';
-import { createPlace, type Place, startSkep } from '../support/kept-cluster/controller-process.ts';
+import { createWorkspace, startSkep, type Workspace } from '../support/real-cluster/controller-process.ts';
 
 /** What somebody with an account at Hetzner is told before the first server is made. */
 
@@ -14,26 +14,28 @@ const DOCUMENT = {
 };
 
 let cloud: StandIn;
-let place: Place;
+let workspace: Workspace;
 
 beforeAll(async () => {
-  [cloud, place] = await Promise.all([startHetzner(), createPlace()]);
-  await place.commit('prod.yaml', JSON.stringify(DOCUMENT));
-  return () => Promise.all([cloud.close(), place.remove()]);
+  [cloud, workspace] = await Promise.all([startHetzner(), createWorkspace()]);
+  await workspace.commit('prod.yaml', JSON.stringify(DOCUMENT));
+  return () => Promise.all([cloud.close(), workspace.remove()]);
 });
 
 async function skep(args: readonly string[], env: object = {}): Promise<string> {
-  const asked = startSkep(place, args, { HCLOUD_TOKEN: TOKEN, HCLOUD_ENDPOINT: cloud.endpoint, ...env });
+  const asked = startSkep(workspace, args, { HCLOUD_TOKEN: TOKEN, HCLOUD_ENDPOINT: cloud.endpoint, ...env });
   await asked.ended;
   return asked.log().replace(/\s+/g, ' ');
 }
 
 it('skep doctor checks the token, zones, sizes and network, and reports the price', async () => {
-  const told = await skep(['doctor', `${place.specs}/prod.yaml`]);
+  const told = await skep(['doctor', `${workspace.specs}/prod.yaml`]);
   expect(told).toContain('hetzner: 0 machines owned by this controller');
   expect(told).toContain('machines communicate over a private network');
   expect(told).toContain('price: 38.67 to 85.08 EUR a month');
-  expect(await skep(['doctor', `${place.specs}/prod.yaml`], { HCLOUD_TOKEN: 'wrong' })).toContain('was denied access');
+  expect(await skep(['doctor', `${workspace.specs}/prod.yaml`], { HCLOUD_TOKEN: 'wrong' })).toContain(
+    'was denied access',
+  );
 });
 
 it('skep plan reports the cost of the cluster', async () => {

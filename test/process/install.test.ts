@@ -12,21 +12,21 @@ import { removeFolder } from '../support/remove-folder.ts';
 const installer = fileURLToPath(new URL('../../manifests/install.sh', import.meta.url));
 const SYSTEM = `${process.platform}-${process.arch}`;
 
-let place: string;
+let workspace: string;
 let home: string;
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'skep-install-'));
+  workspace = await mkdtemp(join(tmpdir(), 'skep-install-'));
   await program('bin/id', 'echo 1000');
 });
-afterAll(() => removeFolder(place));
+afterAll(() => removeFolder(workspace));
 beforeEach(async () => {
-  home = await mkdtemp(join(place, 'home-'));
+  home = await mkdtemp(join(workspace, 'home-'));
 });
 
 async function program(path: string, script: string): Promise<void> {
-  await mkdir(join(place, path, '..'), { recursive: true });
-  await writeFile(join(place, path), `#!/bin/sh\n${script}\n`);
-  await chmod(join(place, path), 0o755);
+  await mkdir(join(workspace, path, '..'), { recursive: true });
+  await writeFile(join(workspace, path), `#!/bin/sh\n${script}\n`);
+  await chmod(join(workspace, path), 0o755);
 }
 
 interface Ran {
@@ -35,9 +35,9 @@ interface Ran {
 }
 
 function sh(line: string, env: Readonly<Record<string, string>> = {}): Promise<Ran> {
-  const own = { HOME: home, SHELL: '/bin/bash', PATH: `${place}/bin:/usr/bin:/bin`, ...env };
+  const own = { HOME: home, SHELL: '/bin/bash', PATH: `${workspace}/bin:/usr/bin:/bin`, ...env };
   return new Promise((resolve) => {
-    execFile('sh', ['-c', `${line} 2>&1`], { cwd: place, env: own }, (error, said) =>
+    execFile('sh', ['-c', `${line} 2>&1`], { cwd: workspace, env: own }, (error, said) =>
       resolve({ code: error ? Number(error.code) : 0, said }),
     );
   });
@@ -45,16 +45,16 @@ function sh(line: string, env: Readonly<Record<string, string>> = {}): Promise<R
 
 /** A directory as `npm run release` creates it. Its skep only prints its version, and one file is named after the version. */
 async function release(version: string, script = `echo ${version}`, system = SYSTEM, mode = 0o755): Promise<string> {
-  const folder = await mkdtemp(join(place, 'release-'));
-  await removeFolder(join(place, 'made'));
+  const folder = await mkdtemp(join(workspace, 'release-'));
+  await removeFolder(join(workspace, 'made'));
   await program('made/skep/skep', script);
-  await chmod(join(place, 'made/skep/skep'), mode);
+  await chmod(join(workspace, 'made/skep/skep'), mode);
   await program(`made/skep/dist/${version}.js`, '');
   await program('made/skep/programs/hetzner.js', '');
   await program('made/skep/node_modules/yaml/index.js', '');
-  await mkdir(join(place, 'made/skep/node_modules/@types'));
-  await mkdir(join(place, 'made/skep/manifests'));
-  await copyFile(installer, join(place, 'made/skep/manifests/install.sh'));
+  await mkdir(join(workspace, 'made/skep/node_modules/@types'));
+  await mkdir(join(workspace, 'made/skep/manifests'));
+  await copyFile(installer, join(workspace, 'made/skep/manifests/install.sh'));
   const archive = `skep-${version}-${system}.tgz`;
   await sh(
     `tar --mtime=@0 -czf ${folder}/${archive} -C made skep && cp ${installer} ${folder} && cd ${folder} && sha256sum * >SHA256SUMS`,
@@ -80,7 +80,7 @@ describe('install.sh', () => {
 
   it('changes no profile when the directory is already on the PATH', async () => {
     const { said } = await sh(`sh ${installer} ${await release('1.2.3')}`, {
-      PATH: `${home}/.local/bin:${place}/bin:/usr/bin:/bin`,
+      PATH: `${home}/.local/bin:${workspace}/bin:/usr/bin:/bin`,
     });
     expect(said.trim().split('\n')).toHaveLength(1);
     expect(await readdir(home)).toEqual(['.local']);
@@ -112,7 +112,7 @@ describe('install.sh', () => {
     ['a skep that does not run here', /does not run here/, () => release('1.3.0', 'exit 127')],
     // `test -x` fails on a noexec mount as it does without the executable bit.
     ['a directory where nothing can be executed', /noexec/, () => release('1.3.0', 'echo', SYSTEM, 0o644)],
-    ['a directory without a release', /no SHA256SUMS/, async () => join(place, 'bin')],
+    ['a directory without a release', /no SHA256SUMS/, async () => join(workspace, 'bin')],
   ])('leaves the installation unchanged, and explains why: %s', async (_, why, made) => {
     await sh(`sh ${installer} ${await release('1.2.3')}`);
     const { code, said } = await sh(`sh ${installer} ${await made()}`);
@@ -173,7 +173,7 @@ describe.each([
   it('restores the old release when a file cannot be moved into place', async () => {
     await program('failing/mv', 'case $1 in */skep.??????/skep/programs) exit 1 ;; esac; exec /bin/mv "$@"');
     const before = await filesInTarget();
-    const result = await install('1.3.0', { PATH: `${place}/failing:${place}/bin:/usr/bin:/bin` });
+    const result = await install('1.3.0', { PATH: `${workspace}/failing:${workspace}/bin:/usr/bin:/bin` });
     expect(result).toMatchObject({ code: 1, said: expect.stringContaining('cannot write') });
     expect(await filesInTarget()).toEqual(before);
     expect((await installed()).said).toBe('1.2.3\n');

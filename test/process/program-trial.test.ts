@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { createTrial } from '../../src/providers/cloud/trial/trial.ts';
-import { createBench } from '../cli/support/cli-context.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
 import { type StandIn, startHetzner, TOKEN } from '../support/hetzner/stand-in.ts';
 
 describe('skep provider test', () => {
@@ -17,7 +17,7 @@ describe('skep provider test', () => {
 
   async function aBench(answer: string | null, variables = {}) {
     const env = { PATH: process.env.PATH, HCLOUD_TOKEN: TOKEN, HCLOUD_ENDPOINT: cloud.endpoint, ...variables };
-    const bench = await createBench({
+    const bench = await createCliBench({
       env,
       clock: systemClock,
       ask: async () => answer,

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, it } from 'vitest';
 import { stringify } from 'yaml';
-import { createPromotion, expectPromotion, type Promotion } from '../support/kept-cluster/promotion.ts';
+import { createPromotion, expectPromotion, type Promotion } from '../support/real-cluster/promotion.ts';
 
 const document = (name: string) =>
   stringify({

@@ -6,10 +6,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startProgram,
-} from '../support/kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
 
 const program = fileURLToPath(new URL('../../bin/skep.js', import.meta.url));
 const document = stringify({
@@ -26,10 +26,10 @@ const document = stringify({
 
 /** With the shipped numbers: the lease lasts 12 s. How soon each of its steps comes is tested in virtual time. */
 describe('a second skep run on the same directories', () => {
-  let place: Place;
+  let workspace: Workspace;
   let running: ControllerProcess[];
   const start = (...more: string[]): ControllerProcess => {
-    const one = startProgram(program, place, ['run', '--log-format', 'json', ...more], {
+    const one = startProgram(program, workspace, ['run', '--log-format', 'json', ...more], {
       DOCKER_HOST: 'unix:///nonexistent.sock',
     });
     running.push(one);
@@ -46,36 +46,40 @@ describe('a second skep run on the same directories', () => {
   };
 
   beforeEach(async () => {
-    place = await createPlace();
+    workspace = await createWorkspace();
     running = [];
-    await place.commit('sim.yaml', document);
+    await workspace.commit('sim.yaml', document);
   });
   afterEach(async () => {
     await Promise.all(running.map((one) => one.kill()));
-    await place.remove();
+    await workspace.remove();
   });
 
   it('waits on standby, takes over after a crash, and continues to manage the same cluster', async () => {
     const first = start();
-    await place.untilPhase('sim', 'Ready');
+    await workspace.untilPhase('sim', 'Ready');
     const second = start();
     await until('it stands by', 60_000, () => second.log().includes('SKP402'));
     await sleep(3_000);
     expect(leads(second)).toBe(false);
-    const world = await readFile(join(place.state, 'worlds', 'sim.json'), 'utf8');
+    const world = await readFile(join(workspace.state, 'worlds', 'sim.json'), 'utf8');
     await first.kill();
     await until('it takes over', 60_000, () => leads(second));
-    await place.commit('sim.yaml', document.replace('count: 2', 'count: 3'));
-    await place.until('sim', 'Ready with 4 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 4);
+    await workspace.commit('sim.yaml', document.replace('count: 2', 'count: 3'));
+    await workspace.until(
+      'sim',
+      'Ready with 4 nodes',
+      (f) => f.status.phase === 'Ready' && f.status.nodes.length === 4,
+    );
     const names = [...world.matchAll(/"sim-web-\w{4}"/g)].map(([name]) => name);
-    const after = await readFile(join(place.state, 'worlds', 'sim.json'), 'utf8');
+    const after = await readFile(join(workspace.state, 'worlds', 'sim.json'), 'utf8');
     expect(names.every((name) => after.includes(name))).toBe(true);
-    expect((await place.statusOf('sim'))?.status.controller?.term).toBe(2);
+    expect((await workspace.statusOf('sim'))?.status.controller?.term).toBe(2);
   });
 
   it('takes over before the lease expires when the first one exits', async () => {
     const first = start();
-    await place.untilPhase('sim', 'Ready');
+    await workspace.untilPhase('sim', 'Ready');
     const second = start();
     await until('it stands by', 60_000, () => second.log().includes('SKP402'));
     expect(await first.stop()).toBe(0);
@@ -84,7 +88,7 @@ describe('a second skep run on the same directories', () => {
 
   it('exits with 1 when it was started with --once and is stopped before it has reconciled', async () => {
     start();
-    await place.untilPhase('sim', 'Ready');
+    await workspace.untilPhase('sim', 'Ready');
     const once = start('--once');
     await until('it stands by', 60_000, () => once.log().includes('SKP402'));
     expect(await once.stop()).toBe(1);

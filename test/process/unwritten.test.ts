@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createSqliteLease } from '../../src/controller/store/sqlite-lease.ts';
 import { specText } from '../controller/loop/support/specs.ts';
-import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
+import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
 
 const program = fileURLToPath(new URL('../../bin/skep.js', import.meta.url));
 /** Each write to it fails as on a full disk. Linux has it. */
@@ -15,17 +15,17 @@ const NEVER = new AbortController().signal;
 
 /** What a process cannot write must not end it: readers that have gone, and disks that are full. */
 describe('skep with unwritable output', () => {
-  let place: Place;
+  let workspace: Workspace;
   let running: ChildProcess[];
 
   beforeEach(async () => {
-    place = await createPlace();
+    workspace = await createWorkspace();
     running = [];
-    await place.commit('a.yaml', specText('a'));
+    await workspace.commit('a.yaml', specText('a'));
   });
   afterEach(async () => {
     for (const child of running) child.kill('SIGKILL');
-    await place.remove();
+    await workspace.remove();
   });
 
   type Sink = 'pipe' | number;
@@ -40,13 +40,14 @@ describe('skep with unwritable output', () => {
     const ended = new Promise((resolve) => child.once('exit', (code, signal) => resolve(code ?? signal)));
     return { child, ended };
   }
-  const pathsOf = (...names: ('specs' | 'status' | 'state')[]) => names.flatMap((name) => [`--${name}`, place[name]]);
+  const pathsOf = (...names: ('specs' | 'status' | 'state')[]) =>
+    names.flatMap((name) => [`--${name}`, workspace[name]]);
 
   async function keepsOn({ child, ended }: ReturnType<typeof start>): Promise<void> {
-    await place.untilPhase('a', 'Ready');
+    await workspace.untilPhase('a', 'Ready');
     child.kill('SIGTERM');
     expect(await ended).toBe(0);
-    expect(await createSqliteLease(join(place.status, '_lease.sqlite'), 'me').read(NEVER)).toMatchObject({
+    expect(await createSqliteLease(join(workspace.status, '_lease.sqlite'), 'me').read(NEVER)).toMatchObject({
       released: true,
     });
   }
@@ -59,8 +60,8 @@ describe('skep with unwritable output', () => {
   });
 
   it.each([[[]], [['--demo']]])('keeps the controller (%s) running when its log is on a full disk', async (more) => {
-    await mkdir(place.state);
-    await symlink(FULL, join(place.state, 'skep.log'));
+    await mkdir(workspace.state);
+    await symlink(FULL, join(workspace.state, 'skep.log'));
     const full = openSync(FULL, 'w');
     const started = start(['run', ...more, ...pathsOf('specs', 'status', 'state')], full, full);
     closeSync(full);

@@ -5,19 +5,19 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { SUSPENDED } from '../../src/providers/aws/autoscaling/processes.ts';
 import { type Account, IMAGES, openAccount } from '../support/aws/account.ts';
 import { groupOf, groupsOf, instancesOf, rowsOf, stacksOf, textsOf } from '../support/aws/asked.ts';
-import { type AwsWish, awsSpec } from '../support/aws/document.ts';
+import { type AwsSpecOptions, awsSpec } from '../support/aws/document.ts';
 import { offerSsh, type SshWay } from '../support/aws/ssh.ts';
 import { eventually, membersOf, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { createSwarmApi, type SwarmApi } from '../support/engine/swarm-api.ts';
-import { BUSY } from '../support/kept-cluster/busy.ts';
+import { BUSY } from '../support/real-cluster/busy.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
-import { countLeast } from '../support/kept-cluster/count-least.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { countLeast } from '../support/real-cluster/count-least.ts';
 
 const NAME = 'prod';
 const LIMIT_MS = 420_000;
@@ -37,7 +37,7 @@ const STACK = { name: 'shop', compose: ['stacks/shop/compose.yaml'] };
 /** From a document to one swarm of real nodes and back to nothing, by the built program, over AWS as this machine has it. */
 describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   let account: Account;
-  let place: Place;
+  let workspace: Workspace;
   let skep: ControllerProcess;
   let api: SwarmApi;
   let failedBoot: ReturnType<typeof untilSaid> | undefined;
@@ -46,14 +46,14 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   /** Machines that were nodes of it. */
   const nodes = new Set<string>();
 
-  const commit = (wish: Partial<AwsWish> = {}): Promise<void> => {
-    const stack = ssh ? { ...ssh.wish, spec: { stacks: [STACK] } } : {};
-    const all = { managers: MANAGERS, workers: { web: WORKERS }, ...stack, ...wish } as const;
-    return place.commit('prod.yaml', awsSpec(NAME, account, all));
+  const commit = (overrides: Partial<AwsSpecOptions> = {}): Promise<void> => {
+    const stack = ssh ? { ...ssh.overrides, spec: { stacks: [STACK] } } : {};
+    const all = { managers: MANAGERS, workers: { web: WORKERS }, ...stack, ...overrides } as const;
+    return workspace.commit('prod.yaml', awsSpec(NAME, account, all));
   };
   /** Ready, and so since that time. */
-  const whole = (count: number, since = ''): Promise<StatusFile> =>
-    place.until(
+  const untilReady = (count: number, since = ''): Promise<StatusFile> =>
+    workspace.until(
       NAME,
       `whole with ${count} nodes`,
       ({ status }) => {
@@ -91,7 +91,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   /** The status that says how the boot of `broken` failed, and how long after its script had ended, ms. */
   const untilSaid = async () => {
     const isSaid = ({ status }: StatusFile): boolean => /its boot failed/.test(status.nodes[0]?.message ?? '');
-    const { status } = await place.until('broken', 'said to have failed', isSaid, LIMIT_MS);
+    const { status } = await workspace.until('broken', 'said to have failed', isSaid, LIMIT_MS);
     const saidAt = Date.now();
     const log = [status.nodes[0]?.name ?? '', 'stat', '-c', '%Y', '/var/log/skep-boot.log'];
     return { status, afterMs: saidAt - 1_000 * Number(await account.engine.docker('exec', ...log)) };
@@ -103,8 +103,8 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
       environment: { VERSION: version },
       deploy: { replicas: 2, update_config: { monitor: '1s', order: 'start-first' } },
     };
-    await mkdir(join(place.specs, 'stacks/shop'), { recursive: true });
-    await writeFile(join(place.specs, 'stacks/shop/compose.yaml'), JSON.stringify({ services: { web } }));
+    await mkdir(join(workspace.specs, 'stacks/shop'), { recursive: true });
+    await writeFile(join(workspace.specs, 'stacks/shop/compose.yaml'), JSON.stringify({ services: { web } }));
   };
   /** Writes the file of the stack, and waits until its services are as it says. */
   const deployed = async (version: string): Promise<void> => {
@@ -115,7 +115,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await stackIsHealthy();
   };
   const stackIsHealthy = (): Promise<StatusFile> =>
-    place.until(NAME, 'healthy in its stack', ({ status }) => status.stacks?.[0]?.state === 'Healthy', LIMIT_MS);
+    workspace.until(NAME, 'healthy in its stack', ({ status }) => status.stacks?.[0]?.state === 'Healthy', LIMIT_MS);
   /** Docker's members, EC2's instances and the groups are the same machines, and nothing else is there. */
   const expectWhole = async (counts: Readonly<Record<string, number>>): Promise<void> => {
     const groups = await groupsOf(account, NAME);
@@ -133,19 +133,19 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   };
 
   beforeAll(async () => {
-    [account, place] = await Promise.all([openAccount('aws'), createPlace()]);
+    [account, workspace] = await Promise.all([openAccount('aws'), createWorkspace()]);
     api = createSwarmApi(account.engine, NAME, { label: ['skep.group'], name: ['^/i-[0-9a-f]+$'] });
     const times = ['--deletion-grace', '1s', '--max-deletions', '10', '--resync', '5s'];
     const bare = { image: { id: IMAGES.bare }, templateVersion: 2 };
     const engine = { version: '20.10.24' };
     const wrong = { agent: { ...account.agent, sha256: '0'.repeat(64) } };
     if (LONG) {
-      await place.commit('bare.yaml', awsSpec('bare', account, { managers: 1, aws: bare, spec: { engine } }));
-      await place.commit('broken.yaml', awsSpec('broken', account, { managers: 1, aws: wrong }));
+      await workspace.commit('bare.yaml', awsSpec('bare', account, { managers: 1, aws: bare, spec: { engine } }));
+      await workspace.commit('broken.yaml', awsSpec('broken', account, { managers: 1, aws: wrong }));
       ssh = offerSsh(account);
       await writeStack('1');
     }
-    skep = startSkep(place, ['run', ...times, '--log-level', 'debug'], { ...account.env, ...ssh?.env });
+    skep = startSkep(workspace, ['run', ...times, '--log-level', 'debug'], { ...account.env, ...ssh?.env });
     if (LONG) failedBoot = untilSaid();
     failedBoot?.catch(() => {}); // told where it is awaited
   });
@@ -155,12 +155,12 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     if (at) await writeFile(join(at, 'aws.log'), `${skep?.log()}\n---\n${account?.said()}`);
     api?.close();
     await account?.close();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   it('is created with stacks, groups that only skep changes, and managers and workers in one swarm', async () => {
     await commit();
-    await whole(NODES);
+    await untilReady(NODES);
     await expectWhole({ managers: MANAGERS, web: WORKERS });
     const names = ['Base', 'Pool-managers', 'Pool-web'].map((each) => `skep-${NAME}-${each} CREATE_COMPLETE`);
     expect((await stacksOf(account, NAME)).map((each) => each.replace('UPDATE', 'CREATE'))).toEqual(names);
@@ -182,12 +182,12 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     expect(node?.state).toBe('booting');
     expect(status.because).toContain('its boot failed at "agent"');
     expect(afterMs).toBeLessThan(60_000);
-    await place.uncommit('broken.yaml');
-    await place.untilPhase('broken', 'Deleted', LIMIT_MS);
+    await workspace.uncommit('broken.yaml');
+    await workspace.untilPhase('broken', 'Deleted', LIMIT_MS);
   });
 
   it.runIf(LONG)('installs the declared engine on a bare image from a Docker repository, and pins it', async () => {
-    await place.until('bare', 'whole', ({ status }) => status.phase === 'Ready', LIMIT_MS);
+    await workspace.until('bare', 'whole', ({ status }) => status.phase === 'Ready', LIMIT_MS);
     const [machine = ''] = await idsOf('bare', 'managers');
     expect(await inNode(machine, 'version', '-f', '{{.Server.Version}}')).toMatch(/^20\.10\.24/);
     const run = (...args: string[]) => account.engine.docker('exec', machine, ...args);
@@ -198,16 +198,16 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     expect(await run('cat', '/etc/apt/sources.list.d/docker.list')).toContain(
       'https://download.docker.com/linux/debian',
     );
-    await place.uncommit('bare.yaml');
-    await place.untilPhase('bare', 'Deleted', LIMIT_MS);
+    await workspace.uncommit('bare.yaml');
+    await workspace.untilPhase('bare', 'Deleted', LIMIT_MS);
   });
 
   it.runIf(LONG)('scales up by a worker and by a pool, and scales down', async () => {
     await commit({ workers: { web: 3, batch: 1 } });
-    await whole(NODES + 2);
+    await untilReady(NODES + 2);
     await expectWhole({ managers: 3, web: 3, batch: 1 });
     await commit();
-    await whole(NODES);
+    await untilReady(NODES);
     await eventually('both are gone', LIMIT_MS, () =>
       expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
@@ -236,7 +236,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await eventually('what was made is gone', LIMIT_MS, () =>
       expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
-    await whole(NODES);
+    await untilReady(NODES);
     expect(await ids('managers')).toEqual(before[0]);
   });
 
@@ -245,7 +245,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     const [victim = ''] = await ids('web');
     await account.aws('ec2', 'terminate-instances', '--instance-ids', victim);
     await eventually('it is missed', LIMIT_MS, async () => !(await ids('web')).includes(victim));
-    await whole(NODES, since);
+    await untilReady(NODES, since);
     await eventually('no trace of it', 60_000, () =>
       expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
@@ -256,7 +256,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     async () => {
       const [id = ''] = await ids('web');
       await takeAway(id);
-      await whole(NODES);
+      await untilReady(NODES);
       expect(stepsTo(id)).toContain('drain');
       expect(await ids('web')).toHaveLength(2);
     },
@@ -266,7 +266,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     const [id = ''] = await ids('web');
     await account.engine.docker('exec', id, 'systemctl', 'stop', 'skep-agent', 'docker.socket', 'docker');
     await takeAway(id);
-    await whole(NODES);
+    await untilReady(NODES);
     await eventually('no trace of it', 60_000, () =>
       expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
@@ -283,7 +283,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     const least = countLeast(api, 'app');
     const since = now();
     await commit(LARGE);
-    await whole(NODES, since);
+    await untilReady(NODES, since);
     await eventually('the old are gone', 60_000, () =>
       expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
@@ -310,8 +310,8 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   });
 
   it('is deleted with its spec, and leaves nothing behind', async () => {
-    await place.uncommit('prod.yaml');
-    await place.untilPhase(NAME, 'Deleted', LIMIT_MS);
+    await workspace.uncommit('prod.yaml');
+    await workspace.untilPhase(NAME, 'Deleted', LIMIT_MS);
     expect(await stacksOf(account, NAME)).toEqual([]);
     expect(await groupsOf(account, NAME)).toEqual([]);
     expect(await instancesOf(account, NAME)).toEqual([]);

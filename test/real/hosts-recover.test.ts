@@ -8,11 +8,11 @@ import type { Hosts } from '../support/hosts/hosts.ts';
 import { startSystemdHosts } from '../support/hosts/systemd-hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 /** Backup and recovery on servers with systemd. The tests follow each other on one swarm of three managers. */
@@ -21,14 +21,14 @@ const NAMES = ['alpha', 'bravo', 'charlie'];
 const LIMIT_MS = 120_000;
 
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 let controller: ControllerProcess | null = null;
 let dir = '';
 let swarm = '';
 
 const skep = async (...args: string[]): Promise<{ code: number | string; said: string }> => {
-  const command = startSkep(place, args);
+  const command = startSkep(workspace, args);
   const code = await command.ended;
   expect(command.log()).not.toMatch(/SWMTKN|SWMKEY|PRIVATE KEY/);
   return { code, said: command.log() };
@@ -43,7 +43,7 @@ const managers = async (): Promise<readonly string[]> =>
   (await membersOf(engine, 'alpha')).filter(({ manager }) => manager !== '').map(({ hostname }) => hostname);
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   dir = await mkdtemp(join(tmpdir(), 'skep-key-'));
   await writeFile(join(dir, 'key'), 'c0ffee00'.repeat(8));
   ({ engine, hosts } = await startSystemdHosts('hosts-rec', NAMES, []));
@@ -62,14 +62,14 @@ beforeAll(async () => {
     'prod',
   );
   expect([adopted.code, adopted.said]).toEqual([0, expect.stringContaining('Adopted prod')]);
-  controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
-  await place.untilPhase('prod', 'Ready', LIMIT_MS);
+  controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
+  await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
 });
 afterAll(async () => {
   await controller?.stop();
   await hosts?.remove();
   await engine?.down();
-  await place?.remove();
+  await workspace?.remove();
   if (dir) await removeFolder(dir);
 });
 
@@ -78,7 +78,7 @@ it('a follower is backed up while its engine is stopped, and nothing is left beh
   const { code, said } = await skep('backup', 'prod', '--key-file', join(dir, 'key'), '-o', file);
   expect([code, said]).toEqual([0, expect.stringContaining(file)]);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
-  await place.untilPhase('prod', 'Ready', LIMIT_MS);
+  await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
   for (const name of NAMES) {
     const left = ['find', '/run/systemd', '/etc/systemd', '-name', 'skep-*'];
     expect(await hosts.on(name, ...left)).toBe('');
@@ -87,7 +87,7 @@ it('a follower is backed up while its engine is stopped, and nothing is left beh
 
 it('a swarm recovers without permanently lost servers, and returning servers do not form a second swarm', async () => {
   await engine.docker('kill', 'bravo', 'charlie');
-  await place.until('prod', 'held', ({ status }) => status.phase === 'Held', LIMIT_MS);
+  await workspace.until('prod', 'held', ({ status }) => status.phase === 'Held', LIMIT_MS);
   // On a busy machine alpha may not answer at once, and skep says to run it again.
   await eventually('what to give up', 60_000, async () => {
     const { code, said } = await skep('recover', 'prod', '--yes-i-know', 'prod');
@@ -100,7 +100,7 @@ it('a swarm recovers without permanently lost servers, and returning servers do 
 
   // Together they are a majority of the managers that they know.
   await engine.docker('start', 'bravo', 'charlie');
-  await place.untilPhase('prod', 'Ready', 240_000);
+  await workspace.untilPhase('prod', 'Ready', 240_000);
   expect([...(await managers())].sort()).toEqual(NAMES);
   await untilAllAreBack();
   expect(controller?.log()).toContain('it was declared lost, and returned with outdated swarm state');
@@ -109,10 +109,10 @@ it('a swarm recovers without permanently lost servers, and returning servers do 
 it('a backup is restored to the server that it was taken from', async () => {
   // At once: skep would bring back a single one that left.
   await Promise.all(NAMES.map((name) => hosts.docker(name, 'swarm', 'leave', '--force')));
-  await place.until('prod', 'held', ({ status }) => status.phase === 'Held', LIMIT_MS);
+  await workspace.until('prod', 'held', ({ status }) => status.phase === 'Held', LIMIT_MS);
   const from = ['--from', join(dir, 'prod.skepbackup'), '--key-file', join(dir, 'key')];
   const { code, said } = await skep('recover', 'prod', ...from, '--yes-i-know', 'prod');
   expect([code, said]).toEqual([0, expect.stringContaining('the swarm is recovered')]);
-  await place.untilPhase('prod', 'Ready', 240_000);
+  await workspace.untilPhase('prod', 'Ready', 240_000);
   await untilAllAreBack();
 });

@@ -9,18 +9,18 @@ import { startRegistry } from '../support/engine/registry.ts';
 import { everythingOn, type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startController,
   startSkep,
-} from '../support/kept-cluster/controller-process.ts';
-import { obey } from '../support/obey.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo'];
 
 describe("an existing swarm on the user's servers", () => {
   let engine: RealEngine;
-  let place: Place;
+  let workspace: Workspace;
   let hosts: Hosts;
   let controller: ControllerProcess | null = null;
   let before: unknown;
@@ -28,7 +28,7 @@ describe("an existing swarm on the user's servers", () => {
   let advice = '';
 
   const skep = async (...args: string[]): Promise<{ code: number | string; text: string }> => {
-    const program = startSkep(place, args);
+    const program = startSkep(workspace, args);
     const code = await program.ended;
     return { code, text: program.log() };
   };
@@ -37,12 +37,12 @@ describe("an existing swarm on the user's servers", () => {
   const withoutOurs = (all: Awaited<ReturnType<typeof everything>>) =>
     all.map(({ volumes, ...rest }) => ({ ...rest, volumes: volumes.filter(({ Name }) => !Name.startsWith('skep-')) }));
   const services = async () => JSON.parse(await hosts.docker('alpha', 'service', 'inspect', 'api'));
-  const document = () => readFile(join(place.specs, 'prod.yaml'), 'utf8');
+  const document = () => readFile(join(workspace.specs, 'prod.yaml'), 'utf8');
   const labels = async (name: string) =>
     (await membersOf(engine, 'alpha')).find(({ hostname }) => hostname === name)?.labels;
 
   beforeAll(async () => {
-    place = await createPlace();
+    workspace = await createWorkspace();
     engine = await startEngine('hosts', ['--images', IMAGES]);
     hosts = await startHosts(engine, NAMES, { image: NODE_IMAGES.newest, subnet: 1 });
     await hosts.makeSwarm(3);
@@ -76,7 +76,7 @@ describe("an existing swarm on the user's servers", () => {
     await controller?.stop();
     await hosts?.remove();
     await engine?.down();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   it('is exported as a spec, and nothing changes', async () => {
@@ -97,24 +97,24 @@ describe("an existing swarm on the user's servers", () => {
   it('is left alone if its spec is written but it was never adopted', async () => {
     const shown = await skep('adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--name', 'prod', '--show');
     const [text = ''] = shown.text.slice(shown.text.indexOf('apiVersion:')).split('This computer has never seen');
-    await place.commit('prod.yaml', text);
-    const one = startController(place, engine.dockerHost, { SKEP_RESYNC: '1s' });
-    const told = await place.until('prod', 'refused', ({ status }) => status.because.includes('could not'), 30_000);
+    await workspace.commit('prod.yaml', text);
+    const one = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '1s' });
+    const told = await workspace.until('prod', 'refused', ({ status }) => status.because.includes('could not'), 30_000);
     advice = told.status.because;
     expect(advice).toContain('is in a swarm that skep does not manage. To adopt it, run: skep adopt');
     await one.stop();
-    await place.uncommit('prod.yaml');
+    await workspace.uncommit('prod.yaml');
     expect({ hosts: await everything(), services: await services() }).toEqual(before);
     expect(await labels('alpha')).toEqual({});
   });
 
   it('is adopted without disturbing any workload, and the plan is empty', async () => {
     const [, manager = ''] = /skep adopt (\S+)/.exec(advice) ?? [];
-    const { code, text } = await obey(advice, SKEP.adopt(manager, 'prod', { config: hosts.sshConfig }), (line) =>
+    const { code, text } = await runAdvice(advice, SKEP.adopt(manager, 'prod', { config: hosts.sshConfig }), (line) =>
       skep(...line.split(' ').slice(1), '--stacks', '--yes-i-know', 'prod'),
     );
     expect([code, text]).toEqual([0, expect.stringContaining('Adopted prod')]);
-    expect(await readFile(join(place.specs, 'stacks/api/compose.yaml'), 'utf8')).toContain('replicas: 3');
+    expect(await readFile(join(workspace.specs, 'stacks/api/compose.yaml'), 'utf8')).toContain('replicas: 3');
     expect({ hosts: withoutOurs(await everything()), services: await services() }).toEqual(before);
     expect(await labels('echo')).toMatchObject({ 'skep.pool': expect.any(String), tier: 'web', disk: 'ssd' });
     const plan = await skep('plan', '--detailed-exitcode');
@@ -122,16 +122,16 @@ describe("an existing swarm on the user's servers", () => {
   });
 
   it('is checked by the doctor, host by host', async () => {
-    const { code, text } = await skep('doctor', join(place.specs, 'prod.yaml'));
+    const { code, text } = await skep('doctor', join(workspace.specs, 'prod.yaml'));
     expect([code, text]).toEqual([0, expect.stringMatching(/host \(prod\): alpha: Docker 28\.\S+, a manager/)]);
   });
 
   it('is managed by a controller, which updates labels to match the spec', async () => {
-    controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
-    await place.untilPhase('prod', 'Ready');
-    await place.commit('prod.yaml', (await document()).replace('tier: web', 'tier: front'));
+    controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
+    await workspace.untilPhase('prod', 'Ready');
+    await workspace.commit('prod.yaml', (await document()).replace('tier: web', 'tier: front'));
     await eventually('the labels are as declared', 30_000, async () => (await labels('delta'))?.tier === 'front');
-    await place.untilPhase('prod', 'Ready');
+    await workspace.untilPhase('prod', 'Ready');
     expect(await hosts.docker('alpha', 'service', 'ls', '--format', '{{.Replicas}}')).toBe('3/3');
   });
 
@@ -178,27 +178,27 @@ describe("an existing swarm on the user's servers", () => {
     expect(await images()).toEqual([left, before, now, stopped].sort());
 
     const text = await document();
-    await place.commit(
+    await workspace.commit(
       'prod.yaml',
       text.replace('\nspec:\n', '\nspec:\n  care: {images: {above: 1%, unusedFor: 0s}}\n'),
     );
     // A controller that begins looks at the disks at once, and later every 15 minutes.
     await controller?.stop();
-    controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
+    controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
     await expect.poll(images).toEqual([before, now, stopped].sort());
-    await place.until('prod', 'nothing left to remove', ({ status: { notices = [] } }) =>
+    await workspace.until('prod', 'nothing left to remove', ({ status: { notices = [] } }) =>
       notices.some(({ what }) =>
         what.startsWith('delta: its disk is more than 1% full, and skep has no image to remove'),
       ),
     );
     expect(await images()).toEqual([before, now, stopped].sort());
-    await place.commit('prod.yaml', text);
+    await workspace.commit('prod.yaml', text);
     await hosts.docker('alpha', 'service', 'rm', 'nightly');
     await docker('rm', 'stopped');
   });
 
   it('is managed from another directory with the owner that skep suggests, and the previous controller holds it', async () => {
-    const moved = await createPlace();
+    const moved = await createWorkspace();
     onTestFinished(() => moved.remove());
     const start = (...args: string[]): ControllerProcess => {
       const started = startController(moved, engine.dockerHost, { SKEP_RESYNC: '1s' }, args);
@@ -222,29 +222,31 @@ describe("an existing swarm on the user's servers", () => {
     await stranger.stop();
 
     const [, owner = ''] = /skep run --owner (\w+)/.exec(told.status.because) ?? [];
-    const next = await obey(told.status.because, SKEP.runAs(owner), async (line) => start(...line.split(' ').slice(2)));
+    const next = await runAdvice(told.status.because, SKEP.runAs(owner), async (line) =>
+      start(...line.split(' ').slice(2)),
+    );
     await moved.untilPhase('prod', 'Ready');
-    const isHeld = ({ status }: Awaited<ReturnType<Place['until']>>) =>
+    const isHeld = ({ status }: Awaited<ReturnType<Workspace['until']>>) =>
       status.holds.some(({ why }) => why.includes('another skep controller manages it: process'));
-    await place.until('prod', 'held by the one before', isHeld, 30_000);
+    await workspace.until('prod', 'held by the one before', isHeld, 30_000);
     // Neither outbids the other.
     await new Promise((go) => setTimeout(go, 6_000));
-    expect(isHeld((await place.statusOf('prod')) as Awaited<ReturnType<Place['until']>>)).toBe(true);
+    expect(isHeld((await workspace.statusOf('prod')) as Awaited<ReturnType<Workspace['until']>>)).toBe(true);
     expect((await moved.statusOf('prod'))?.status.phase).toBe('Ready');
 
     await next.stop();
     await controller?.stop();
-    const before = (await place.statusOf('prod'))?.status.controller?.term ?? 0;
-    controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
+    const before = (await workspace.statusOf('prod'))?.status.controller?.term ?? 0;
+    controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
     const isLater = (file: StatusFile) => Number(file.status.controller?.term) > before;
-    const { status } = await place.until('prod', 'held after a restart', (file) => isLater(file) && isHeld(file));
+    const { status } = await workspace.until('prod', 'held after a restart', (file) => isLater(file) && isHeld(file));
     const takes = async (line: string) => expect((await skep(...line.split(' ').slice(1))).code).toBe(0);
-    await obey(status.holds[0]?.release ?? '', SKEP.resume('prod'), takes);
-    await place.until('prod', 'kept again', (file) => file.status.phase === 'Ready' && !isHeld(file));
+    await runAdvice(status.holds[0]?.release ?? '', SKEP.resume('prod'), takes);
+    await workspace.until('prod', 'kept again', (file) => file.status.phase === 'Ready' && !isHeld(file));
   });
 
   it('is released in its original state', async () => {
-    await place.commit('prod.yaml', (await document()).replace('tier: front', 'tier: web'));
+    await workspace.commit('prod.yaml', (await document()).replace('tier: front', 'tier: web'));
     await eventually('the labels are as they were', 30_000, async () => (await labels('delta'))?.tier === 'web');
     const { code, text } = await skep('release', 'prod', '--yes-i-know', 'prod');
     expect([code, text]).toEqual([0, expect.stringContaining('Released prod')]);
@@ -263,7 +265,7 @@ describe("an existing swarm on the user's servers", () => {
     expect([code, text.replace(/\s+/g, ' ')]).toEqual([1, expect.stringContaining(lost)]);
     const others = /-s (\S+) -p udp/.exec(text)?.[1]?.split(',') ?? [];
     expect([...others].sort()).toEqual(NAMES.slice(0, -1).map(hosts.addressOf));
-    await obey(text, ON_SERVER.openPort(4789, 'udp', others), (line) => hosts.on('echo', 'sh', '-c', line));
+    await runAdvice(text, ON_SERVER.openPort(4789, 'udp', others), (line) => hosts.on('echo', 'sh', '-c', line));
     const after = await examine();
     expect([after.code, after.text.replace(/\s+/g, ' ')]).toEqual([
       0,

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import { footprintOf, leaderAmong, shopEnvOn, typeOnLaptop, UNIT, writeShop } from '../support/hosts/installed.ts';
 import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
 
@@ -25,7 +25,7 @@ describe("skep on the swarm's own managers", () => {
 
   it('is installed by the command that adopt suggests', async () => {
     const type = typeOnLaptop(site, '--archive', await site.archive(), '--yes-i-know', 'prod');
-    advice = (await obey(advice, SKEP.install('prod'), type)).text;
+    advice = (await runAdvice(advice, SKEP.install('prod'), type)).text;
     expect(advice).toContain(`manages prod from ${await leaderAmong(site, MANAGERS)}`);
   });
 
@@ -33,9 +33,9 @@ describe("skep on the swarm's own managers", () => {
     const leader = await leaderAmong(site, MANAGERS);
     await site.hosts.on(leader, 'sh', '-c', `systemctl kill --signal KILL ${UNIT}; systemctl stop ${UNIT}`);
     writeShop(site, 'two');
-    const pushed = await obey(advice, SKEP.push('prod'), typeOnLaptop(site));
+    const pushed = await runAdvice(advice, SKEP.push('prod'), typeOnLaptop(site));
     expect(pushed.text).toContain('changed shop.yaml');
-    await obey(pushed.text, SKEP.waitUntilDeployed('prod'), typeOnLaptop(site, '--timeout', '2m'));
+    await runAdvice(pushed.text, SKEP.waitUntilDeployed('prod'), typeOnLaptop(site, '--timeout', '2m'));
     expect(await shopEnvOn(site, leader)).toContain('VERSION=two');
     expect(await leaderAmong(site, MANAGERS)).not.toBe(leader);
   });
@@ -43,7 +43,7 @@ describe("skep on the swarm's own managers", () => {
   it('is uninstalled, and leaves the servers and the spec as they were', async () => {
     const refused = await site.skep('rm', 'prod');
     expect(refused.code).toBe(2);
-    await obey(refused.text, SKEP.uninstall('prod'), typeOnLaptop(site, '--yes-i-know', 'prod'));
+    await runAdvice(refused.text, SKEP.uninstall('prod'), typeOnLaptop(site, '--yes-i-know', 'prod'));
     expect(await snapshot()).toEqual(before);
     expect(await shopEnvOn(site, 'm1')).toContain('VERSION=two');
   });

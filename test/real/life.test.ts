@@ -9,11 +9,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ON_CONTROLLER_HOST, SKEP } from '../../src/model/commands.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster, now, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
-import { type LocalWish, localSpec } from '../support/kept-cluster/local-spec.ts';
-import { openTerminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { type LocalSpecOptions, localSpec } from '../support/real-cluster/local-spec.ts';
+import { now, type RealCluster, SHORT_HEALTH, startRealCluster } from '../support/real-cluster/real-cluster.ts';
+import { openTerminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const exec = promisify(execFile);
 const HOST_PORT = 18_080;
@@ -21,13 +21,13 @@ const CONFIG = { 'log-opts': { 'max-size': '7m' }, labels: ['rack=7'] };
 
 /** The main job, on real engines, in the order in which a person meets it. Everything is checked by asking Docker. */
 describe('a real swarm managed from a spec file', () => {
-  let c: KeptCluster;
+  let c: RealCluster;
   let swarm = '';
   const dockerConfig = mkdtempSync(join(tmpdir(), 'skep-docker-'));
   /** Copied without a name, as by a digest. A node that is never told to have it is never admitted. */
   let imageId = '';
 
-  const wish = (web: number, more: LocalWish['workers'] = {}): LocalWish => ({
+  const overrides = (web: number, more: LocalSpecOptions['workers'] = {}): LocalSpecOptions => ({
     workers: { web: { count: web, nodeLabels: { tier: 'web' } }, ...more },
     // A swarm that elects a leader takes its time to know who is there.
     spec: { engine: { config: CONFIG }, health: { ...SHORT_HEALTH, unhealthyAfter: '20s' } },
@@ -40,7 +40,7 @@ describe('a real swarm managed from a spec file', () => {
   };
 
   beforeAll(async () => {
-    c = await keptCluster('life', 1, wish(2));
+    c = await startRealCluster('life', 1, overrides(2));
     imageId = await c.engine.docker('image', 'inspect', '-f', '{{.Id}}', SERVICE_IMAGE);
   });
   afterAll(async () => {
@@ -49,7 +49,7 @@ describe('a real swarm managed from a spec file', () => {
   });
 
   it("has 3 managers and 2 workers, each with its own address and its pool's settings", async () => {
-    await c.whole(5);
+    await c.untilReady(5);
     swarm = await c.swarmId();
     const members = await c.members();
     expect(members.every((m) => m.status === 'ready' && m.availability === 'active')).toBe(true);
@@ -65,13 +65,13 @@ describe('a real swarm managed from a spec file', () => {
   });
 
   it('runs a service that is deployed through the context of skep connect', async () => {
-    const connect = startSkep(c.place, ['connect', c.name], {
+    const connect = startSkep(c.workspace, ['connect', c.name], {
       DOCKER_HOST: c.engine.dockerHost,
       DOCKER_CONFIG: dockerConfig,
     });
     const env = { ...process.env, DOCKER_CONFIG: dockerConfig, DOCKER_HOST: undefined, DOCKER_CONTEXT: undefined };
     await expect.poll(connect.log).toContain('Open until');
-    const typed = await obey(connect.log(), ON_CONTROLLER_HOST.listNodes(`skep-${c.name}`), (line) =>
+    const typed = await runAdvice(connect.log(), ON_CONTROLLER_HOST.listNodes(`skep-${c.name}`), (line) =>
       exec('sh', ['-c', line], { env }),
     );
     expect(typed.stdout).toContain('Leader');
@@ -81,8 +81,8 @@ describe('a real swarm managed from a spec file', () => {
     await exec('docker', ['--context', `skep-${c.name}`, ...create], { env });
     expect(await connect.stop()).toBe(0);
     expect((await exec('docker', ['context', 'ls', '-q'], { env })).stdout).not.toContain(`skep-${c.name}`);
-    const type = await openTerminal(c.place, c.engine.dockerHost);
-    const listed = await obey(await type(`skep explain ${c.name}`), SKEP.docker(c.name, 'node ls'), type);
+    const type = await openTerminal(c.workspace, c.engine.dockerHost);
+    const listed = await runAdvice(await type(`skep explain ${c.name}`), SKEP.docker(c.name, 'node ls'), type);
     expect(listed.trim().split('\n')).toHaveLength(6);
   });
 
@@ -106,12 +106,12 @@ describe('a real swarm managed from a spec file', () => {
   });
 
   it('supports exec, logs and port forwarding for a task on any node, with the output and exit codes of docker', async () => {
-    const type = await openTerminal(c.place, c.engine.dockerHost);
+    const type = await openTerminal(c.workspace, c.engine.dockerHost);
     const node = await c.node('web', 1);
     const task = `${c.name} hello --node ${node}`;
     const container = await c.engine.inNode(node, 'ps', '--quiet', '--filter', 'name=hello');
     const docker = `docker exec -i ${node} docker`;
-    const [sent, aside] = [join(c.place.state, 'sent'), join(c.place.state, 'aside')];
+    const [sent, aside] = [join(c.workspace.state, 'sent'), join(c.workspace.state, 'aside')];
     const sum = await type(`head -c 100000000 /dev/urandom | tee ${sent} | cksum`);
     /** The sum of what a line prints, what it says besides, and its exit code. */
     const outcome = (line: string) => type(`(${line}; echo "ended with $?" >&2) 2>${aside} | cksum; cat ${aside}`);
@@ -135,17 +135,17 @@ describe('a real swarm managed from a spec file', () => {
   });
 
   it('scales up with the preloaded images, and scales down except for a node with a standalone container', async () => {
-    await c.commit(wish(4, { batch: 1 }));
-    await c.whole(8);
+    await c.commit(overrides(4, { batch: 1 }));
+    await c.untilReady(8);
     for (const node of await c.nodes()) expect(await c.engine.inNode(node, 'images', '-q', SERVICE_IMAGE)).not.toBe('');
     for (const node of await c.nodes('web'))
       await c.engine.inNode(node, 'run', '--detach', '--name', 'mydb', SERVICE_IMAGE, 'sleep', '100000');
-    await c.commit(wish(2));
+    await c.commit(overrides(2));
     const { status } = await c.until('held', (f) => f.status.holds.some(({ reason }) => reason === 'LocalDataHeld'));
     expect(status.holds.find(({ reason }) => reason === 'LocalDataHeld')?.why).toContain('container mydb');
     expect(await c.nodes('web')).toHaveLength(4);
     for (const node of await c.nodes('web')) await c.engine.inNode(node, 'rm', '--force', 'mydb');
-    await c.whole(5);
+    await c.untilReady(5);
     expect(await runningTasks(c.engine, await c.node('managers'), 'hello')).toHaveLength(2);
   });
 
@@ -160,7 +160,7 @@ describe('a real swarm managed from a spec file', () => {
       const managers = await c.nodes('managers');
       return managers.length === 3 && !managers.includes(leader);
     });
-    await c.whole(5, since);
+    await c.untilReady(5, since);
     expect(await c.swarmId()).toBe(swarm);
     expect(await c.nodes('web')).toEqual([worker, other]);
     expect((await c.members()).filter(({ labels }) => labels.tier === 'web')).toHaveLength(2);
@@ -170,7 +170,7 @@ describe('a real swarm managed from a spec file', () => {
     const secrets = await Promise.all(['worker', 'manager'].map((role) => c.swarm('swarm', 'join-token', '-q', role)));
     for (const secret of secrets) expect(secret).toMatch(/^SWMTKN-1-/);
     const outputs = [c.controller.log()];
-    for (const folder of [c.place.status, c.place.state]) {
+    for (const folder of [c.workspace.status, c.workspace.state]) {
       for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
         if (entry.isFile()) outputs.push(await readFile(join(entry.parentPath, entry.name), 'latin1'));
       }
@@ -184,28 +184,28 @@ describe('a real swarm managed from a spec file', () => {
   });
 
   it('is not affected by invalid spec files next to it, which each report their own error', async () => {
-    const { place } = c;
-    await place.commit(
+    const { workspace } = c;
+    await workspace.commit(
       'broken.yaml',
       'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: broken}\nspec: {provider: local, managers: {count: 2}}\n',
     );
     const small = { managers: 1, workers: {} } as const;
-    await place.commit(
+    await workspace.commit(
       'noimage.yaml',
       localSpec('noimage', c.engine, 2, { ...small, local: { image: 'skep-none:1' } }),
     );
-    const broken = await place.until('broken', 'told invalid', (f) => f.status.complaints.length > 0);
+    const broken = await workspace.until('broken', 'told invalid', (f) => f.status.complaints.length > 0);
     expect(broken.status.complaints[0]).toMatch(/^broken\.yaml:4:\d+: .*1, 3, 5, 7/);
     const isStalled = ({ status }: typeof broken) => status.conditions.some(({ type }) => type === 'Stalled');
-    expect((await place.until('noimage', 'stalled', isStalled)).status.because).toContain('skep-none:1');
-    expect((await place.statusOf(c.name))?.status.phase).toBe('Ready');
-    for (const file of ['broken.yaml', 'noimage.yaml']) await place.uncommit(file);
-    await place.untilPhase('noimage', 'Deleted');
+    expect((await workspace.until('noimage', 'stalled', isStalled)).status.because).toContain('skep-none:1');
+    expect((await workspace.statusOf(c.name))?.status.phase).toBe('Ready');
+    for (const file of ['broken.yaml', 'noimage.yaml']) await workspace.uncommit(file);
+    await workspace.untilPhase('noimage', 'Deleted');
   });
 
   it('is deleted with its file, leaving no container, volume, network or port', async () => {
-    await c.place.uncommit(`${c.name}.yaml`);
-    await c.place.untilPhase(c.name, 'Deleted');
+    await c.workspace.uncommit(`${c.name}.yaml`);
+    await c.workspace.untilPhase(c.name, 'Deleted');
     expect(await c.engine.labelled('skep.owner')).toEqual([]);
     await expect(ask()).rejects.toThrow();
     expect(await c.controller.stop()).toBe(0);

@@ -3,7 +3,7 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
-import { type MovingCluster, movingCluster } from '../support/kept-cluster/moving-cluster.ts';
+import { type MovingCluster, movingCluster } from '../support/real-cluster/moving-cluster.ts';
 
 /**
  * Two services write to one volume. Each row is on the disk before its number is told to a store of its own, which so has all that
@@ -46,7 +46,7 @@ describe('services that move with their data', () => {
       status.move?.state === 'Moved' && status.move.awaySeconds !== undefined;
     await eventually('it has moved', 120_000, async () => {
       const end = await Promise.race([c.controller.ended, new Promise((go) => setTimeout(go, 250, null))]);
-      const file = await c.place.statusOf('moves');
+      const file = await c.workspace.statusOf('moves');
       if (file && isOver(file)) return true;
       if (end === null) return false;
       deaths += 1;

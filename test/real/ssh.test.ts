@@ -9,14 +9,14 @@ import { createEngine } from '../../src/docker/engine.ts';
 import type { NotReached } from '../../src/docker/not-reached.ts';
 import type { HostsBlock } from '../../src/model/cluster-spec/hosts-schema.ts';
 import { createTunnels } from '../../src/providers/remote/ssh/tunnels.ts';
-import { type SshHostWish, startSshHost } from '../support/hosts/ssh-host.ts';
+import { type SshHostOptions, startSshHost } from '../support/hosts/ssh-host.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 /** ssh and its server as people configure them. */
 const { signal } = new AbortController();
 
-async function aHost(wish: SshHostWish) {
-  const host = await startSshHost(wish);
+async function aHost(overrides: SshHostOptions) {
+  const host = await startSshHost(overrides);
   onTestFinished(() => host.end());
   return host;
 }
@@ -56,8 +56,8 @@ it.each([
 
 it.each([{ sshd: ['DisableForwarding yes'] }, { sshd: ['AllowStreamLocalForwarding no'] }, { key: 'restrict ' }])(
   'a server that forbids forwarding is reached through its docker client: %o',
-  async (wish) => {
-    const host = await aHost({ address: '127.0.0.79', ...wish });
+  async (overrides) => {
+    const host = await aHost({ address: '127.0.0.79', ...overrides });
     expect(await ask('127.0.0.79', host.client())).toBe('28.5.2');
   },
 );

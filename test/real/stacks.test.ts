@@ -7,9 +7,9 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { createSwarmApi } from '../support/engine/swarm-api.ts';
-import { startSkep } from '../support/kept-cluster/controller-process.ts';
-import { countLeast } from '../support/kept-cluster/count-least.ts';
-import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
+import { countLeast } from '../support/real-cluster/count-least.ts';
+import { type RealCluster, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 type Stack = NonNullable<StatusFile['status']['stacks']>[number];
 
@@ -18,8 +18,8 @@ const LONG = process.env.SKEP_TEST_LONG === '1';
 
 /** Compose stacks on real engines, as the docker client deploys them. */
 describe('a stack', () => {
-  let c: KeptCluster;
-  const wish = (stacks: readonly object[], spec: object = {}) => ({
+  let c: RealCluster;
+  const overrides = (stacks: readonly object[], spec: object = {}) => ({
     managers: 1 as const,
     workers: { web: 2 },
     spec: { stacks, ...spec },
@@ -27,7 +27,7 @@ describe('a stack', () => {
   const shop = { name: 'shop', compose: ['stacks/shop/compose.yaml'] };
   /** Below the specs directory, in one rename. */
   async function write(path: string, content: string | object): Promise<void> {
-    const to = join(c.place.specs, path);
+    const to = join(c.workspace.specs, path);
     await mkdir(dirname(to), { recursive: true });
     await writeFile(`${to}.new`, typeof content === 'string' ? content : JSON.stringify(content));
     await rename(`${to}.new`, to);
@@ -44,7 +44,7 @@ describe('a stack', () => {
 
   /** Starts a new version of the file and waits until it is deployed and healthy. */
   async function deployed(compose: object): Promise<Stack> {
-    const before = (await c.place.statusOf('st'))?.status.stacks?.[0]?.hash ?? '';
+    const before = (await c.workspace.statusOf('st'))?.status.stacks?.[0]?.hash ?? '';
     await write('stacks/shop/compose.yaml', compose);
     return until('Healthy', ({ hash }) => hash !== before);
   }
@@ -55,12 +55,12 @@ describe('a stack', () => {
     (await c.swarm(kind, 'ls', '--format', '{{.Name}}')).split('\n').filter((name) => name.startsWith('shop_'));
 
   beforeAll(async () => {
-    c = await keptCluster('st', 5, wish([]));
+    c = await startRealCluster('st', 5, overrides([]));
   });
   afterAll(() => c?.down());
 
   it('that is unmanaged is exported to files, with which skep adopts it without restarts', async () => {
-    const skep = (...args: string[]) => startSkep(c.place, args, { DOCKER_HOST: c.engine.dockerHost });
+    const skep = (...args: string[]) => startSkep(c.workspace, args, { DOCKER_HOST: c.engine.dockerHost });
     const web = service({
       environment: { DB_PASSWORD: "w0rd$'", LEVEL: 'info' },
       ports: ['8080:8080', { target: 8081, published: 8081, mode: 'host' }],
@@ -75,7 +75,7 @@ describe('a stack', () => {
         placement: { constraints: ['node.role==worker'] },
       },
     });
-    const file = join(c.place.specs, '..', 'by-hand.json');
+    const file = join(c.workspace.specs, '..', 'by-hand.json');
     await writeFile(file, JSON.stringify({ services: { web }, volumes: { uploads: {} } }).replaceAll('$', '$$$$'));
     const deploy = skep('docker', 'st', '--', 'stack', 'deploy', '--detach=true', '-c', file, 'shop');
     expect(await deploy.ended, deploy.log()).toBe(0);
@@ -87,7 +87,7 @@ describe('a stack', () => {
     const before = await seen();
     const adopt = skep('adopt', 'st', '--stacks', '--yes-i-know', 'st');
     expect(await adopt.ended, adopt.log()).toBe(0);
-    expect(await readFile(join(c.place.specs, 'stacks/shop/compose.yaml'), 'utf8')).not.toContain('w0rd');
+    expect(await readFile(join(c.workspace.specs, 'stacks/shop/compose.yaml'), 'utf8')).not.toContain('w0rd');
     // No `skep confirm`: the yes given to adopt covers a takeover that restarts nothing.
     await until('Healthy');
     expect(await inspect('shop_web', '{{index .Spec.Labels "skep.deployed"}}')).toMatch(/^\w+$/);
@@ -98,7 +98,7 @@ describe('a stack', () => {
     await write('stacks/shop/compose.yaml', {
       services: { web: service({ deploy: { replicas: 2, ...quick } }), api: service({ deploy: quick }) },
     });
-    await c.commit(wish([shop]));
+    await c.commit(overrides([shop]));
     const { because, running } = await until('Healthy', (stack) => stack.running !== 1);
     expect({ because, running }).toEqual({ because: '3 of 3 tasks running', running: 3 });
     // Docker counts the task of before until it has stopped.
@@ -173,7 +173,7 @@ describe('a stack', () => {
     const constraints = /node\.hostname==\S+/.exec(notice?.cure ?? '')?.slice(0, 1);
     await write('stacks/shop/compose.yaml', file({ deploy: { ...deploy, placement: { constraints } } }));
     const { change = '' } = await until('Held');
-    const confirm = startSkep(c.place, ['confirm', 'st', '--change', change], { DOCKER_HOST: c.engine.dockerHost });
+    const confirm = startSkep(c.workspace, ['confirm', 'st', '--change', change], { DOCKER_HOST: c.engine.dockerHost });
     expect(await confirm.ended, confirm.log()).toBe(0);
     await until('Healthy');
     await c.until('it is back', (now) => isLeft(now) === undefined);
@@ -292,7 +292,7 @@ describe('a stack', () => {
     await write('stacks/shop/compose.yaml', { services: { migrate: shell, web: service(web) } });
     await until('Deploying', ({ because }) => because.includes('Docker does not restart them'));
     for (const node of await c.nodes()) await c.engine.docker('exec', node, 'mkdir', '-p', folder);
-    expect(await startSkep(c.place, ['retry', 'st'], { DOCKER_HOST: c.engine.dockerHost }).ended).toBe(0);
+    expect(await startSkep(c.workspace, ['retry', 'st'], { DOCKER_HOST: c.engine.dockerHost }).ended).toBe(0);
     await until('Healthy', ({ running }) => running === 1);
     expect(await c.swarm('service', 'ps', '-q', 'shop_migrate'), 'it ran once').not.toContain('\n');
   });
@@ -311,7 +311,7 @@ describe('a stack', () => {
   });
 
   it('is removed with its services when the spec no longer lists it', async () => {
-    await c.commit(wish([]));
+    await c.commit(overrides([]));
     await eventually('nothing is left', 60_000, async () => (await services()).length === 0);
     await c.until('no stack', ({ status }) => status.stacks === undefined);
     // Docker keeps a network on a node until the last task there has ended.
@@ -324,7 +324,7 @@ describe('a stack', () => {
       const how = (entrypoint?: readonly string[]) =>
         service({ ...(entrypoint && { entrypoint }), deploy: { update_config: { monitor: '3s' } } });
       await write('stacks/shop/compose.yaml', { services: { web: how(), api: how() } });
-      await c.commit(wish([shop]));
+      await c.commit(overrides([shop]));
       await until('Healthy');
       await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']), api: how() } });
       expect((await until('Failed')).because).toMatch(
@@ -342,11 +342,11 @@ describe('a stack', () => {
       await deployed({ services: { web: web('1') } });
       const api = createSwarmApi(c.engine, c.name);
       const least = countLeast(api, 'shop_web');
-      const before = (await c.place.statusOf('st'))?.status.stacks?.[0]?.hash;
+      const before = (await c.workspace.statusOf('st'))?.status.stacks?.[0]?.hash;
       await write('stacks/shop/compose.yaml', { services: { web: web('2') } });
-      await c.commit({ ...wish([shop]), workers: { web: 1 } });
+      await c.commit({ ...overrides([shop]), workers: { web: 1 } });
       await until('Healthy', ({ hash }) => hash !== before);
-      await c.whole(2);
+      await c.untilReady(2);
       await until('Healthy');
       expect(await least.stop()).toBe(3);
       api.close();
@@ -355,7 +355,7 @@ describe('a stack', () => {
 
     it('works as in the example', async () => {
       const examples = fileURLToPath(new URL('../../manifests/examples/stacks', import.meta.url));
-      await cp(examples, join(c.place.specs, 'stacks'), { recursive: true });
+      await cp(examples, join(c.workspace.specs, 'stacks'), { recursive: true });
       const file = await readFile(`${examples}/shop/compose.yaml`, 'utf8');
       await write('stacks/shop/compose.yaml', file.replace(/^ *healthcheck: .*\n/m, ''));
       // The engine has no other image than the tests' own.
@@ -369,7 +369,7 @@ describe('a stack', () => {
       const { stacks } = parse(await readFile(`${examples}.yaml`, 'utf8')).spec as { stacks: { compose: string[] }[] };
       const [proxy, market] = stacks;
       await c.commit(
-        wish([
+        overrides([
           { ...proxy, compose: [...(proxy?.compose ?? []), 'stacks/asleep.yaml'] },
           { ...market, compose: [...(market?.compose ?? []), 'stacks/asleep-too.yaml'] },
         ]),
@@ -386,7 +386,7 @@ describe('a stack', () => {
   it.runIf(LONG)('is deployed once when one commit adds many stacks, and no drift is reported', async () => {
     const names = Array.from({ length: 30 }, (_, i) => `many${i + 1}`);
     await write('stacks/many.yaml', { services: { app: service({ deploy: quick }) } });
-    await c.commit(wish(names.map((name) => ({ name, compose: ['stacks/many.yaml'], drift: 'Report' }))));
+    await c.commit(overrides(names.map((name) => ({ name, compose: ['stacks/many.yaml'], drift: 'Report' }))));
     const stacks = await c.until(
       'all are healthy or changed by hand',
       (file) =>

@@ -6,12 +6,12 @@ import { containersOf, membersOf } from '../support/engine/docker-oracle.ts';
 import { NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import {
   type ControllerProcess,
-  createPlace,
-  type Place,
+  createWorkspace,
   startProgram,
-} from '../support/kept-cluster/controller-process.ts';
-import { openTerminal, type Terminal } from '../support/kept-cluster/terminal.ts';
-import { obey } from '../support/obey.ts';
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+import { openTerminal, type Terminal } from '../support/real-cluster/terminal.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const isDeployed = ({ status }: StatusFile): boolean =>
   status.phase === 'Ready' && status.stacks?.[0]?.state === 'Healthy';
@@ -20,7 +20,7 @@ const program = fileURLToPath(new URL('../../bin/skep.js', import.meta.url));
 /** What `npm start` runs, at its own numbers but one, on an engine that has the default node image (here one of our making by its name). */
 describe('npm start where a Docker engine can run nodes', () => {
   let engine: RealEngine;
-  let place: Place;
+  let workspace: Workspace;
   let type: Terminal;
   let started: ControllerProcess;
 
@@ -28,20 +28,24 @@ describe('npm start where a Docker engine can run nodes', () => {
     engine = await startEngine('start', ['--images', '28.5,service']);
     await engine.docker('tag', NODE_IMAGES.newest, 'docker:28-dind');
     await engine.docker('tag', 'skep-test-service:1', 'nginx:alpine');
-    place = await createPlace();
-    type = await openTerminal(place, engine.dockerHost);
-    started = startProgram(program, place, ['run', '--demo', '--deletion-grace', '1s'], {
+    workspace = await createWorkspace();
+    type = await openTerminal(workspace, engine.dockerHost);
+    started = startProgram(program, workspace, ['run', '--demo', '--deletion-grace', '1s'], {
       DOCKER_HOST: engine.dockerHost,
     });
   });
   afterAll(async () => {
     await started?.stop();
     await engine?.down();
-    await place?.remove();
+    await workspace?.remove();
   });
 
   it('says which world it is, where the node image comes from and what it costs, and makes a real swarm', async () => {
-    await place.until('demo', 'Ready with 3 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 3);
+    await workspace.until(
+      'demo',
+      'Ready with 3 nodes',
+      (f) => f.status.phase === 'Ready' && f.status.nodes.length === 3,
+    );
     expect(started.log()).toMatch(/Provider: local/);
     expect(started.log()).toMatch(/Node image: docker:28-dind, /);
     expect(started.log()).toMatch(/Cost: /);
@@ -54,19 +58,23 @@ describe('npm start where a Docker engine can run nodes', () => {
   it('runs the stack', async () => {
     // The test's nodes reach no registry.
     await type('skep update demo --set "local.preloadImages=[nginx:alpine]"');
-    await place.until('demo', 'running its stack', isDeployed);
+    await workspace.until('demo', 'running its stack', isDeployed);
   });
 
   it('suggests a command that scales a pool', async () => {
-    await obey(started.log(), SKEP.scale('demo', 'web', 3), type);
-    await place.until('demo', 'Ready with 4 nodes', (f) => isDeployed(f) && f.status.nodes.length === 4);
+    await runAdvice(started.log(), SKEP.scale('demo', 'web', 3), type);
+    await workspace.until('demo', 'Ready with 4 nodes', (f) => isDeployed(f) && f.status.nodes.length === 4);
     expect(await containersOf(engine, 'demo')).toHaveLength(4);
   });
 
   it('suggests a command that destroys a worker, which skep replaces', async () => {
     const before = await containersOf(engine, 'demo');
-    await obey(started.log(), ON_SERVER.crashLocalNode('demo', 'web'), type);
-    await place.until('demo', 'healed', (f) => isDeployed(f) && f.status.nodes.some((n) => !before.includes(n.name)));
+    await runAdvice(started.log(), ON_SERVER.crashLocalNode('demo', 'web'), type);
+    await workspace.until(
+      'demo',
+      'healed',
+      (f) => isDeployed(f) && f.status.nodes.some((n) => !before.includes(n.name)),
+    );
     const after = await containersOf(engine, 'demo');
     expect([after.length, before.filter((name) => !after.includes(name))]).toEqual([
       4,
@@ -77,15 +85,15 @@ describe('npm start where a Docker engine can run nodes', () => {
   it.runIf(process.env.SKEP_TEST_LONG)('suggests a command that replaces every node with a new image', async () => {
     const before = await containersOf(engine, 'demo');
     await engine.docker('commit', await engine.docker('create', NODE_IMAGES.newest), 'docker:29-dind');
-    await obey(started.log(), SKEP.update('demo', 'local.image', 'docker:29-dind'), type);
+    await runAdvice(started.log(), SKEP.update('demo', 'local.image', 'docker:29-dind'), type);
     await type('skep wait demo --for Deployed');
     const after = await containersOf(engine, 'demo');
     expect([after.length, after.filter((name) => before.includes(name))]).toEqual([4, []]);
   });
 
   it('goes with the file', async () => {
-    await place.uncommit('demo.yaml');
-    await place.untilPhase('demo', 'Deleted');
+    await workspace.uncommit('demo.yaml');
+    await workspace.untilPhase('demo', 'Deleted');
     expect(await engine.labelled('skep.cluster=demo')).toEqual([]);
     expect(await started.stop()).toBe(0);
   });

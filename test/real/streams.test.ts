@@ -4,21 +4,26 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
-import { createPlace, launcher, type Place, startSkep } from '../support/kept-cluster/controller-process.ts';
+import { createWorkspace, launcher, startSkep, type Workspace } from '../support/real-cluster/controller-process.ts';
 
 const NAMES = ['alpha', 'bravo'];
 const HALF = ['sh', '-c', 'echo half; sleep 600; echo rest'];
 
 /** skep exec, logs and docker with the real docker client, over real ssh sessions. */
 let engine: RealEngine;
-let place: Place;
+let workspace: Workspace;
 let hosts: Hosts;
 
 /** Starts skep as the leader of a process group, like a job of an interactive shell. */
 function skep(...args: string[]) {
-  const env = { ...process.env, SKEP_SPECS: place.specs, SKEP_STATUS: place.status, SKEP_STATE: place.state };
+  const env = {
+    ...process.env,
+    SKEP_SPECS: workspace.specs,
+    SKEP_STATUS: workspace.status,
+    SKEP_STATE: workspace.state,
+  };
   const child = spawn(process.execPath, [launcher, ...args], { env, detached: true });
-  place.host(child);
+  workspace.host(child);
   const output = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr'] as const)
     child[name].on('data', (chunk) => {
@@ -41,7 +46,7 @@ const signalSessions = (host: string, signal: string) =>
   );
 
 beforeAll(async () => {
-  place = await createPlace();
+  workspace = await createWorkspace();
   engine = await startEngine('streams', ['--images', IMAGES]);
   hosts = await startHosts(engine, NAMES, { image: NODE_IMAGES.newest, subnet: 1 });
   await hosts.makeSwarm(1);
@@ -61,13 +66,13 @@ beforeAll(async () => {
   );
   const adopt = ['adopt', hosts.addressOf('alpha'), '-F', hosts.sshConfig, '--name', 'prod', '--yes-i-know', 'prod'];
   for (const args of [adopt, ['run', '--once']]) {
-    const program = startSkep(place, args);
+    const program = startSkep(workspace, args);
     expect(await program.ended, program.log()).toBe(0);
   }
 });
 
 afterAll(async () => {
-  await place?.remove();
+  await workspace?.remove();
   await hosts?.remove();
   await engine?.down();
 });

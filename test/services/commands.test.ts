@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { fail } from '../../src/base/result.ts';
 import { SKEP } from '../../src/model/commands.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 import { aStackCluster, failing } from './support/stack-cluster.ts';
 
 const web = { image: 'web:1', deploy: { replicas: 2 } };
@@ -29,14 +29,14 @@ describe('a cluster with failing services', () => {
       shop_port: 'PortInUse',
       shop_web: undefined,
     });
-    expect(JSON.stringify([cluster.keeper.status(), cluster.keeper.events])).not.toMatch(/authentication|503 Service/);
+    expect(JSON.stringify([cluster.sim.status(), cluster.sim.events])).not.toMatch(/authentication|503 Service/);
 
     const list = await cluster.skep('ps', 'demo');
     expect(list.stdout).toMatch(/shop_memory +Down +0\/1 +web:2 .* out of memory: .* 256 MiB\n/);
     expect(list.stdout).toMatch(/placement constraint node.labels.gpu==yes\n/);
     expect(list.stdout.trim().split('\n').at(-1)).toMatch(/^shop_web +Healthy +2\/2/);
     const run = (line: string) => cluster.skep(...line.split(' ').slice(1));
-    const health = await obey(list.stderr, SKEP.explain('demo', 'shop_health'), run);
+    const health = await runAdvice(list.stderr, SKEP.explain('demo', 'shop_health'), run);
     expect(health.stdout).toMatch(/Health check +wget: server returned error/);
 
     const password = await cluster.skep('explain', 'demo', 'shop_password');
@@ -71,7 +71,7 @@ describe('the last change of a service', () => {
   it('has the commit and the changed fields, but no values of variables, and survives changes to other services', async () => {
     const cluster = await aStackCluster();
     let commit = 'a'.repeat(40);
-    Object.assign(cluster.keeper.ports, { authorOf: async () => ({ commit, author: 'Ada', subject: 'Tune' }) });
+    Object.assign(cluster.sim.ports, { authorOf: async () => ({ commit, author: 'Ada', subject: 'Tune' }) });
     const api = { image: 'api:1', environment: { TOKEN: 'first-secret' } };
     await cluster.deploy({ web, api });
     commit = 'b'.repeat(40);

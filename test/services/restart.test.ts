@@ -6,7 +6,7 @@ import { readServiceDetails } from '../../src/services/details.ts';
 import { dataWorkBlocking, startRestart } from '../../src/services/restart.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { aTask, CRASHED } from '../model/service/support.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 import { aStackCluster, failing } from './support/stack-cluster.ts';
 
 const web = { image: 'web:1', deploy: { replicas: 3 } };
@@ -23,8 +23,8 @@ async function runningTasks(cluster: Cluster, name: string) {
   return details?.tasks.filter(({ state }) => state === 'running') ?? [];
 }
 
-const deployments = ({ keeper }: Cluster): number =>
-  keeper.events.filter(({ code, data }) => code === 'SKP302' && /^deploy/.test(String(data?.what))).length;
+const deployments = ({ sim }: Cluster): number =>
+  sim.events.filter(({ code, data }) => code === 'SKP302' && /^deploy/.test(String(data?.what))).length;
 
 describe('skep restart', () => {
   it('replaces every task, and the controller sees no drift', async () => {
@@ -124,7 +124,9 @@ describe('skep restart', () => {
     await cluster.deploy({ web });
     const { code, stderr } = await cluster.skep('restart', 'demo', 'shop_web', '--timeout', '1s');
     expect(code).toBe(1);
-    const tasks = await obey(stderr, SKEP.ps('demo', 'shop_web'), (line) => cluster.skep(...line.split(' ').slice(1)));
+    const tasks = await runAdvice(stderr, SKEP.ps('demo', 'shop_web'), (line) =>
+      cluster.skep(...line.split(' ').slice(1)),
+    );
     expect(tasks.stdout).toContain('shop_web.3');
   });
 

@@ -4,7 +4,7 @@ import { planCluster } from '../../src/controller/plan/plan-cluster.ts';
 import { formatTrace } from '../../src/simulation/format-trace.ts';
 import type { ScenarioResult } from '../../src/simulation/run-schedule.ts';
 import type { PlannerFunction } from '../../src/simulation/simulation.ts';
-import { drawStory } from './search/draw-story.ts';
+import { drawStory } from './search/generate-schedule.ts';
 import { runSchedule, runStory } from './search/run-schedule.ts';
 import { shrink } from './search/shrink.ts';
 

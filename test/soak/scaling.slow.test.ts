@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../src/base/random.ts';
 import { diceOf } from '../../src/simulation/dice.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 /** CI keeps one pool for twelve days; `npm run test:long -- scaling` keeps four for a month, in which far more happens. */
 const DAYS = Number(process.env.SKEP_TEST_SCALING_DAYS ?? 12);
@@ -19,13 +19,13 @@ describe('an autoscaling pool in a soak test', () => {
     `survives ${DAYS} days of load waves, deployments, jobs, slow boots and leader changes (seed %i)`,
     async (seed) => {
       const { pick, chance, between, roll } = diceOf(seededRandom(seed));
-      const keeper = createKeeper(seed);
-      const { clock, cluster, acts } = keeper;
+      const sim = createSimulatedController(seed);
+      const { clock, cluster, acts } = sim;
       const statuses = new Map();
-      keeper.ports.statuses.read = async (name) => statuses.get(name) ?? null;
-      keeper.ports.statuses.write = async (name, file) => void statuses.set(name, file);
+      sim.ports.statuses.read = async (name) => statuses.get(name) ?? null;
+      sim.ports.statuses.write = async (name, file) => void statuses.set(name, file);
       const declare = (bootTime: string) =>
-        keeper.declare({
+        sim.declare({
           workers: { web: { count: { min: 1, max: 12 }, idleAfter: '30m' } },
           spec: { simulated: { bootTime }, health: { startupTimeout: '15m' } },
         });
@@ -40,8 +40,8 @@ describe('an autoscaling pool in a soak test', () => {
       async function live(ms: number): Promise<void> {
         const end = clock.now() + ms;
         while (clock.now() < end) {
-          const { nextMs } = await keeper.pass();
-          const world = keeper.worlds.read(cluster);
+          const { nextMs } = await sim.pass();
+          const world = sim.worlds.read(cluster);
           const tasks = world?.swarms[0]?.tasks ?? [];
           const need = Math.max(1, tasks.filter((t) => t.desired !== 'shutdown' && t.state !== 'complete').length);
           looks.push({ at: clock.now(), need, count: world?.record?.sizes?.web?.count ?? 1 });
@@ -85,20 +85,20 @@ describe('an autoscaling pool in a soak test', () => {
     'converges and stays stable with tasks of all sizes (mix %i)',
     async (seed) => {
       const { pick, between } = diceOf(seededRandom(seed));
-      const keeper = createKeeper(seed);
-      const { clock, cluster, acts } = keeper;
+      const sim = createSimulatedController(seed);
+      const { clock, cluster, acts } = sim;
       const counts: string[] = [];
       async function live(ms: number): Promise<void> {
         const end = clock.now() + ms;
         while (clock.now() < end) {
-          const { nextMs } = await keeper.pass();
-          const { record, swarms } = keeper.worlds.read(cluster) ?? {};
+          const { nextMs } = await sim.pass();
+          const { record, swarms } = sim.worlds.read(cluster) ?? {};
           const waiting = swarms?.[0]?.tasks.filter(({ node, state }) => node === null && state === 'pending').length;
           counts.push(`${record?.sizes?.web?.count} nodes, ${waiting} tasks wait`);
           await clock.step(Math.min(nextMs === 0 ? 0 : Math.max(nextMs ?? MINUTE, MINUTE / 2), end - clock.now()));
         }
       }
-      keeper.declare({ workers: { web: { count: { min: 1, max: 20 }, idleAfter: '10m' } } });
+      sim.declare({ workers: { web: { count: { min: 1, max: 20 }, idleAfter: '10m' } } });
       await live(MINUTE);
       const sizes = ['a', 'b', 'c', 'd', 'e'].map((name) => ({
         name,

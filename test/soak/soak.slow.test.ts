@@ -10,7 +10,7 @@ import { noFaults } from '../../src/providers/simulated/faults.ts';
 import { createSimulatedProvider } from '../../src/providers/simulated/provider.ts';
 import { createWorldStore } from '../../src/providers/simulated/world-store.ts';
 import { createLoopWorld } from '../controller/loop/support/loop-world.ts';
-import { type Aftermath, createMisfortune } from './misfortune.ts';
+import { type Aftermath, createRandomFaults } from './random-faults.ts';
 import { watchWorlds } from './watch.ts';
 
 /** CI keeps a small fleet for a day; `npm run test:long -- soak` keeps 200 clusters for a month of virtual time. */
@@ -34,7 +34,7 @@ describe('a simulated fleet in a soak test', () => {
       const worlds = createWorldStore({ at: 'memory', clock, random, failpoint: noFailpoint });
       const watched = watchWorlds(worlds);
       const provider = createSimulatedProvider({ owner: 'o', clock, worlds: watched.worlds, random, faults: noFaults });
-      const fate = createMisfortune(5, worlds, files);
+      const fate = createRandomFaults(5, worlds, files);
       const names = Array.from({ length: CLUSTERS }, (_, i) => `c${i}` as ClusterName);
       const ledger = createDeletionLedger(new Map(), []);
       const unexplained = new Set<string>();

@@ -6,7 +6,7 @@ import { type Aws, providerOn, refOf, see, settle, startAws } from '../support/a
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { releaseWithoutBoundary } from '../support/aws/earlier-stacks.ts';
 import { startRegion } from '../support/aws/region.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /** What skep tells people to type with the command `aws` is typed where skep says it, and helps. */
 
@@ -47,14 +47,14 @@ it('the advised command lets a pool launch machines again', async () => {
 
   await type(`aws autoscaling suspend-processes --auto-scaling-group-name ${GROUP} --scaling-processes Launch`);
   await type(`aws autoscaling set-desired-capacity --auto-scaling-group-name ${GROUP} --desired-capacity 1`);
-  await obey(await stuck(), AWS_CLI.resumeLaunches(GROUP), type);
+  await runAdvice(await stuck(), AWS_CLI.resumeLaunches(GROUP), type);
   expect(await stuck()).toBe('');
 
   const larger = refOf(CLUSTER, { type: 't3.large' });
   await settle(subject, larger);
   await type(AWS_CLI.setLaunchTemplate(GROUP, '1'));
   const { stuck: bar } = (await see(subject, larger)).shared;
-  await obey(bar?.release ?? '', AWS_CLI.setLaunchTemplate(GROUP, '2'), type);
+  await runAdvice(bar?.release ?? '', AWS_CLI.setLaunchTemplate(GROUP, '2'), type);
   expect((await see(subject, larger)).shared.stuck).toBeUndefined();
 });
 
@@ -63,7 +63,7 @@ it('the advised command adds a permissions boundary to a role that lacks one', a
   const [role, boundary] = ['skep-one-Base-ManagerRole-1A', 'arn:aws:iam::000000000000:policy/skep-nodes'];
   const trust = JSON.stringify({ Version: '2012-10-17', Statement: [] });
   await here(`aws iam create-role --role-name ${role} --assume-role-policy-document '${trust}'`);
-  await obey(await releaseWithoutBoundary(role, boundary), AWS_CLI.setBoundary(role, boundary), here);
+  await runAdvice(await releaseWithoutBoundary(role, boundary), AWS_CLI.setBoundary(role, boundary), here);
   expect(await here(`aws iam get-role --role-name ${role} --query Role.PermissionsBoundary`)).toContain(boundary);
 });
 
@@ -82,8 +82,8 @@ it('the advised command deletes a pool whose machines block the deletion of its 
   await here(`aws cloudformation delete-stack --stack-name ${stack}`);
   await expect.poll(statusOf).toBe('DELETE_FAILED');
   const release = stackRemediation('DELETE_FAILED', stack);
-  await obey(release, AWS_CLI.deleteGroup(stack), here);
+  await runAdvice(release, AWS_CLI.deleteGroup(stack), here);
   await here(`aws ec2 delete-subnet --subnet-id ${subnet}`);
-  await obey(release, AWS_CLI.deleteStack(stack), here);
+  await runAdvice(release, AWS_CLI.deleteStack(stack), here);
   await expect.poll(() => statusOf().catch(String)).toContain('does not exist');
 });

@@ -5,7 +5,7 @@ import type { ClusterName } from '../../src/model/ids.ts';
 import type { DesiredStack } from '../../src/providers/aws/cloudformation/desired-stack.ts';
 import { listStacks, type Stack } from '../../src/providers/aws/cloudformation/stacks.ts';
 import { desiredBase, desiredPools } from '../../src/providers/aws/shipped/desired-stacks.ts';
-import { type Aws, providerOn, refOf, see, settle, startAws, type Wish } from '../support/aws/aws-provider.ts';
+import { type Aws, type Overrides, providerOn, refOf, see, settle, startAws } from '../support/aws/aws-provider.ts';
 import { parseTemplate } from '../support/aws/cloudformation-template.ts';
 import { userDataOf } from '../support/aws/ec2.ts';
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(async () => aws?.end());
 
-const ref = (desired: Wish = {}) => refOf('old' as ClusterName, { web: 1, ...desired });
+const ref = (desired: Overrides = {}) => refOf('old' as ClusterName, { web: 1, ...desired });
 const stackOf = async (name: string): Promise<Stack> => {
   const stack = (await listStacks(aws.cloudformation, signal)).get(name);
   if (!stack) throw new Error(`no stack ${name}`);
@@ -50,7 +50,7 @@ describe('a cluster created by the first release', () => {
       outputs: before.outputs,
       parameters: before.parameters,
     });
-    const booted = async (count: number, desired: Wish = {}): Promise<readonly string[]> => {
+    const booted = async (count: number, desired: Overrides = {}): Promise<readonly string[]> => {
       await subject.infrastructure.resize(ref(desired), { pool: 'web', count, machines: [] }, signal);
       const { machines } = await see(subject, ref(desired));
       const texts = await Promise.all(machines.map(({ id }) => userDataOf(aws.url, id)));

@@ -35,13 +35,13 @@ beforeEach(() => {
   subject = ownProviderOn(aws, specs);
 });
 
-interface Wish {
+interface Overrides {
   readonly web?: number;
   readonly file?: string;
   readonly bucket?: string;
   readonly parameters?: Readonly<Record<string, string | number>>;
 }
-const ref = ({ web = 2, file = 'Docker.tmpl', bucket, parameters = {} }: Wish = {}): ClusterRef =>
+const ref = ({ web = 2, file = 'Docker.tmpl', bucket, parameters = {} }: Overrides = {}): ClusterRef =>
   refOf(cluster, {
     web,
     aws: {
@@ -129,8 +129,8 @@ describe('a cluster with a custom template', () => {
   it('keeps a surge machine through stack updates', async () => {
     await settle(subject, ref());
     await reporting();
-    const wish = { pool: 'managers', count: 4, machines: [] };
-    expect(await subject.infrastructure.resize(ref(), wish, signal)).toEqual({ ok: true });
+    const overrides = { pool: 'managers', count: 4, machines: [] };
+    expect(await subject.infrastructure.resize(ref(), overrides, signal)).toEqual({ ok: true });
     const view = await settle(subject, ref({ parameters: { QueueSeconds: 60 } }));
     expect(inPool(view, 'managers')).toHaveLength(4);
     expect((await stack())?.parameters).toMatchObject({ ManagerSize: '3', QueueSeconds: '30' });
@@ -156,7 +156,7 @@ describe('a cluster with a custom template', () => {
 
   it('applies such a change once it is confirmed, and no other change with it', async () => {
     await settle(subject, ref());
-    const ask = async (parameters: Wish['parameters'], confirmed: readonly string[] = []) => {
+    const ask = async (parameters: Overrides['parameters'], confirmed: readonly string[] = []) => {
       const at = ref({ parameters: parameters ?? {} });
       expect(await subject.infrastructure.ensure(at, { forwardTo: [], confirmed }, signal)).toEqual({ ok: true });
       return (await see(subject, at)).shared.held?.map(({ digest }) => digest) ?? [];

@@ -26,26 +26,26 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
   const founding = async () => must(await readFounding(made.table, DEMO, signal));
 
   it('is reinitialized after losing all its managers only when an operator requests it', async () => {
-    const { keeper, stop } = createTableLife(made.table);
+    const { sim, stop } = createTableLife(made.table);
     try {
-      keeper.declare({ managers: 3, workers: { web: 2 } });
-      await keeper.keep();
-      const { swarmId } = await recordOf(keeper);
+      sim.declare({ managers: 3, workers: { web: 2 } });
+      await sim.keep();
+      const { swarmId } = await recordOf(sim);
       expect(await founding()).toMatchObject({ swarm: swarmId });
-      const workers = await namesOf(keeper, 'web');
-      for (const id of await namesOf(keeper, 'managers')) await keeper.acts.removeMachine(keeper.cluster, id);
-      await keepFor(keeper, MINUTE);
-      expect(keeper.status().status.holds.map(({ reason }) => reason)).toEqual(['QuorumLost']);
+      const workers = await namesOf(sim, 'web');
+      for (const id of await namesOf(sim, 'managers')) await sim.acts.removeMachine(sim.cluster, id);
+      await keepFor(sim, MINUTE);
+      expect(sim.status().status.holds.map(({ reason }) => reason)).toEqual(['QuorumLost']);
       expect(await founding()).toMatchObject({ swarm: swarmId });
 
-      const at = keeper.clock.now();
+      const at = sim.clock.now();
       const recovery = { how: 'start-over', swarmId: swarmId as SwarmId, removes: [] } as const;
       const until = at + 15 * MINUTE;
-      keeper.intents.push({ id: 'r1', kind: 'recover', by: 'ann', at, reason: null, until, recovery });
-      await keeper.keep(15 * MINUTE);
-      await expectWhole(keeper, 3, 2);
-      expect(await namesOf(keeper, 'web')).toEqual(workers);
-      const record = await recordOf(keeper);
+      sim.intents.push({ id: 'r1', kind: 'recover', by: 'ann', at, reason: null, until, recovery });
+      await sim.keep(15 * MINUTE);
+      await expectWhole(sim, 3, 2);
+      expect(await namesOf(sim, 'web')).toEqual(workers);
+      const record = await recordOf(sim);
       expect(record.swarmId).not.toBe(swarmId);
       expect(record).not.toHaveProperty('givenUp');
       expect(await founding()).toMatchObject({ swarm: record.swarmId });
@@ -63,19 +63,19 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
         const written = await own.table.write(key, row, ...rest);
         if (key.pk.startsWith('founding/') && row.columns.swarm !== undefined && gone.length === 0) {
           gone.push(must(await readFounding(own.table, DEMO, signal))?.founder ?? '');
-          await keeper.acts.removeMachine(keeper.cluster, gone[0] as MachineId);
+          await sim.acts.removeMachine(sim.cluster, gone[0] as MachineId);
         }
         return written;
       },
     };
-    const { keeper, stop } = createTableLife(table);
+    const { sim, stop } = createTableLife(table);
     try {
-      keeper.declare({ managers: 3 });
-      await keeper.keep(10 * MINUTE);
-      await expectWhole(keeper, 3, 0);
-      expect(await namesOf(keeper)).not.toContain(gone[0]);
+      sim.declare({ managers: 3 });
+      await sim.keep(10 * MINUTE);
+      await expectWhole(sim, 3, 0);
+      expect(await namesOf(sim)).not.toContain(gone[0]);
       const last = must(await readFounding(own.table, DEMO, signal));
-      expect(last?.swarm).toBe((await recordOf(keeper)).swarmId);
+      expect(last?.swarm).toBe((await recordOf(sim)).swarmId);
       expect(last?.founder).not.toBe(gone[0]);
     } finally {
       await stop();
@@ -97,11 +97,11 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
         throw new TypeError('the process died');
       },
     };
-    const { keeper, stop } = createTableLife(table);
-    const pass = () => keeper.pass().catch((error) => expect(String(error)).toContain('died'));
+    const { sim, stop } = createTableLife(table);
+    const pass = () => sim.pass().catch((error) => expect(String(error)).toContain('died'));
     try {
-      keeper.declare({ managers: 1, workers: { web: 1 } });
-      await keeper.keep();
+      sim.declare({ managers: 1, workers: { web: 1 } });
+      await sim.keep();
       const joining = { addresses: [], workerToken: 'of the loser of a founding' };
       must(await writeJoinInfo(own.table, DEMO, 'another' as SwarmId, null, joining, signal));
       must(await wakeController(own.table, DEMO, 'ding', signal));
@@ -112,18 +112,18 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
 
       isDying = true;
       const gone = { firstMissedAt: 0, settled: true, settlesAt: null, suspicion: null };
-      keeper.say({ kind: 'absent', absence: gone });
-      while (must(await keeper.provider.records.read(DEMO, signal)) !== null) {
+      sim.say({ kind: 'absent', absence: gone });
+      while (must(await sim.provider.records.read(DEMO, signal)) !== null) {
         await pass();
-        await keeper.clock.step(5_000);
+        await sim.clock.step(5_000);
       }
       expect(deaths).toBeGreaterThan(5);
       expect(await own.keys()).toEqual(['bell/demo-b -', 'history/me then']);
 
       isDying = false;
-      keeper.declare({ managers: 1, workers: { web: 1 } });
-      await keeper.keep();
-      await expectWhole(keeper, 1, 1);
+      sim.declare({ managers: 1, workers: { web: 1 } });
+      await sim.keep();
+      await expectWhole(sim, 1, 1);
     } finally {
       await stop();
       own.close();

@@ -231,8 +231,10 @@ describe('moto patches: the server', () => {
     const TemplateBody = JSON.stringify({ Resources });
     // On a busy machine, requests may come one after the other.
     for (let round = 0; round < 10; round += 1) {
-      const wish = { StackName: world.aName(), TemplateBody };
-      const asked = Array.from({ length: 4 }, () => outcome(world.cloudformation.send(new CreateStackCommand(wish))));
+      const overrides = { StackName: world.aName(), TemplateBody };
+      const asked = Array.from({ length: 4 }, () =>
+        outcome(world.cloudformation.send(new CreateStackCommand(overrides))),
+      );
       if ((await Promise.all(asked)).filter((came) => came === 'taken').length !== 1) return 'more';
     }
     return 'one of four';

@@ -21,7 +21,7 @@ import { actionForStatus, stackRemediation } from '../../src/providers/aws/cloud
 import { listStacks, type Stack } from '../../src/providers/aws/cloudformation/stacks.ts';
 import { viewDeletingStacks } from '../../src/providers/aws/stacks/view.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
-import { obey } from '../support/obey.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const { signal } = new AbortController();
 /** A second that it is worked on; 3 fails after that second, since nobody ever signals; 4 after five. */
@@ -235,7 +235,7 @@ describe('a stack', () => {
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
       /^the stack is CREATE_FAILED: Signal \(/,
     );
-    await obey(stackRemediation(failed.status, name), AWS_CLI.deleteStack(name), type);
+    await runAdvice(stackRemediation(failed.status, name), AWS_CLI.deleteStack(name), type);
     expect(await settled()).toBeNull();
     expect((await make(1)).status).toBe('CREATE_COMPLETE');
   });
@@ -248,7 +248,7 @@ describe('a stack', () => {
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
       /^the stack is UPDATE_FAILED: Signal \(/,
     );
-    await obey(stackRemediation(failed.status, name), AWS_CLI.rollBackStack(name), type);
+    await runAdvice(stackRemediation(failed.status, name), AWS_CLI.rollBackStack(name), type);
     const back = (await settled()) as Stack;
     expect(back).toMatchObject({ status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters });
     // What is tried again is known as what failed.
@@ -284,7 +284,7 @@ describe('a stack', () => {
     const failure = await blockingFailure(client, failed, signal);
     expect(describeFailed(failed, failure)).toMatch(/^the stack is UPDATE_ROLLBACK_FAILED: Table \(/);
     const release = stackRemediation(failed.status, name, failure?.resource);
-    await obey(release, AWS_CLI.continueRollback(name, 'Table'), type);
+    await runAdvice(release, AWS_CLI.continueRollback(name, 'Table'), type);
     const back = { status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters };
     await vi.waitFor(async () => expect(await there()).toMatchObject(back), { timeout: 30_000 });
     expect(await change(2)).toEqual({ ok: true });
@@ -329,7 +329,7 @@ describe('a stack', () => {
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['DELETE_FAILED', 'person']);
     expect((await lastFailure(client, failed.id, signal))?.cause).toContain('Vpc');
     const { stuck } = await viewDeletingStacks(client, [{ stack: failed, desired: null }], signal);
-    await obey(stuck?.release ?? '', AWS_CLI.deleteStack(name, 'Vpc'), type);
+    await runAdvice(stuck?.release ?? '', AWS_CLI.deleteStack(name, 'Vpc'), type);
     expect(await settled()).toBeNull();
     expect(await ec2({ Action: 'DeleteSubnet', SubnetId })).toContain('true');
   });

@@ -9,7 +9,7 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 import { makeTable, STORES_OF_LIVES, type TestTable } from './tables.ts';
 
-const launcher = fileURLToPath(new URL('../support/kept-cluster/launch.mjs', import.meta.url));
+const launcher = fileURLToPath(new URL('../support/real-cluster/launch.mjs', import.meta.url));
 const document = stringify({
   apiVersion: 'skep/v1alpha1',
   kind: 'ClusterSpec',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import axe, { type AxeResults } from 'axe-core';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { vi } from 'vitest';
-import type { ControllerProcess, Place } from './kept-cluster/controller-process.ts';
+import type { ControllerProcess, Workspace } from './real-cluster/controller-process.ts';
 
 /** The full browser draws its own bars and menus, which takes more CPU time than the page. */
 const CHROMIUM = '/usr/bin/chromium-headless-shell';
@@ -14,11 +14,14 @@ export const launchBrowser = (...args: readonly string[]): Promise<Browser> =>
   chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox', ...args] });
 
 /** The address and the act token of a controller's web UI. */
-export async function webOf(controller: ControllerProcess, place: Place): Promise<{ url: string; token: string }> {
+export async function webOf(
+  controller: ControllerProcess,
+  workspace: Workspace,
+): Promise<{ url: string; token: string }> {
   const served = () =>
     /"what":"(http:[^"]+)"/.exec(controller.log())?.[1] ?? Promise.reject(new Error(controller.log()));
   const url = await vi.waitFor(served, { timeout: TIMEOUT_MS });
-  const token = (await readFile(join(place.state, 'web-token'), 'utf8')).trim().split(' ').at(-1) ?? '';
+  const token = (await readFile(join(workspace.state, 'web-token'), 'utf8')).trim().split(' ').at(-1) ?? '';
   return { url, token };
 }
 

@@ -7,7 +7,7 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { importServer } from './databases/servers.ts';
 import { IMAGES, NODE_IMAGES, SERVICE_IMAGE, startEngine } from './engine/real-engine.ts';
 import { type Hosts, startHosts } from './hosts/hosts.ts';
-import { createPlace, launcher, startController } from './kept-cluster/controller-process.ts';
+import { createWorkspace, launcher, startController } from './real-cluster/controller-process.ts';
 
 /** Nothing listens there, so Docker's attempts to resolve these images fail at once and never leave the server. */
 const REGISTRY = '127.0.0.1:1';
@@ -83,35 +83,35 @@ export type FailingSite = Awaited<ReturnType<typeof startFailingSite>>;
  */
 export async function startFailingSite(name: string, runArgs: readonly string[] = []) {
   const engine = await startEngine(name, ['--images', IMAGES]);
-  const place = await createPlace();
+  const workspace = await createWorkspace();
   let started: Hosts | undefined;
   const down = async (): Promise<void> => {
-    await place.remove();
+    await workspace.remove();
     await started?.remove();
     await engine.down();
   };
   const git = (...args: string[]): string =>
     execFileSync('git', ['-c', 'user.name=Ada Lovelace', '-c', 'user.email=ada@example.com', ...args], {
-      cwd: place.specs,
+      cwd: workspace.specs,
       encoding: 'utf8',
     }).trim();
   try {
     started = await startHosts(engine, SERVERS, { image: NODE_IMAGES.newest, subnet: 1 });
     await provision(started);
     git('init', '-q');
-    mkdirSync(join(place.specs, 'stacks'));
-    await place.commit('prod.yaml', clusterSpec(started, false));
+    mkdirSync(join(workspace.specs, 'stacks'));
+    await workspace.commit('prod.yaml', clusterSpec(started, false));
   } catch (error) {
     await down();
     throw error;
   }
   const hosts = started;
-  const controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' }, runArgs);
+  const controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' }, runArgs);
   const until = (what: string, check: (status: StatusFile['status']) => boolean, limitMs = 120_000) =>
-    place.until('prod', what, ({ status }) => check(status), limitMs);
+    workspace.until('prod', what, ({ status }) => check(status), limitMs);
 
   async function provision({ docker }: Hosts): Promise<void> {
-    const archive = join(place.specs, '../app.tar');
+    const archive = join(workspace.specs, '../app.tar');
     await engine.docker('tag', SERVICE_IMAGE, APP_IMAGE);
     await engine.docker('save', '-o', archive, APP_IMAGE);
     for (const server of SERVERS) {
@@ -136,12 +136,12 @@ export async function startFailingSite(name: string, runArgs: readonly string[] 
     // Committed before the controller sees the files, as with `git pull`.
     controller.child.kill('SIGSTOP');
     try {
-      await place.commit(
+      await workspace.commit(
         'compose.tmp',
         stringify({ services, volumes: { db: {}, files: {} } }, { aliasDuplicateObjects: false }),
       );
-      execFileSync('mv', ['compose.tmp', 'stacks/shop.yaml'], { cwd: place.specs });
-      await place.commit('prod.yaml', clusterSpec(hosts, true));
+      execFileSync('mv', ['compose.tmp', 'stacks/shop.yaml'], { cwd: workspace.specs });
+      await workspace.commit('prod.yaml', clusterSpec(hosts, true));
       git('add', '.');
       git('commit', '-qm', subject);
     } finally {
@@ -152,9 +152,14 @@ export async function startFailingSite(name: string, runArgs: readonly string[] 
 
   /** Starts a command. Its output so far is in `output`. */
   function start(...args: readonly string[]) {
-    const env = { ...process.env, SKEP_SPECS: place.specs, SKEP_STATUS: place.status, SKEP_STATE: place.state };
+    const env = {
+      ...process.env,
+      SKEP_SPECS: workspace.specs,
+      SKEP_STATUS: workspace.status,
+      SKEP_STATE: workspace.state,
+    };
     const child = spawn(process.execPath, [launcher, ...args], { env: { ...env, COLUMNS: '200' } });
-    place.host(child);
+    workspace.host(child);
     const output = { stdout: '', stderr: '' };
     for (const stream of ['stdout', 'stderr'] as const)
       child[stream].setEncoding('utf8').on('data', (text) => {
@@ -170,7 +175,7 @@ export async function startFailingSite(name: string, runArgs: readonly string[] 
   return {
     engine,
     hosts,
-    place,
+    workspace,
     controller,
     until,
     deploy,

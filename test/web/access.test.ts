@@ -19,11 +19,11 @@ describe('read access', () => {
     ['the same proxy with a token', { through: NGINX, as: 'eye' }, 200],
     ['a site whose name resolves to this host', { headers: { host: 'evil.example:7537' } }, 401],
     ['this host with a stale cookie', { headers: { cookie: 'skep-7537=unknown' } }, 200],
-  ] as const)('%s', async (_, wish, status) => {
+  ] as const)('%s', async (_, overrides, status) => {
     const bench = await createWebBench();
     await bench.show(aStatus());
     for (const path of ['/', '/clusters/demo', '/api/clusters'])
-      expect((await bench.ask(path, wish)).status).toBe(status);
+      expect((await bench.ask(path, overrides)).status).toBe(status);
   });
 
   it('logs once that a possible proxy needs a token', async () => {

@@ -13,9 +13,9 @@ const API = `/api${PAGE}`;
 const ADA = { as: 'ada' } as const;
 const SECRET = 'password authentication failed';
 
-type Bench = Awaited<ReturnType<typeof createServiceBench>>;
+type CliBench = Awaited<ReturnType<typeof createServiceBench>>;
 
-const formOf = async (bench: Bench): Promise<Record<string, string>> =>
+const formOf = async (bench: CliBench): Promise<Record<string, string>> =>
   Object.fromEntries(
     [...(await bench.html(PAGE, ADA)).matchAll(/<input type="hidden" name="(\w+)" value="([^"]*)"/g)].map((match) =>
       match.slice(1),

@@ -12,8 +12,8 @@ import type { ClusterRecord } from '../../../src/model/record.ts';
 import type { SwarmView } from '../../../src/model/swarm/swarm-view.ts';
 import type { ClusterRef, Provider } from '../../../src/providers/provider.ts';
 import { aHostsSpec, hostsSeen } from '../../support/hosts/hosts-world.ts';
-import { obey } from '../../support/obey.ts';
-import { createBench } from '../support/cli-context.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { anEngine, anExam } from '../support/host-exam.ts';
 import { put, putController } from '../support/status-builder.ts';
 
@@ -85,7 +85,11 @@ async function aSwarmOfPeople(
     },
     close: async () => {},
   } as unknown as Provider;
-  const bench = await createBench({ provider: async () => provider, defaultOwner: () => 'me', ask: async () => null });
+  const bench = await createCliBench({
+    provider: async () => provider,
+    defaultOwner: () => 'me',
+    ask: async () => null,
+  });
   const file = join(bench.dir, 'clusters', 'demo.yaml');
   const note = (more: Partial<ClusterRecord>) => {
     record = record && { ...record, ...more };
@@ -117,7 +121,7 @@ describe('skep adopt', () => {
       ...bench.context,
       hostPreflight: async () => exam,
     });
-    await obey('reason' in world ? world.reason : '', SKEP.adoptShow('USER@SERVER'), async (line) =>
+    await runAdvice('reason' in world ? world.reason : '', SKEP.adoptShow('USER@SERVER'), async (line) =>
       expect(await bench.run(...line.replace('USER@SERVER', 'ops@m1').split(' ').slice(1))).toBe(0),
     );
     expect(bench.stdout.text()).toContain('- {name: w1, ssh: ops@w1, pool: workers}');
@@ -272,7 +276,7 @@ it('skep doctor checks every server in a spec', async () => {
     { machine: 'w1', level: 'trouble', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },
   ] as const;
   const provider = { examine: async () => exams, close: async () => {} } as unknown as Provider;
-  const bench = await createBench({ provider: async () => provider, defaultOwner: () => 'me' });
+  const bench = await createCliBench({ provider: async () => provider, defaultOwner: () => 'me' });
   const file = join(bench.dir, 'demo.yaml');
   writeFileSync(file, JSON.stringify(aHostsSpec()));
   expect(await bench.run('doctor', file)).toBe(1);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fingerprint } from '../../../src/model/hosts/host-key.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 
 /** Public, of nobody. */
 const [OLD, NEW] = ['A', 'B'].map((letter) => `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${letter.repeat(43)}`) as [
@@ -37,7 +37,11 @@ async function aDocument(shown: Readonly<Record<string, string | null>> = { m1: 
       }),
     close: async () => {},
   } as unknown as Provider;
-  const bench = await createBench({ provider: async () => provider, defaultOwner: () => 'me', ask: async () => null });
+  const bench = await createCliBench({
+    provider: async () => provider,
+    defaultOwner: () => 'me',
+    ask: async () => null,
+  });
   const file = join(bench.dir, 'clusters', 'prod.yaml');
   mkdirSync(join(bench.dir, 'clusters'), { recursive: true });
   writeFileSync(file, DOCUMENT);

@@ -11,9 +11,9 @@ import { openStore } from '../../../src/local-aws/store.ts';
 import type { ResourceHandler } from '../../../src/local-aws/template/handler.ts';
 import { textAt } from '../../../src/local-aws/template/json.ts';
 import { cloudFormationCaller } from '../../../src/main/call-region.ts';
-import { type Bench, createBench } from '../support/cli-context.ts';
+import { type CliBench, createCliBench } from '../support/cli-context.ts';
 
-interface RegionBench extends Bench {
+interface RegionBench extends CliBench {
   /** The types of all instances that were made. */
   readonly made: readonly string[];
   /** Waits until the command has said this. */
@@ -66,7 +66,7 @@ export async function createRegionBench(
   };
 
   const env: Record<string, string | undefined> = { USER: 'ada', ...given.env };
-  const bench = await createBench({ ...given, env, openRegion });
+  const bench = await createCliBench({ ...given, env, openRegion });
   // It stands in for the docker client. Every instance is a manager.
   await writeFile(join(bench.dir, 'docker'), '#!/bin/sh\n[ "$1" != exec ] || echo manager\n', { mode: 0o755 });
   env.PATH = bench.dir;

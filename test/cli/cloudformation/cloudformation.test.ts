@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
-import { obey } from '../../support/obey.ts';
+import { runAdvice } from '../../support/run-advice.ts';
 import { createRegionBench } from './a-region.ts';
 
 const TEMPLATE = `
@@ -325,7 +325,9 @@ it('a resource that cannot be deleted can be abandoned with the command that ske
   await bench.clock.step(5_000);
   expect(await up).toBe(1);
   const run = (line: string) => bench.run(...line.split(' ').slice(1));
-  expect(await obey(bench.stderr.text().slice(before), SKEP.removeStackRetaining('shop', ['Manager']), run)).toBe(0);
+  expect(await runAdvice(bench.stderr.text().slice(before), SKEP.removeStackRetaining('shop', ['Manager']), run)).toBe(
+    0,
+  );
   await bench.run('cfn', 'list');
   expect(bench.stdout.text()).not.toContain('DELETE_FAILED');
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { aSnapshot, backupPlace, JAN_2, JAN_3 } from '../support/backup-place.ts';
+import { aSnapshot, createBackupCli, JAN_2, JAN_3 } from '../support/backup-cli.ts';
 
 const repository = {
   demo: [
@@ -13,9 +13,9 @@ const repository = {
 
 describe('skep backups', () => {
   it('lists the snapshots of the repository, without a controller', async () => {
-    const place = await backupPlace({}, { repository, isUpAt: () => false });
-    expect(await place.run('backups', 'demo')).toBe(0);
-    expect(place.stdout.text().split('\n')).toEqual([
+    const workspace = await createBackupCli({}, { repository, isUpAt: () => false });
+    expect(await workspace.run('backups', 'demo')).toBe(0);
+    expect(workspace.stdout.text().split('\n')).toEqual([
       'SERVICE  TIME                  AGE      SIZE    METHOD    STATE     SNAPSHOT  SWARM     NODE',
       'blog     2026-01-03T02:00:00Z  322d12h  1 kB    files     good      bbbbbbbb  lostswar  w2',
       'shop_db  2026-01-02T02:00:00Z  323d12h  772 MB  postgres  good      aaaaaaaa  -         -',
@@ -26,10 +26,10 @@ describe('skep backups', () => {
   });
 
   it('prints JSON for one service of another cluster', async () => {
-    const place = await backupPlace({}, { repository: { live: repository.demo } });
-    expect(await place.run('backups', 'demo', 'blog', '--from-cluster', 'live', '-o', 'json')).toBe(0);
+    const workspace = await createBackupCli({}, { repository: { live: repository.demo } });
+    expect(await workspace.run('backups', 'demo', 'blog', '--from-cluster', 'live', '-o', 'json')).toBe(0);
     const item = { id: 'bbbbbbbb2222', time: '2026-01-03T02:00:00.000Z', bytes: 1_000, swarm: 'lostswarm123' };
-    expect(JSON.parse(place.stdout.text())).toMatchObject({ kind: 'BackupList', cluster: 'live', items: [item] });
+    expect(JSON.parse(workspace.stdout.text())).toMatchObject({ kind: 'BackupList', cluster: 'live', items: [item] });
   });
 
   it.each([
@@ -37,8 +37,8 @@ describe('skep backups', () => {
     ['wrong password', [], 1, 'wrong password'],
     [{}, [], 0, 'has no backups of cluster demo'],
   ])('explains why it cannot list backups (%#)', async (repository, args, code, text) => {
-    const place = await backupPlace({}, { repository });
-    expect(await place.run('backups', 'demo', ...args)).toBe(code);
-    expect([place.stdout.text(), place.stderr.text()]).toEqual(['', expect.stringContaining(text)]);
+    const workspace = await createBackupCli({}, { repository });
+    expect(await workspace.run('backups', 'demo', ...args)).toBe(code);
+    expect([workspace.stdout.text(), workspace.stderr.text()]).toEqual(['', expect.stringContaining(text)]);
   });
 });

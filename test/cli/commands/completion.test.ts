@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
 
 const SPEC = `apiVersion: skep/v1alpha1
@@ -15,7 +15,7 @@ spec:
 `;
 
 async function candidates(line: string): Promise<readonly string[]> {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const services = ['shop_web', 'shop_db', 'a b', '$(id)'].map((name) => ({ name, running: 1, declared: 1 }));
   await putStatus(bench.dir, aStatus('prod', { nodes: [aNode('m1'), aNode('w1')], services }));
   await mkdir(join(bench.dir, 'clusters'));

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
-import { obey } from '../../support/obey.ts';
-import { createBench } from '../support/cli-context.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aStatus, put, putStatus } from '../support/status-builder.ts';
 
 const SPEC =
@@ -16,7 +16,7 @@ const SOURCE = { apiVersion: 'skep/v1alpha1', kind: 'SourceStatus' };
 
 /** @param spec the text of demo.yaml; null: there is no such file */
 async function cluster(spec: string | null, status: Partial<ClusterStatus> = {}) {
-  const bench = await createBench();
+  const bench = await createCliBench();
   if (spec !== null) await put(bench.dir, 'clusters/demo.yaml', spec);
   await putStatus(bench.dir, aStatus('demo', status));
   return { ...bench, isConfirmed: () => existsSync(join(bench.dir, '.skep/intents')) };
@@ -45,7 +45,9 @@ describe('skep confirm without --change', () => {
     const { run, stderr } = await cluster(SPEC, { stacks: [stack], holds: [hold] });
     expect(await run('confirm', 'demo')).toBe(2);
     expect(stderr.text()).toContain('Paused (everything): skep resume demo');
-    expect(await obey(stderr.text(), SKEP.confirm('demo', 'a1b2'), (line) => run(...line.split(' ').slice(1)))).toBe(0);
+    expect(
+      await runAdvice(stderr.text(), SKEP.confirm('demo', 'a1b2'), (line) => run(...line.split(' ').slice(1))),
+    ).toBe(0);
   });
 
   it.each<[string, string | null, Partial<ClusterStatus>]>([

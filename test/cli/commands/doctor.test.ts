@@ -7,7 +7,7 @@ import { detectNetworkFaults } from '../../../src/model/network/detect-faults.ts
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aCheckUp } from '../../support/network/check-ups.ts';
 import { askedAll, idOf, SHOP, someNetworks } from '../../support/network/networks.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aHost, anEngine, anExam } from '../support/host-exam.ts';
 import { put } from '../support/status-builder.ts';
 
@@ -22,7 +22,7 @@ const document = (name: string, provider: string, local: object = {}): string =>
 describe('skep doctor', () => {
   it('finds no problems on a healthy host, and test-starts the node that npm start would create', async () => {
     const exam = anExam();
-    const bench = await createBench({ hostPreflight: async () => exam });
+    const bench = await createCliBench({ hostPreflight: async () => exam });
     expect(await bench.run('doctor')).toBe(0);
     expect(bench.stdout.text()).toContain('✓ node: a test node started (docker:28-dind, already here)\n');
     expect(exam.tried).toEqual(['docker:28-dind']);
@@ -31,7 +31,7 @@ describe('skep doctor', () => {
 
   it('exits 1 on a problem, prints the remediation below it, and starts no test node', async () => {
     const exam = anExam({ answers: false, why: 'connect ENOENT', isApiIncompatible: false });
-    const bench = await createBench({ hostPreflight: async () => exam });
+    const bench = await createCliBench({ hostPreflight: async () => exam });
     expect(await bench.run('doctor')).toBe(1);
     expect(bench.stdout.text()).toMatch(
       /^✗ engine: no Docker engine is reachable \(connect ENOENT\)\n {4}→ start Docker/,
@@ -43,15 +43,15 @@ describe('skep doctor', () => {
   it.each([
     ['no test node on an engine with an unsupported API version', { api: { lowest: '1.12', highest: '1.39' } }, 0],
     ['a test node even when an unrelated check fails', { clockAheadMs: 7_200_000 }, 1],
-  ])('starts %s', async (_, wish, tries) => {
-    const exam = anExam({ answers: true, facts: anEngine(wish) });
-    const bench = await createBench({ hostPreflight: async () => exam });
+  ])('starts %s', async (_, overrides, tries) => {
+    const exam = anExam({ answers: true, facts: anEngine(overrides) });
+    const bench = await createCliBench({ hostPreflight: async () => exam });
     expect(await bench.run('doctor')).toBe(1);
     expect(exam.tried).toHaveLength(tries);
   });
 
   it('distinguishes a failing binary from a missing one', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await writeFile(join(bench.dir, 'docker'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
     Object.assign(bench.context, { env: { PATH: bench.dir } });
     await bench.run('doctor');
@@ -61,7 +61,7 @@ describe('skep doctor', () => {
 
   it('conforms to its schema with -o json', async () => {
     const facts = anEngine({ rootless: true, host: aHost({ inotify: null }) });
-    const bench = await createBench({ hostPreflight: async () => anExam({ answers: true, facts }) });
+    const bench = await createCliBench({ hostPreflight: async () => anExam({ answers: true, facts }) });
     expect(await bench.run('doctor', '-o', 'json')).toBe(0);
     const report = doctorReportSchema.parse(JSON.parse(bench.stdout.text()));
     expect(report.level).toBe('warning');
@@ -73,13 +73,13 @@ describe('skep doctor', () => {
 
   /** After a change: `npm run docs`. */
   it('has an up-to-date schema in the repository', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('schema', 'doctor')).toBe(0);
     await expect(bench.stdout.text()).toMatchFileSnapshot('../../../manifests/schema/doctorreport.v1alpha1.json');
   });
 
   it('needs no engine for clusters that are not local', async () => {
-    const bench = await createBench(); // one that is asked for an exam rejects
+    const bench = await createCliBench(); // one that is asked for an exam rejects
     await put(bench.dir, 'a.yaml', document('a', 'simulated'));
     expect(await bench.run('doctor', 'a.yaml')).toBe(0);
     expect(bench.stdout.text()).toContain('✓ engine: no cluster here needs a Docker engine\n');
@@ -87,7 +87,7 @@ describe('skep doctor', () => {
 
   it('starts a test node for each distinct node configuration, and names the spec of each finding', async () => {
     const exam = anExam();
-    const bench = await createBench({ hostPreflight: async () => exam });
+    const bench = await createCliBench({ hostPreflight: async () => exam });
     await put(bench.dir, 'c/a.yaml', document('a', 'local', { publish: ['8080:80'] }));
     await put(bench.dir, 'c/b.yaml', document('b', 'local', { publish: ['8080:80'] }));
     await put(bench.dir, 'c/d.yaml', document('d', 'local', { image: 'other:1' }));
@@ -97,7 +97,7 @@ describe('skep doctor', () => {
   });
 
   it('exits 2 on an invalid file, without running any checks', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'a.yaml', 'kind: ClusterSpec\n');
     expect(await bench.run('doctor', 'a.yaml')).toBe(2);
     expect(bench.stderr.text()).toMatch(/^a\.yaml:1:1: /);
@@ -105,7 +105,7 @@ describe('skep doctor', () => {
   });
 
   it('reports the actual state of the directories', async () => {
-    const bench = await createBench({ hostPreflight: async () => anExam() });
+    const bench = await createCliBench({ hostPreflight: async () => anExam() });
     await put(bench.dir, 'status/x.json', '{}');
     await bench.run('doctor', '--state', '/proc/nowhere');
     const { text } = bench.stdout;
@@ -122,7 +122,7 @@ describe('skep doctor with several servers', () => {
       asked.push(all[0]);
       return [{ ssh: 'b', error: 'there is not installed', engine: null }];
     };
-    const bench = await createBench({
+    const bench = await createCliBench({
       provider: async () => ({ checkServers, close: async () => {} }) as unknown as Provider,
     });
     expect(await bench.run('doctor', 'root@a', 'b', 'b')).toBe(1);
@@ -133,7 +133,7 @@ describe('skep doctor with several servers', () => {
   });
 
   it('refuses a mix of servers and files', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('doctor', 'root@a', 'clusters/b.yaml')).toBe(2);
     expect(bench.stderr.text()).toContain('clusters/b.yaml is not an SSH destination');
   });
@@ -153,7 +153,7 @@ describe('skep doctor with a swarm', () => {
   });
 
   it('connects through an SSH destination, and needs no spec or local engine', async () => {
-    const bench = await createBench({
+    const bench = await createCliBench({
       ...provider(),
       hostPreflight: () => Promise.reject(new Error('not to be asked')),
     });
@@ -172,14 +172,16 @@ describe('skep doctor with a swarm', () => {
     const networks = someNetworks(['m1', 'm2', 'm3', 'w1', 'w2'], ['w1']);
     const names = [{ network: SHOP, name: 'api', tasks: 1, found: 0 }];
     const findings = askedAll(['m1', 'm2', 'm3', 'w1', 'w2'], undefined, { m1: { entries: lost }, m2: { names } });
-    const bench = await createBench(provider(aCheckUp({ networks, faults: detectNetworkFaults(findings, networks) })));
+    const bench = await createCliBench(
+      provider(aCheckUp({ networks, faults: detectNetworkFaults(findings, networks) })),
+    );
     expect(await bench.run('doctor', 'm1')).toBe(1);
     await expect(bench.stdout.text()).toMatchFileSnapshot('../render/doctor-swarm.txt');
   });
 
   it('conforms to its schema with -o json', async () => {
     const members = aCheckUp().swarm.members.slice(1);
-    const bench = await createBench(provider(aCheckUp({ swarm: { ...aCheckUp().swarm, members } })));
+    const bench = await createCliBench(provider(aCheckUp({ swarm: { ...aCheckUp().swarm, members } })));
     expect(await bench.run('doctor', 'root@m2', '-o', 'json')).toBe(0);
     const report = doctorReportSchema.parse(JSON.parse(bench.stdout.text()));
     expect(report.findings[0]).toMatchObject({
@@ -191,7 +193,7 @@ describe('skep doctor with a swarm', () => {
 
   it('checks the swarm that this host manages through the local engine, and starts no test node', async () => {
     const exam = anExam({ answers: true, facts: anEngine({ swarm: { nodes: 5 } }) });
-    const bench = await createBench({ ...provider(), hostPreflight: async () => exam });
+    const bench = await createCliBench({ ...provider(), hostPreflight: async () => exam });
     expect(await bench.run('doctor')).toBe(0);
     expect(asked.at(-1)).toMatchObject({ destination: 'localhost', socket: '/var/run/docker.sock' });
     expect(exam.tried).toEqual([]);
@@ -202,7 +204,7 @@ describe('skep doctor with a swarm', () => {
   it('accepts a cluster name, and points to what skep is doing about the problem', async () => {
     const { swarm } = aCheckUp();
     const seen = aCheckUp({ swarm: { ...swarm, members: swarm.members.slice(1) } });
-    const bench = await createBench(provider(seen));
+    const bench = await createCliBench(provider(seen));
     const hosts = { machines: [{ name: 'm1', ssh: 'm1', pool: 'managers' }] };
     const spec = { provider: 'hosts', managers: { count: 1 }, hosts };
     const shop = { apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name: 'shop' }, spec };
@@ -215,7 +217,7 @@ describe('skep doctor with a swarm', () => {
   });
 
   it('lists what it looked for when the argument matches nothing', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('doctor', 'nothing.yaml')).toBe(2);
     expect(bench.stderr.text()).toContain('nothing.yaml: no such file or directory');
   });

@@ -5,12 +5,12 @@ import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import { PROVIDER_KINDS } from '../../../src/model/ids.ts';
-import { type Bench, createBench } from '../support/cli-context.ts';
+import { type CliBench, createCliBench } from '../support/cli-context.ts';
 import { anExam } from '../support/host-exam.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
-const read = (bench: Bench, path: string) => readFile(join(bench.dir, path), 'utf8');
-const intents = async ({ dir }: Bench) => {
+const read = (bench: CliBench, path: string) => readFile(join(bench.dir, path), 'utf8');
+const intents = async ({ dir }: CliBench) => {
   const names = await readdir(join(dir, '.skep/intents'));
   return Promise.all(names.map(async (name) => JSON.parse(await readFile(join(dir, '.skep/intents', name), 'utf8'))));
 };
@@ -29,7 +29,7 @@ spec:
 
 describe('skep create', () => {
   it('writes a spec with the local provider by default, and warns when no controller is running', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('create', 'demo', '--manager-size', '3', '--size', '5')).toBe(0);
     expect(await read(bench, 'clusters/demo.yaml')).toBe(`apiVersion: skep/v1alpha1
 kind: ClusterSpec
@@ -50,7 +50,7 @@ spec:
 
   it('warns immediately when no Docker engine is reachable', async () => {
     const silent = { answers: false, why: 'ENOENT', isApiIncompatible: false } as const;
-    const bench = await createBench({ hostPreflight: async () => anExam(silent) });
+    const bench = await createCliBench({ hostPreflight: async () => anExam(silent) });
     expect(await bench.run('up', 'demo')).toBe(0);
     expect(bench.stderr.text()).toContain(
       'No Docker engine is reachable on this host yet (ENOENT). To diagnose, run: skep doctor',
@@ -60,7 +60,7 @@ spec:
   });
 
   it('copies another spec, preserving its comments', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'base.yaml', SHOP);
     expect(await bench.run('create', 'two', '--from', 'base.yaml', '--size', '4', '--set', 'paused=true')).toBe(0);
     expect(await read(bench, 'clusters/two.yaml')).toBe(
@@ -80,7 +80,7 @@ spec:
     [['explain', 'shop'], 'shop is declared, but no controller has observed it yet'],
     [['create', 'demo', '--provider', 'paper'], `Allowed choices are ${PROVIDER_KINDS.join(', ')}`],
   ])('writes nothing when the result would be invalid: %j', async (argv, why) => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run(...argv)).toBe(2);
     expect(bench.stderr.text()).toContain(why);
@@ -90,7 +90,7 @@ spec:
 
 describe('skep scale, update and up', () => {
   it('edit the file in place and preserve its mode', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     const { mode } = await stat(join(bench.dir, 'clusters/shop.yaml'));
     expect(await bench.run('scale', 'shop', 'web=3')).toBe(0);
@@ -110,7 +110,7 @@ shop.yaml: spec.workers[0].count 4 → 7
   });
 
   it("preserve the file's encoding and owner, even when run as root", async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await mkdir(join(bench.dir, 'clusters'));
     const [shop, root] = [join(bench.dir, 'clusters/shop.yaml'), process.getuid?.() === 0];
     const written = (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le');
@@ -126,7 +126,7 @@ shop.yaml: spec.workers[0].count 4 → 7
   });
 
   it("refuse an invalid change with the parser's message, and write nothing", async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run('scale', 'shop', 'managers=2')).toBe(2);
     expect(bench.stderr.text()).toMatch(/^shop\.yaml:7:\d+: spec\.managers\.count/);
@@ -135,7 +135,7 @@ shop.yaml: spec.workers[0].count 4 → 7
   });
 
   it('set an autoscaling range, which a fixed count cannot replace by accident', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run('scale', 'shop', 'web=2..10')).toBe(0);
     expect(bench.stdout.text()).toBe('shop.yaml: spec.workers[0].count 2 → {"min":2,"max":10}\n');
@@ -151,7 +151,7 @@ shop.yaml: spec.workers[0].count 4 → 7
   });
 
   it('request nodes temporarily without changing the file', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     expect(await bench.run('scale', 'shop', 'web=6', '--for', '2h')).toBe(2);
     expect(bench.stderr.text()).toContain('skep scale shop web=2..10');
@@ -164,7 +164,7 @@ shop.yaml: spec.workers[0].count 4 → 7
   });
 
   it('up declares the cluster demo when there are no specs', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('up', '--size', '1')).toBe(0);
     expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['demo.yaml']);
   });
@@ -172,7 +172,7 @@ shop.yaml: spec.workers[0].count 4 → 7
 
 describe('skep rm', () => {
   it('removes only the named spec, and then queues a confirmation', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const other = SHOP.replaceAll('shop', 'lab');
     await put(bench.dir, 'clusters/all.yaml', `${SHOP}---\n${other}`);
     await putController(bench.dir);
@@ -193,7 +193,7 @@ describe('skep rm', () => {
       asked.push(question);
       return answer;
     };
-    const bench = await createBench({ ask });
+    const bench = await createCliBench({ ask });
     await put(bench.dir, 'clusters/demo.yaml', SHOP.replace('shop', 'demo'));
     await putStatus(bench.dir, aStatus());
     await putController(bench.dir, { deletionGraceMs: 30_000 });
@@ -215,7 +215,7 @@ describe('skep rm', () => {
   });
 
   it('does not prompt when nothing is lost, and reports that the swarm keeps running', async () => {
-    const bench = await createBench({ ask: async () => 'no' });
+    const bench = await createCliBench({ ask: async () => 'no' });
     await put(bench.dir, 'clusters/shop.yaml', `${SHOP}  deletionPolicy: Retain\n`);
     await putStatus(bench.dir, aStatus('shop'));
     expect(await bench.run('rm', 'shop')).toBe(0);
@@ -225,14 +225,14 @@ describe('skep rm', () => {
   });
 
   it('refuses an unknown cluster', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('rm', 'nobody')).toBe(2);
   });
 });
 
 describe('skep pause, resume, confirm and retry', () => {
   it('queue their intents in the inbox', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus());
     expect(await bench.run('pause', 'demo', '--reason', 'maintenance', '--for', '2h')).toBe(0);
     expect(await intents(bench)).toMatchObject([
@@ -255,7 +255,7 @@ describe('skep pause, resume, confirm and retry', () => {
   });
 
   it('warn that resuming starts the deletion when the spec is missing', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const why = 'paused by ada; its document is missing, so 30s after the end of the pause skep deletes the cluster';
     const hold = { reason: 'Paused', what: 'x', since: new Date(0).toISOString(), release: 'z' } as const;
     await putStatus(bench.dir, aStatus('demo', { holds: [{ ...hold, why, beginsDeletion: true }] }));
@@ -264,7 +264,7 @@ describe('skep pause, resume, confirm and retry', () => {
   });
 
   it('confirm a single change by its digest, and only a pending one', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const hold = {
       reason: 'ReplacementHeld',
       what: 'x',
@@ -280,7 +280,7 @@ describe('skep pause, resume, confirm and retry', () => {
   });
 
   it('include the spec hash in rollout intents', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/shop.yaml', SHOP);
     const specHash = specHashOf(parseFile('', SHOP).documents[0]?.spec as ClusterSpec);
     expect(await bench.run('abort', 'shop', '--reason', 'wrong image')).toBe(0);

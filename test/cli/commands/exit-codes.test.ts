@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createBench, NOW } from '../support/cli-context.ts';
+import { createCliBench, NOW } from '../support/cli-context.ts';
 import { anExam } from '../support/host-exam.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
@@ -13,7 +13,7 @@ describe('an unreadable status', () => {
   const COMMANDS = ['status', 'status -o json', 'status lost', 'ls', 'events', 'plan', 'wait lost --for Deleted'];
 
   it.each(COMMANDS)('fails skep %s if the file is damaged', async (line) => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus('demo'));
     await put(bench.dir, 'status/lost.json', '{"kind":');
     await put(bench.dir, 'clusters/.keep', '');
@@ -22,7 +22,7 @@ describe('an unreadable status', () => {
   });
 
   it('fails if the directory cannot be listed', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'status', 'a file');
     expect(await bench.run('status')).toBe(1);
     expect(bench.stderr.text()).toContain('ENOTDIR');
@@ -30,7 +30,7 @@ describe('an unreadable status', () => {
   });
 
   it("does not fail for another cluster's file, or for JSON that is not a status", async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus('demo'));
     await put(bench.dir, 'status/notes.json', '{}');
     expect(await bench.run('status')).toBe(0);
@@ -40,21 +40,21 @@ describe('an unreadable status', () => {
 });
 
 it('skep ls names a spec file that it cannot parse', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await put(bench.dir, 'clusters/broken.yaml', 'spec: [');
   await bench.run('ls');
   expect(bench.stderr.text()).toContain('broken.yaml has errors, so its clusters may be missing');
 });
 
 it('skep events refuses an unknown cluster, and accepts one without events', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await put(bench.dir, 'clusters/demo.yaml', SPEC);
   expect([await bench.run('events', 'dmeo'), await bench.run('events', 'demo')]).toEqual([2, 0]);
 });
 
 describe('skep wait', () => {
   it("treats a missing status as a deletion only in a controller's directory", async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('wait', 'demo', '--for', 'Deleted')).toBe(1);
     expect(bench.stderr.text()).toContain('Cannot verify that demo is deleted');
     await putController(bench.dir);
@@ -62,7 +62,7 @@ describe('skep wait', () => {
   });
 
   it('reports the age of its result when no controller is running', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus('demo'));
     await putController(bench.dir, { beatAt: new Date(NOW - 3_600_000).toISOString() });
     expect(await bench.run('wait', 'demo')).toBe(0);
@@ -73,7 +73,7 @@ describe('skep wait', () => {
 it.each(['pause', 'rm'])(
   'skep %s refuses a state directory that the running controller does not use',
   async (command) => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/demo.yaml', SPEC);
     await putController(bench.dir);
     expect(await bench.run(command, 'demo', '--state', 'elsewhere')).toBe(2);
@@ -84,7 +84,7 @@ it.each(['pause', 'rm'])(
 );
 
 it('skep plan --observed names the stacks that it cannot compare without a docker client', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await put(bench.dir, 'seen/old.json', aStatus('old', { phase: 'Deleted' }));
   await put(bench.dir, 'clusters/demo.yaml', `${SPEC}  stacks: [{name: shop, compose: [shop.yaml]}]\n`);
   await put(bench.dir, 'clusters/shop.yaml', 'services: {web: {image: web}}');
@@ -95,7 +95,7 @@ it('skep plan --observed names the stacks that it cannot compare without a docke
 });
 
 it('skep doctor fails when it is interrupted', async () => {
-  const bench = await createBench({ hostPreflight: async () => anExam() });
+  const bench = await createCliBench({ hostPreflight: async () => anExam() });
   bench.stop.abort();
   expect(await bench.run('doctor')).toBe(1);
 });

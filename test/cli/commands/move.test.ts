@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { pinnedNodeFromConstraints } from '../../../src/model/policy/pinned-node.ts';
-import { obey } from '../../support/obey.ts';
 import { namesOf } from '../../support/planner/healing.ts';
-import { aPlace, said } from '../support/kept-place.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { createCliWithController, said } from '../support/cli-with-controller.ts';
 
 const BACKUPS = { to: 'rest:http://store/', env: 'backup.env' };
 
@@ -13,55 +13,55 @@ async function aDatabase(
   spec: Readonly<Record<string, unknown>> = { backups: BACKUPS },
   answer: string | null = 'yes',
 ) {
-  const place = await aPlace({ answer });
-  const { keeper } = place;
-  Object.assign(keeper.ports, { stores: { read: async () => ok({ to: BACKUPS.to, env: {}, image: 'restic' }) } });
-  keeper.declare({ managers: 3, workers: { web: 2 }, spec });
-  await keeper.keep();
-  const [w1 = '', w2 = ''] = await namesOf(keeper, 'web');
+  const workspace = await createCliWithController({ answer });
+  const { sim } = workspace;
+  Object.assign(sim.ports, { stores: { read: async () => ok({ to: BACKUPS.to, env: {}, image: 'restic' }) } });
+  sim.declare({ managers: 3, workers: { web: 2 }, spec });
+  await sim.keep();
+  const [w1 = '', w2 = ''] = await namesOf(sim, 'web');
   const common = { name: 'shop_db', replicas: 1, constraints: [`node.hostname==${w1}`] };
-  await keeper.acts.deployService(keeper.cluster, { ...common, localData: ['shop_pg'] });
-  await keeper.acts.deployService(keeper.cluster, { name: 'web', replicas: 2 });
+  await sim.acts.deployService(sim.cluster, { ...common, localData: ['shop_pg'] });
+  await sim.acts.deployService(sim.cluster, { name: 'web', replicas: 2 });
   for (const [name, replicas] of [
     ['shop_files', 1],
     ['shop_web', 2],
   ] as const)
-    await keeper.acts.deployService(keeper.cluster, { ...common, name, replicas, localData: ['shop_files'] });
-  await keeper.clock.step(10_000);
-  const service = async () => (await keeper.world()).swarm?.services.find(({ name }) => name === 'shop_db');
-  return { ...place, w1, w2, service };
+    await sim.acts.deployService(sim.cluster, { ...common, name, replicas, localData: ['shop_files'] });
+  await sim.clock.step(10_000);
+  const service = async () => (await sim.world()).swarm?.services.find(({ name }) => name === 'shop_db');
+  return { ...workspace, w1, w2, service };
 }
 
 describe('skep move', () => {
   it('moves a service with its data, reports the downtime, and moves it back', async () => {
-    const place = await aDatabase();
-    const { w1, w2, service, run } = place;
+    const workspace = await aDatabase();
+    const { w1, w2, service, run } = workspace;
     expect(await run('move', 'demo', 'shop_db', w2)).toBe(0);
-    expect(said(place)).toMatch(`shop_db moved from ${w1} to ${w2}: running on ${w2}. Downtime:`);
+    expect(said(workspace)).toMatch(`shop_db moved from ${w1} to ${w2}: running on ${w2}. Downtime:`);
     expect(await service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${w2}`] });
     const type = (line: string) => run(...line.split(' ').slice(1));
-    expect(await obey(said(place), SKEP.move('demo', 'shop_db', w1), type)).toBe(0);
+    expect(await runAdvice(said(workspace), SKEP.move('demo', 'shop_db', w1), type)).toBe(0);
     expect(pinnedNodeFromConstraints((await service()) ?? { constraints: [] })).toBe(w1);
   });
 
   it.each(['--max-downtime', '--away'])('restarts the service on the source node when %s is reached', async (flag) => {
-    const place = await aDatabase();
-    expect(await place.run('move', 'demo', 'shop_db', place.w2, flag, '7s')).toBe(1);
-    expect(said(place)).toMatch(/shop_db was not moved: .*downtime limit of 7s/);
-    expect(await place.service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${place.w1}`] });
+    const workspace = await aDatabase();
+    expect(await workspace.run('move', 'demo', 'shop_db', workspace.w2, flag, '7s')).toBe(1);
+    expect(said(workspace)).toMatch(/shop_db was not moved: .*downtime limit of 7s/);
+    expect(await workspace.service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${workspace.w1}`] });
   });
 
   it('moves a service that is scaled to 0, and does not claim that it runs', async () => {
-    const place = await aDatabase();
+    const workspace = await aDatabase();
     const stopped = {
       name: 'shop_db',
       replicas: 0,
       localData: ['shop_pg'],
-      constraints: [`node.hostname==${place.w1}`],
+      constraints: [`node.hostname==${workspace.w1}`],
     };
-    await place.keeper.acts.deployService(place.keeper.cluster, stopped);
-    expect(await place.run('move', 'demo', 'shop_db', place.w2)).toBe(0);
-    expect(said(place)).toContain(`the data is on ${place.w2}, and the service remains scaled to 0.`);
+    await workspace.sim.acts.deployService(workspace.sim.cluster, stopped);
+    expect(await workspace.run('move', 'demo', 'shop_db', workspace.w2)).toBe(0);
+    expect(said(workspace)).toContain(`the data is on ${workspace.w2}, and the service remains scaled to 0.`);
   });
 
   it.each([
@@ -71,11 +71,11 @@ describe('skep move', () => {
     ['shop_db', 'w1', 'is already on demo-web'],
     ['shop_db', 'w7', 'node w7 does not exist or is down (available nodes: demo-managers'],
   ])('refuses to move %s to %s', async (name, to, why) => {
-    const place = await aDatabase();
-    const node = { w1: place.w1, w2: place.w2 }[to] ?? to;
-    expect(await place.run('move', 'demo', name, node)).toBe(2);
-    expect(said(place)).toContain(why);
-    expect(await place.intents()).toEqual([]);
+    const workspace = await aDatabase();
+    const node = { w1: workspace.w1, w2: workspace.w2 }[to] ?? to;
+    expect(await workspace.run('move', 'demo', name, node)).toBe(2);
+    expect(said(workspace)).toContain(why);
+    expect(await workspace.intents()).toEqual([]);
   });
 
   it('does nothing without a backup repository, or without confirmation', async () => {

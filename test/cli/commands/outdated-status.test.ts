@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { evaluateWait } from '../../../src/cli/wait/evaluate-wait.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aStatus, put, putStatus } from '../support/status-builder.ts';
 
 describe('a command that sees only an outdated status', () => {
   it('skep rm confirms no deletion while the spec file exists with errors', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/demo.yaml', 'spec: [');
     await putStatus(bench.dir, aStatus('demo', { source: { path: 'demo.yaml', line: 1, commit: null } }));
     expect(await bench.run('rm', 'demo', '--yes-i-know', 'demo')).toBe(2);
@@ -13,7 +13,7 @@ describe('a command that sees only an outdated status', () => {
   });
 
   it('skep ls says that no controller is running', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus('demo'));
     await bench.run('ls');
     expect(bench.stderr.text()).toContain('No controller is running');

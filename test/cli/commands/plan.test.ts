@@ -9,7 +9,7 @@ import { toStoredInfrastructure } from '../../../src/model/status/stored-infrast
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMachine, anInfrastructure, anObserved, aRecord, aSpec } from '../../support/planner/builders.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 /** As a status file has it. */
@@ -64,7 +64,7 @@ const steady = (text: string) =>
 describe('skep plan', () => {
   it('shows the diff, forecast, digest and summary for a new cluster', async () => {
     const closed = { count: 0 };
-    const bench = await createBench({ provider: async () => showing(anObserved(), closed) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved(), closed) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--detailed-exitcode')).toBe(3);
     expect(steady(bench.stdout.text())).toMatchInlineSnapshot(`
@@ -107,13 +107,13 @@ describe('skep plan', () => {
   });
 
   it('exits 0 without --detailed-exitcode', async () => {
-    const bench = await createBench({ provider: async () => showing(anObserved()) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan')).toBe(0);
   });
 
   it('escapes external text in Markdown output', async () => {
-    const bench = await createBench({ provider: async () => showing(anObserved()) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/de`mo`|<b>.yaml', DEMO);
     expect(await bench.run('plan', '-o', 'markdown')).toBe(0);
     const text = bench.stdout.text();
@@ -138,7 +138,7 @@ describe('skep plan', () => {
   });
 
   it('treats a name declared in two specs as invalid input, plans nothing for it, and reports both locations', async () => {
-    const bench = await createBench({ provider: async () => showing(anObserved()) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/a.yaml', DEMO);
     await put(bench.dir, 'clusters/b.yaml', DEMO);
     expect(await bench.run('plan', '-o', 'json', '--detailed-exitcode')).toBe(2);
@@ -156,7 +156,7 @@ describe('skep plan', () => {
   });
 
   it('writes JSON with every step', async () => {
-    const bench = await createBench({ provider: async () => showing(anObserved()) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '-o', 'json')).toBe(0);
     expect(planListSchema.parse(JSON.parse(bench.stdout.text()))).toMatchObject({
@@ -169,13 +169,13 @@ describe('skep plan', () => {
 
   /** After a change: `npm run docs`. */
   it('has an up-to-date schema in the repository', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     expect(await bench.run('schema', 'plan')).toBe(0);
     await expect(bench.stdout.text()).toMatchFileSnapshot('../../../manifests/schema/planlist.v1alpha1.json');
   });
 
   it('needs no provider with --observed', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const { record, infrastructure, swarm } = anObserved();
     const file = aStatus('demo', { observation: { record, infrastructure: kept(infrastructure), swarm } });
     await put(bench.dir, 'seen.json', file);
@@ -188,7 +188,7 @@ describe('skep plan', () => {
   });
 
   it('plans creations, changes and deletions for a directory from a directory of status files', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const machines = [aMachine('gone-managers-aaaa')];
     const observed = anObserved({
       record: ok(aRecord({ spec: aSpec({ name: 'gone' }) })),
@@ -210,7 +210,7 @@ describe('skep plan', () => {
   });
 
   it('shows the stacks of a new cluster, and the errors in their files', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'seen/old.json', aStatus('old', { phase: 'Deleted' }));
     await writeFile(
       join(bench.dir, 'docker'),
@@ -235,7 +235,7 @@ describe('skep plan', () => {
   });
 
   it('refuses a directory with an unreadable status, whose cluster would otherwise be planned as new', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'seen/demo.json', '{');
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--observed', 'seen')).toBe(2);
@@ -245,7 +245,7 @@ describe('skep plan', () => {
   it('asks for a newer status when the saved one has failed observations', async () => {
     const problem = { kind: 'unreachable', what: 'the Docker engine', detail: 'no such socket' } as const;
     const { record } = anObserved();
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(
       bench.dir,
       'seen.json',
@@ -260,7 +260,7 @@ describe('skep plan', () => {
     const spec = aSpec({ name: 'demo' });
     const machines = [aMachine('demo-managers-aaaa')];
     const observed = anObserved({ record: ok(aRecord({ spec })), infrastructure: ok(anInfrastructure(machines)) });
-    const bench = await createBench({ provider: async () => showing(observed) });
+    const bench = await createCliBench({ provider: async () => showing(observed) });
     await put(bench.dir, 'clusters/other.txt', '');
     await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
     await putController(bench.dir);
@@ -286,7 +286,7 @@ describe('skep plan', () => {
   ])('reports for a missing spec %s', async (_, status, told, sum) => {
     const machines = [aMachine('demo-managers-aaaa')];
     const record = ok(aRecord({ spec: aSpec({ name: 'demo' }) }));
-    const bench = await createBench({
+    const bench = await createCliBench({
       provider: async () => showing(anObserved({ record, infrastructure: ok(anInfrastructure(machines)) })),
     });
     await put(bench.dir, 'clusters/other.txt', '');
@@ -300,7 +300,7 @@ describe('skep plan', () => {
     const spec = aHostsSpec({ more: '  deletionPolicy: Delete' });
     const infrastructure = ok(anInfrastructure([aMachine('m1')]));
     const observed = anObserved({ record: ok(aRecord({ spec })), infrastructure });
-    const bench = await createBench({ provider: async () => showing(observed) });
+    const bench = await createCliBench({ provider: async () => showing(observed) });
     await put(bench.dir, 'clusters/other.txt', '');
     await putStatus(bench.dir, aStatus('demo', { provider: 'hosts' }));
     await bench.run('plan');
@@ -311,7 +311,7 @@ describe('skep plan', () => {
 
   it('lists a cluster with a missing spec first', async () => {
     const record = ok(aRecord({ spec: aSpec({ name: 'demo' }) }));
-    const bench = await createBench({ provider: async () => showing(anObserved({ record })) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved({ record })) });
     await put(bench.dir, 'clusters/also.yaml', DEMO.replace('name: demo', 'name: also'));
     await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
     await bench.run('plan');
@@ -322,7 +322,7 @@ describe('skep plan', () => {
   it('exits 1 and reports what could not be observed', async () => {
     const problem = { kind: 'unreachable', what: 'the Docker engine', detail: 'no such socket' } as const;
     const observed = anObserved({ infrastructure: fail(problem), swarm: fail(problem) });
-    const bench = await createBench({ provider: async () => showing(observed) });
+    const bench = await createCliBench({ provider: async () => showing(observed) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan')).toBe(1);
     expect(bench.stdout.text()).toContain('✗ could not observe: the Docker engine is unreachable: no such socket');
@@ -331,7 +331,7 @@ describe('skep plan', () => {
   });
 
   it('prints validation errors, exits 2, and still plans the valid specs', async () => {
-    const bench = await createBench({ provider: async () => showing(anObserved()) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     await put(bench.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1').replace('name: demo', 'name: bad'));
     expect(await bench.run('plan')).toBe(2);
@@ -340,14 +340,14 @@ describe('skep plan', () => {
   });
 
   it('does not report that everything is as declared when a file is unreadable', async () => {
-    const bench = await createBench({ provider: async () => showing(anObserved()) });
+    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
     await put(bench.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1'));
     expect(await bench.run('plan')).toBe(2);
     expect(bench.stdout.text()).toBe('Plan: no changes. Some files have errors, see above.\n');
   });
 
   it('prints normalized specs with --show-spec', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--show-spec')).toBe(0);
     expect(bench.stdout.text()).toContain('drainTimeout: 15m');
@@ -363,7 +363,7 @@ describe('skep plan', () => {
       return ok(['skep-demo-Base: Modify Outside (AWS::EC2::SecurityGroup)']);
     };
     const provider = async () => ({ ...world, infrastructure: { ...world.infrastructure, preview } }) as Provider;
-    const bench = await createBench({ provider });
+    const bench = await createCliBench({ provider });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     await bench.run('plan');
     expect([asked, bench.stdout.text()]).toEqual([[], expect.not.stringContaining('Outside')]);
@@ -371,7 +371,7 @@ describe('skep plan', () => {
     expect(asked).toEqual(['demo']);
     expect(bench.stdout.text()).toContain('Δ skep-demo-Base: Modify Outside');
     for (const form of ['json', 'markdown']) {
-      const other = await createBench({ provider });
+      const other = await createCliBench({ provider });
       await put(other.dir, 'clusters/demo.yaml', DEMO);
       await other.run('plan', '--change-sets', '-o', form);
       expect(other.stdout.text()).toContain('skep-demo-Base: Modify Outside');
@@ -383,7 +383,7 @@ describe('skep plan', () => {
     const world = showing(anObserved());
     const preview = async () => fail({ kind: 'refused', field: null, detail: 'not allowed' });
     const provider = async () => ({ ...world, infrastructure: { ...world.infrastructure, preview } }) as Provider;
-    const bench = await createBench({ provider });
+    const bench = await createCliBench({ provider });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--change-sets')).toBe(1);
     expect(bench.stdout.text()).toContain('could not observe: not allowed');

@@ -2,13 +2,13 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { PluginTest, PluginTestFinding, PluginTestRequest } from '../../../src/model/plugin-test.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 
 const GOOD: PluginTestFinding = { check: 'lists machines', level: 'good', saw: null };
 
 async function aBench(trial: Partial<PluginTest> | null, settings = 'type: small\n') {
   const asked: PluginTestRequest[] = [];
-  const bench = await createBench({
+  const bench = await createCliBench({
     async pluginTest(request) {
       asked.push(request);
       return (

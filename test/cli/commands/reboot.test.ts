@@ -1,11 +1,15 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
 
-async function aPlace(provider: 'hosts' | 'local' = 'hosts', answer: string | null = 'yes', reachable = 3) {
-  const bench = await createBench({ ask: async () => answer });
+async function createCliWithController(
+  provider: 'hosts' | 'local' = 'hosts',
+  answer: string | null = 'yes',
+  reachable = 3,
+) {
+  const bench = await createCliBench({ ask: async () => answer });
   const nodes = [
     aNode('m1', { role: 'manager', pool: 'managers', signs: ['RebootNeeded'] }),
     aNode('w1', { signs: ['RebootNeeded', 'DiskFull'] }),
@@ -25,7 +29,7 @@ async function aPlace(provider: 'hosts' | 'local' = 'hosts', answer: string | nu
 
 describe('skep reboot', () => {
   it('lists the servers that need a reboot, workers first, and asks for confirmation', async () => {
-    const { run, stdout, intents, clock } = await aPlace();
+    const { run, stdout, intents, clock } = await createCliWithController();
     expect(await run('reboot', 'prod')).toBe(0);
     expect(stdout.text()).toContain('1. drain w1, reboot it, and set it to Active again\n  2. drain m1,');
     expect(await intents()).toMatchObject([
@@ -34,35 +38,35 @@ describe('skep reboot', () => {
   });
 
   it('reboots a named server even if it does not need a reboot', async () => {
-    const { run, intents } = await aPlace();
+    const { run, intents } = await createCliWithController();
     expect(await run('reboot', 'prod', 'w2', '--yes-i-know', 'prod')).toBe(0);
     expect(await intents()).toMatchObject([{ machines: ['w2'] }]);
   });
 
   it('reports that it waits for a manager that is down', async () => {
-    const { run, stdout } = await aPlace('hosts', 'yes', 2);
+    const { run, stdout } = await createCliWithController('hosts', 'yes', 2);
     expect(await run('reboot', 'prod')).toBe(0);
     expect(stdout.text()).toContain('1. wait until all managers are reachable (2 of 3 are)\n  2. drain w1');
   });
 
   it('explains how to refresh the check when no server needs a reboot', async () => {
-    const { run, stdout, dir } = await aPlace();
+    const { run, stdout, dir } = await createCliWithController();
     await putStatus(dir, aStatus('prod', { provider: 'hosts', nodes: [aNode('w1')] }));
     expect(await run('reboot', 'prod')).toBe(0);
     expect(stdout.text()).toContain('To check again now: skep retry prod');
   });
 
   it('does nothing without confirmation', async () => {
-    const { run, intents } = await aPlace('hosts', null);
+    const { run, intents } = await createCliWithController('hosts', null);
     expect(await run('reboot', 'prod')).not.toBe(0);
     expect(await intents()).toEqual([]);
   });
 
   it('refuses unknown servers, and machines that skep replaces instead of rebooting', async () => {
-    const { run, stderr } = await aPlace();
+    const { run, stderr } = await createCliWithController();
     expect(await run('reboot', 'prod', 'w9')).toBe(2);
     expect(stderr.text()).toContain('prod has no server w9 (allowed: m1, w1, w2)');
-    const other = await aPlace('local');
+    const other = await createCliWithController('local');
     expect(await other.run('reboot', 'prod')).toBe(2);
     expect(other.stderr.text()).toContain('skep replaces machines');
   });

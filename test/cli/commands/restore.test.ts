@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
-import { obey } from '../../support/obey.ts';
 import { aService } from '../../support/planner/builders.ts';
-import { aBackup, aRequest, aSnapshot, backupPlace, JAN_2, JAN_3 } from '../support/backup-place.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { aBackup, aRequest, aSnapshot, createBackupCli, JAN_2, JAN_3 } from '../support/backup-cli.ts';
 import { aNode } from '../support/status-builder.ts';
 
 const waiting = (service: string, over: Parameters<typeof aBackup>[1] = {}) =>
@@ -10,23 +10,23 @@ const waiting = (service: string, over: Parameters<typeof aBackup>[1] = {}) =>
 
 describe('skep restore with a service', () => {
   it('announces the restart, the loss and the replicas, and requests the last good backup', async () => {
-    const place = await backupPlace({ backups: [aBackup('shop_db', { sharedWith: ['shop_cron'] })] });
-    expect(await place.run('restore', 'demo', 'shop_db')).toBe(0);
-    expect(place.output()).toContain('Restore shop_db on w1 from the backup taken at 2026-01-03 02:00:00 UTC');
-    expect(place.output()).toMatch(/Stop shop_db and, because they share volumes, shop_cron, .* and restart on w1/);
-    expect(place.output()).toContain('shop_db loses all changes made after 2026-01-03 02:00:00 UTC');
-    expect(place.output()).toMatch(/replicas .* rebuild them/);
+    const workspace = await createBackupCli({ backups: [aBackup('shop_db', { sharedWith: ['shop_cron'] })] });
+    expect(await workspace.run('restore', 'demo', 'shop_db')).toBe(0);
+    expect(workspace.output()).toContain('Restore shop_db on w1 from the backup taken at 2026-01-03 02:00:00 UTC');
+    expect(workspace.output()).toMatch(/Stop shop_db and, because they share volumes, shop_cron, .* and restart on w1/);
+    expect(workspace.output()).toContain('shop_db loses all changes made after 2026-01-03 02:00:00 UTC');
+    expect(workspace.output()).toMatch(/replicas .* rebuild them/);
     const snapshot = { id: 'latest', service: 'shop_db', at: JAN_3, bytes: 1_000, way: 'postgres', marks: [] };
-    expect(await place.intents()).toMatchObject([
+    expect(await workspace.intents()).toMatchObject([
       { kind: 'restore', service: 'shop_db', snapshot, to: 'w1', until: null },
     ]);
   });
 
   it('passes on --to and --drop-databases', async () => {
-    const place = await backupPlace();
-    expect(await place.run('restore', 'demo', 'shop_db', '--to', 'w2', '--drop-databases')).toBe(0);
-    expect(place.output()).toContain('The data on w1 stays there');
-    expect(await place.intents()).toMatchObject([{ to: 'w2', dropDatabases: true }]);
+    const workspace = await createBackupCli();
+    expect(await workspace.run('restore', 'demo', 'shop_db', '--to', 'w2', '--drop-databases')).toBe(0);
+    expect(workspace.output()).toContain('The data on w1 stays there');
+    expect(await workspace.intents()).toMatchObject([{ to: 'w2', dropDatabases: true }]);
   });
 
   const repository = {
@@ -47,10 +47,10 @@ describe('skep restore with a service', () => {
     [['--from-service', 'blog_db'], 'other', 'backup of blog_db in cluster demo'],
     [['--from-cluster', 'live'], 'good', 'shop_db loses all its current data'],
   ])('with %j restores snapshot %s of the repository', async (args, id, text) => {
-    const place = await backupPlace({}, { repository });
-    expect(await place.run('restore', 'demo', 'shop_db', ...args)).toBe(0);
-    expect(await place.intents()).toMatchObject([{ service: 'shop_db', snapshot: { id } }]);
-    expect(place.output()).toContain(text);
+    const workspace = await createBackupCli({}, { repository });
+    expect(await workspace.run('restore', 'demo', 'shop_db', ...args)).toBe(0);
+    expect(await workspace.intents()).toMatchObject([{ service: 'shop_db', snapshot: { id } }]);
+    expect(workspace.output()).toContain(text);
   });
 
   it.each([
@@ -68,43 +68,47 @@ describe('skep restore with a service', () => {
     [[], 'no service of demo is waiting for a restore'],
     [['--lost-node', 'w9'], 'w9 holds no data of a backed-up service (allowed: w1)'],
   ])('refuses %j', async (args, why) => {
-    const place = await backupPlace({}, { repository });
-    expect(await place.run('restore', 'demo', ...args)).toBe(2);
-    expect(place.output()).toContain(why);
-    expect(await place.intents()).toEqual([]);
+    const workspace = await createBackupCli({}, { repository });
+    expect(await workspace.run('restore', 'demo', ...args)).toBe(2);
+    expect(workspace.output()).toContain(why);
+    expect(await workspace.intents()).toEqual([]);
   });
 
   it('refuses a second restore while one is running', async () => {
-    const place = await backupPlace({ backupRequests: [aRequest('shop_db', 'Running')] });
-    expect(await place.run('restore', 'demo', 'shop_db')).toBe(2);
-    expect(place.output()).toContain('a restore of shop_db is already running');
-    expect(await place.intents()).toEqual([]);
+    const workspace = await createBackupCli({ backupRequests: [aRequest('shop_db', 'Running')] });
+    expect(await workspace.run('restore', 'demo', 'shop_db')).toBe(2);
+    expect(workspace.output()).toContain('a restore of shop_db is already running');
+    expect(await workspace.intents()).toEqual([]);
   });
 
   it('prints the command that undoes the restore', async () => {
-    const place = await backupPlace({ backups: [aBackup('shop_db', { restored: '2026-01-02T02:00:00.000Z' })] });
-    expect(await place.run('restore', 'demo', 'shop_db')).toBe(0);
-    expect(await obey(place.output(), SKEP.undoRestore('demo', 'shop_db'), place.type)).toBe(0);
-    expect((await place.intents()).filter(({ snapshot, from, empty }) => !snapshot && !from && !empty)).toHaveLength(1);
+    const workspace = await createBackupCli({
+      backups: [aBackup('shop_db', { restored: '2026-01-02T02:00:00.000Z' })],
+    });
+    expect(await workspace.run('restore', 'demo', 'shop_db')).toBe(0);
+    expect(await runAdvice(workspace.output(), SKEP.undoRestore('demo', 'shop_db'), workspace.type)).toBe(0);
+    expect(
+      (await workspace.intents()).filter(({ snapshot, from, empty }) => !snapshot && !from && !empty),
+    ).toHaveLength(1);
   });
 
   it('requests nothing without confirmation', async () => {
-    const place = await backupPlace({}, { answer: null });
-    expect(await place.run('restore', 'demo', 'shop_db')).toBe(1);
-    expect(await place.intents()).toEqual([]);
+    const workspace = await createBackupCli({}, { answer: null });
+    expect(await workspace.run('restore', 'demo', 'shop_db')).toBe(1);
+    expect(await workspace.intents()).toEqual([]);
   });
 });
 
 describe('skep restore without a service', () => {
-  const restored = async (place: Awaited<ReturnType<typeof backupPlace>>) =>
-    (await place.intents()).map(({ service, to }) => `${service} on ${to}`).sort();
+  const restored = async (workspace: Awaited<ReturnType<typeof createBackupCli>>) =>
+    (await workspace.intents()).map(({ service, to }) => `${service} on ${to}`).sort();
 
   it('restores all waiting services and no others', async () => {
-    const place = await backupPlace({
+    const workspace = await createBackupCli({
       backups: [waiting('db'), aBackup('running'), waiting('wiki', { restoreTo: 'w2' })],
     });
-    expect(await place.run('restore', 'demo')).toBe(0);
-    expect(await restored(place)).toEqual(['db on w1', 'wiki on w2']);
+    expect(await workspace.run('restore', 'demo')).toBe(0);
+    expect(await restored(workspace)).toEqual(['db on w1', 'wiki on w2']);
   });
 
   it('restores shared volumes once, through the service that has them all', async () => {
@@ -116,12 +120,12 @@ describe('skep restore without a service', () => {
       ['a', 'b'],
       ['b', 'a'],
     ] as const;
-    const place = await backupPlace({
+    const workspace = await createBackupCli({
       backups: pairs.map(([service, other]) => waiting(service, { sharedWith: [other] })),
       observation: { swarm: { ok: true, value: { services } } },
     });
-    expect(await place.run('restore', 'demo')).toBe(0);
-    expect(await restored(place)).toEqual(['a on w1', 'b on w1', 'web on w1']);
+    expect(await workspace.run('restore', 'demo')).toBe(0);
+    expect(await restored(workspace)).toEqual(['a on w1', 'b on w1', 'web on w1']);
   });
 
   it.each([
@@ -133,51 +137,56 @@ describe('skep restore without a service', () => {
       aService('db', { image: 'postgres:17', localData: ['pg', 'exports'], databaseData: ['pg'] }),
       aService('web', { labels: { 'skep.backup': 'files' }, ...mounts }),
     ];
-    const place = await backupPlace({
+    const workspace = await createBackupCli({
       backups: [waiting('db', { sharedWith: ['web'] }), waiting('web', { way: 'files', sharedWith: ['db'] })],
       observation: { swarm: { ok: true, value: { services } } },
     });
-    expect(await place.run('restore', 'demo')).toBe(0);
-    expect(await restored(place)).toEqual(expected);
+    expect(await workspace.run('restore', 'demo')).toBe(0);
+    expect(await restored(workspace)).toEqual(expected);
   });
 
   it('restores what it can, and fails for a service without a backup', async () => {
-    const place = await backupPlace({ backups: [waiting('db'), waiting('wiki', { snapshot: undefined })] });
-    expect(await place.run('restore', 'demo')).toBe(1);
-    expect(place.output()).toContain('Cannot restore wiki: the repository has no backups of wiki');
-    expect(await restored(place)).toEqual(['db on w1']);
+    const workspace = await createBackupCli({ backups: [waiting('db'), waiting('wiki', { snapshot: undefined })] });
+    expect(await workspace.run('restore', 'demo')).toBe(1);
+    expect(workspace.output()).toContain('Cannot restore wiki: the repository has no backups of wiki');
+    expect(await restored(workspace)).toEqual(['db on w1']);
   });
 
   it('with --lost-node restores the services of that node', async () => {
-    const place = await backupPlace({ backups: [aBackup('db', { node: 'lost', restoreTo: 'w2' }), aBackup('wiki')] });
-    expect(await place.run('restore', 'demo')).toBe(2);
-    expect(await obey(place.output(), SKEP.restoreLostNode('demo', 'lost'), place.type)).toBe(0);
-    expect(await restored(place)).toEqual(['db on w2']);
+    const workspace = await createBackupCli({
+      backups: [aBackup('db', { node: 'lost', restoreTo: 'w2' }), aBackup('wiki')],
+    });
+    expect(await workspace.run('restore', 'demo')).toBe(2);
+    expect(await runAdvice(workspace.output(), SKEP.restoreLostNode('demo', 'lost'), workspace.type)).toBe(0);
+    expect(await restored(workspace)).toEqual(['db on w2']);
   });
 
   it('with --lost-node refuses a node that is up', async () => {
-    const place = await backupPlace({ nodes: [aNode('w1')] });
-    expect(await place.run('restore', 'demo', '--lost-node', 'w1')).toBe(1);
-    expect(await place.intents()).toEqual([]);
-    expect(await obey(place.output(), SKEP.restore('demo', 'shop_db'), place.type)).toBe(0);
+    const workspace = await createBackupCli({ nodes: [aNode('w1')] });
+    expect(await workspace.run('restore', 'demo', '--lost-node', 'w1')).toBe(1);
+    expect(await workspace.intents()).toEqual([]);
+    expect(await runAdvice(workspace.output(), SKEP.restore('demo', 'shop_db'), workspace.type)).toBe(0);
   });
 });
 
 describe('skep wait while a service awaits a restore', () => {
   it.each(['Ready', 'StacksReady'])('fails at once with --for %s, and names the command', async (target) => {
-    const place = await backupPlace({ backups: [waiting('db')] });
-    expect(await place.type(`skep wait demo --for ${target}`)).toBe(1);
-    expect(await obey(place.output(), SKEP.restore('demo'), place.type)).toBe(0);
+    const workspace = await createBackupCli({ backups: [waiting('db')] });
+    expect(await workspace.type(`skep wait demo --for ${target}`)).toBe(1);
+    expect(await runAdvice(workspace.output(), SKEP.restore('demo'), workspace.type)).toBe(0);
   });
 
   it('offers an empty start when the repository is unreachable', async () => {
     const backups = [waiting('db', { snapshot: undefined, because: 'connection refused' })];
-    const place = await backupPlace({ backups }, { repository: { demo: [aSnapshot('old', { service: 'db' })] } });
-    expect(await place.type('skep wait demo')).toBe(1);
-    expect(place.output()).toContain('no backup is available: connection refused');
-    expect(await obey(place.output(), SKEP.startEmpty('demo', 'db'), place.type)).toBe(0);
-    expect(await place.intents()).toMatchObject([{ kind: 'restore', service: 'db', empty: true }]);
-    expect(await obey(place.output(), SKEP.listBackups('demo', 'db'), place.type)).toBe(0);
+    const workspace = await createBackupCli(
+      { backups },
+      { repository: { demo: [aSnapshot('old', { service: 'db' })] } },
+    );
+    expect(await workspace.type('skep wait demo')).toBe(1);
+    expect(workspace.output()).toContain('no backup is available: connection refused');
+    expect(await runAdvice(workspace.output(), SKEP.startEmpty('demo', 'db'), workspace.type)).toBe(0);
+    expect(await workspace.intents()).toMatchObject([{ kind: 'restore', service: 'db', empty: true }]);
+    expect(await runAdvice(workspace.output(), SKEP.listBackups('demo', 'db'), workspace.type)).toBe(0);
   });
 
   it.each([
@@ -185,8 +194,8 @@ describe('skep wait while a service awaits a restore', () => {
     ['Failed', 'waiting for a restore'],
   ] as const)('with a %s request for a service that shares the volume reports "%s"', async (state, text) => {
     const backups = [waiting('db', { sharedWith: ['cron'] })];
-    const place = await backupPlace({ phase: 'Updating', backups, backupRequests: [aRequest('cron', state)] });
-    expect(await place.type('skep wait demo --timeout 2s')).toBe(1);
-    expect(place.output()).toContain(text);
+    const workspace = await createBackupCli({ phase: 'Updating', backups, backupRequests: [aRequest('cron', state)] });
+    expect(await workspace.type('skep wait demo --timeout 2s')).toBe(1);
+    expect(workspace.output()).toContain(text);
   });
 });

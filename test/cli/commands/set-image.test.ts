@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 
 const spec = (name: string, stack: string): string =>
   `apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: ${name}}\nspec:\n  provider: simulated\n  managers: {count: 1}\n  stacks: [{name: shop, ${stack}}]\n`;
@@ -10,7 +10,7 @@ const WITH_ENV = 'compose: [shop.yml], env: shop.env';
 
 /** Runs the command on these files, and returns the files that changed. */
 async function setImage(files: Readonly<Record<string, string>>, stack: string, ...args: readonly string[]) {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const all = Object.entries({ 'prod.yaml': spec('prod', stack), ...files });
   const path = (name: string): string => join(bench.dir, 'clusters', name);
   await mkdir(path(''));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { type SimulatedCluster, simulationReportSchema } from '../../../src/model/status/simulation-report.ts';
 import { rehearse } from '../../../src/simulation/rehearsal/rehearse.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { put } from '../support/status-builder.ts';
 
 const document = (name: string, more = ''): string => `apiVersion: skep/v1alpha1
@@ -52,10 +52,10 @@ const FOUND: Omit<SimulatedCluster, 'places'> = {
 
 async function bench(found = FOUND) {
   const asked: Rehearsal[] = [];
-  const made = await createBench({
-    simulate: async (wish) => {
-      asked.push(wish);
-      return { ...found, name: wish.versions[0]?.metadata.name ?? '' };
+  const made = await createCliBench({
+    simulate: async (overrides) => {
+      asked.push(overrides);
+      return { ...found, name: overrides.versions[0]?.metadata.name ?? '' };
     },
   });
   return { ...made, asked };
@@ -149,7 +149,7 @@ describe('skep simulate', () => {
   });
 
   it('runs an actual simulation, and prints JSON that conforms to its schema', async () => {
-    const made = await createBench({ simulate: rehearse });
+    const made = await createCliBench({ simulate: rehearse });
     await put(made.dir, 'edge.yaml', document('edge'));
     expect(await made.run('simulate', 'edge.yaml', '--schedules', '2', '-o', 'json')).toBe(0);
     const report = simulationReportSchema.parse(JSON.parse(made.stdout.text()));

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { put } from '../support/status-builder.ts';
 
 const SPEC = `apiVersion: skep/v1alpha1
@@ -13,7 +13,7 @@ spec:
 
 /** The warnings for a compose file whose service `db` continues with these lines, starting at line 5. */
 async function warningsFor(lines: string): Promise<readonly string[]> {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await put(bench.dir, 'clusters/demo.yaml', SPEC);
   await put(bench.dir, 'clusters/stacks/shop.env', 'SECRET=hunter22\nUSER=postgres\n');
   await put(

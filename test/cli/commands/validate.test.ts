@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { dockerTemplate } from '../../support/aws/own-templates.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 
 /** The example's. */
 const withParameters = (): string =>
@@ -14,12 +14,12 @@ const example = async (file = 'Docker.tmpl'): Promise<string> =>
   (await readFile(new URL('aws-template.yaml', EXAMPLES), 'utf8')).replace(/url: .*/, `file: ${file}`);
 
 it('skep validate accepts every example from any working directory', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   expect(await bench.run('validate', fileURLToPath(EXAMPLES))).toBe(0);
 });
 
 it('skep validate rejects an empty file that is named explicitly, but ignores one in a directory', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await mkdir(join(bench.dir, 'clusters/stacks/shop'), { recursive: true });
   await writeFile(join(bench.dir, 'clusters/demo.yaml'), '# soon\n');
   await writeFile(join(bench.dir, 'clusters/stacks/shop/compose.yaml'), 'services: {}\n');
@@ -30,7 +30,7 @@ it('skep validate rejects an empty file that is named explicitly, but ignores on
 });
 
 it('skep validate checks the given directory, which need not be the specs directory', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await mkdir(join(bench.dir, 'pulled'));
   await writeFile(join(bench.dir, 'pulled', 'lyon.yaml'), await example());
   await writeFile(join(bench.dir, 'pulled', 'Docker.tmpl'), withParameters());
@@ -42,7 +42,7 @@ it('skep validate checks the given directory, which need not be the specs direct
 });
 
 it('skep validate checks the template that a spec references', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await mkdir(join(bench.dir, 'clusters'));
   await writeFile(join(bench.dir, 'clusters', 'lyon.yaml'), await example());
   expect(await bench.run('validate', 'clusters')).toBe(2);
@@ -65,7 +65,7 @@ it('skep validate checks the template that a spec references', async () => {
 });
 
 it('skep validate resolves a template relative to its spec in a subdirectory', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const template = withParameters();
   await mkdir(join(bench.dir, 'clusters', 'sites', 'lyon'), { recursive: true });
   const at = (path: string) => join(bench.dir, 'clusters', path);
@@ -86,7 +86,7 @@ it('skep validate resolves a template relative to its spec in a subdirectory', a
 
 /** Validates a document with one stack. `env`: the file with its variables. */
 async function withStack(compose: string, env = 'TAG=1') {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const stacks = '[{name: shop, compose: [stacks/shop.yaml], env: stacks/shop.env}]';
   const spec = `{provider: simulated, managers: {count: 1}, stacks: ${stacks}}`;
   const document = `{apiVersion: skep/v1alpha1, kind: ClusterSpec, metadata: {name: demo}, spec: ${spec}}`;
@@ -113,7 +113,7 @@ it('skep validate warns once about settings that cause downtime on every update,
 });
 
 it('skep validate reports the line of an invalid stack', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const head = 'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec:\n  provider: simulated\n';
   const stacks =
     '  managers: {count: 1}\n  stacks:\n    - name: website\n      compose: [a.yaml]\n    - compose: [b.yaml]\n      name: web\n';
@@ -126,7 +126,7 @@ it('skep validate reports the line of an invalid stack', async () => {
 });
 
 it('skep validate accepts a stack whose env file is ignored by git', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const stacks = '[{name: shop, compose: [stacks/shop.yaml], env: stacks/secrets.env}]';
   const spec = `{provider: simulated, managers: {count: 1}, stacks: ${stacks}}`;
   const document = `{apiVersion: skep/v1alpha1, kind: ClusterSpec, metadata: {name: demo}, spec: ${spec}}`;
@@ -155,7 +155,7 @@ it.each([
 });
 
 it('skep validate does not count valid files among those with errors', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const good =
     'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec: {provider: simulated, managers: {count: 1}}\n';
   await mkdir(join(bench.dir, 'clusters'), { recursive: true });

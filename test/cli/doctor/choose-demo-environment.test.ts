@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { chooseDemoEnvironment } from '../../../src/cli/doctor/choose-demo-environment.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
 import type { NodeTestResult } from '../../../src/model/hosts/host-facts.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aHost, anEngine, anExam, type RecordedExam } from '../support/host-exam.ts';
 
 async function chosen(exam: RecordedExam) {
-  const { context } = await createBench({ hostPreflight: async () => exam });
+  const { context } = await createCliBench({ hostPreflight: async () => exam });
   const world = await chooseDemoEnvironment(pathsOf({}, context), context);
   expect(exam.closed).toBe(true);
   return world;

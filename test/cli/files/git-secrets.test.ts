@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ignoreInGit } from '../../../src/controller/store/ignore-in-git.ts';
 import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
-import { obey } from '../../support/obey.ts';
-import { createBench } from '../support/cli-context.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aStatus, put, putStatus } from '../support/status-builder.ts';
 
 const PATH = process.env.PATH ?? '';
 
 async function repository(files: Readonly<Record<string, string>>) {
-  const bench = await createBench({ env: { PATH } });
+  const bench = await createCliBench({ env: { PATH } });
   const sh = (line: string): string => execSync(line, { cwd: bench.dir, env: { PATH } }).toString();
   sh('git init --quiet --initial-branch main');
   for (const [name, text] of Object.entries(files)) await put(bench.dir, name, text);
@@ -100,7 +100,7 @@ secrets:
     expect(warnings[2]).toContain('the env file of stack shop, with API_TOKEN,');
     expect(repo.stdout.text() + repo.stderr.text()).not.toContain('hunter2');
     for (const file of files)
-      await obey(warnings.join('\n'), ON_CONTROLLER_HOST.untrack(file), async (line) => repo.sh(line));
+      await runAdvice(warnings.join('\n'), ON_CONTROLLER_HOST.untrack(file), async (line) => repo.sh(line));
     expect(await warningsOf(repo)).toEqual([]);
   });
 

@@ -3,14 +3,14 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { runProgram } from '../../../src/base/run-program.ts';
 import { createStacks } from '../../../src/controller/stacks/stacks.ts';
 import { SOURCE } from '../../support/planner/builders.ts';
-import { createKeeper } from '../../support/planner/keeper.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { put } from '../support/status-builder.ts';
 
 const CHANGE = 'image web:2 → web:3, replicas 2 → 5, variable LEVEL';
 
 it('a plan, its comment and the history name the changed fields, but never the value of a variable', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   // Simulated clusters do without a docker client.
   vi.stubEnv('PATH', bench.dir);
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -20,11 +20,11 @@ it('a plan, its comment and the history name the changed fields, but never the v
     await put(bench.dir, 'clusters/shop.yaml', { services: { web } });
     await put(bench.dir, 'clusters/shop.env', `KEY=hunter${replicas}\n`);
   };
-  const keeper = createKeeper();
+  const sim = createSimulatedController();
   const stacks = createStacks({ specs: join(bench.dir, 'clusters'), env: {}, run: runProgram });
   onTestFinished(() => stacks.close());
-  Object.assign(keeper.ports, { stacks });
-  const { spec } = keeper.declare({
+  Object.assign(sim.ports, { stacks });
+  const { spec } = sim.declare({
     managers: 1,
     spec: { provider: 'simulated', stacks: [{ name: 'shop', compose: ['shop.yaml'], env: 'shop.env' }] },
   });
@@ -33,15 +33,15 @@ it('a plan, its comment and the history name the changed fields, but never the v
     expect
       .poll(
         async () => {
-          await keeper.clock.step((await keeper.pass()).nextMs ?? 1_000);
-          return keeper.status().status.stacks;
+          await sim.clock.step((await sim.pass()).nextMs ?? 1_000);
+          return sim.status().status.stacks;
         },
         { interval: 1 },
       )
       .toMatchObject([{ state: 'Healthy', running: tasks }]);
   await write(2, 2);
   await healthy(2);
-  await put(bench.dir, 'seen/demo.json', keeper.status());
+  await put(bench.dir, 'seen/demo.json', sim.status());
   await write(3, 5);
   for (const output of ['text', 'markdown', 'json']) {
     const before = bench.stdout.text().length;
@@ -49,7 +49,7 @@ it('a plan, its comment and the history name the changed fields, but never the v
     expect(bench.stdout.text().slice(before).replace(/\s+/g, ' '), output).toContain(CHANGE);
   }
   await healthy(5);
-  const history = JSON.stringify(keeper.events);
+  const history = JSON.stringify(sim.events);
   expect(history).toContain(`changed: shop_web (${CHANGE})`);
-  expect([bench.stdout.text(), history, JSON.stringify(keeper.status())].join()).not.toContain('hunter');
+  expect([bench.stdout.text(), history, JSON.stringify(sim.status())].join()).not.toContain('hunter');
 });

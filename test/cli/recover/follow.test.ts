@@ -7,10 +7,10 @@ import type { ClusterName } from '../../../src/model/ids.ts';
 import type { ClusterView } from '../../../src/model/observed.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import { anInfrastructure, aRecord } from '../../support/planner/builders.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 
 it('an intent that moves from the inbox to the record during a poll is not treated as finished', async () => {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const state = join(bench.dir, '.skep');
   const cluster = 'demo' as ClusterName;
   const intent: Intent = { id: 'i1', kind: 'recover', by: 'ann', at: 0, reason: null, until: null };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { createWebBench } from '../../web/support/web-bench.ts';
-import { createBench, NOW } from '../support/cli-context.ts';
+import { createCliBench, NOW } from '../support/cli-context.ts';
 import { aStatus, putController, putStatus } from '../support/status-builder.ts';
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
@@ -46,7 +46,7 @@ const CASES: readonly (readonly [code: string, sign: string, label: string, fiel
 ];
 
 async function outputOf(fields: Fields, ...argv: string[]): Promise<string> {
-  const bench = await createBench();
+  const bench = await createCliBench();
   await putController(bench.dir);
   await putStatus(bench.dir, aStatus('prod', fields));
   await bench.run(...argv);

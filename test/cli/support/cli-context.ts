@@ -32,7 +32,7 @@ export function createOutput(terminal: { readonly columns: number; readonly rows
   };
 }
 
-export interface Bench {
+export interface CliBench {
   readonly dir: string;
   readonly clock: FakeClock;
   readonly context: CliContext;
@@ -44,7 +44,7 @@ export interface Bench {
 }
 
 /** A directory of its own and a context whose outer world is what a test gives. */
-export async function createBench(given: Partial<CliContext> = {}): Promise<Bench> {
+export async function createCliBench(given: Partial<CliContext> = {}): Promise<CliBench> {
   const dir = await mkdtemp(join(tmpdir(), 'skep-cli-'));
   onTestFinished(() => removeFolder(dir));
   const clock = createFakeClock(NOW);

@@ -7,7 +7,7 @@ import { type FileSet, layerDigest, type PublishRequest } from '../../../src/mod
 import type { Route } from '../../../src/model/installed/routes.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { Servers } from '../../../src/providers/servers.ts';
-import { createBench } from './cli-context.ts';
+import { createCliBench } from './cli-context.ts';
 import { aController, aStatus, put } from './status-builder.ts';
 
 export const MANAGERS = ['m1', 'm2', 'm3'];
@@ -150,7 +150,7 @@ export async function installedBench(more = '') {
     connect: () => Promise.reject(new Error('unexpected connection')),
     close: async () => {},
   };
-  const bench = await createBench({ servers: async () => servers });
+  const bench = await createCliBench({ servers: async () => servers });
   await put(bench.dir, 'clusters/prod.yaml', specOf('prod', RUNS_ON + more));
   return { ...bench, managers, servers, output: () => bench.stdout.text() + bench.stderr.text() };
 }

@@ -4,18 +4,18 @@ import type { HostPreflight } from '../../../src/providers/host-preflight.ts';
 const GB = 1e9;
 
 /** A host on which nothing is wrong. */
-export const aHost = (wish: Partial<HostFacts> = {}): HostFacts => ({
+export const aHost = (overrides: Partial<HostFacts> = {}): HostFacts => ({
   modules: { overlay: 'present', vxlan: 'present', ip_vs: 'present' },
   inotify: { watches: 524_288, instances: 512 },
   disk: { free: 50 * GB, total: 100 * GB },
   memoryAvailable: 8 * GB,
   routes: [{ device: 'eth0', network: '192.0.2.0/24' }],
   listening: [{ address: '127.0.0.1', port: 22 }],
-  ...wish,
+  ...overrides,
 });
 
 /** An engine with which nothing is wrong. */
-export const anEngine = (wish: Partial<EngineFacts> = {}): EngineFacts => ({
+export const anEngine = (overrides: Partial<EngineFacts> = {}): EngineFacts => ({
   location: "unix:///var/run/docker.sock (Docker's own socket)",
   socket: '/var/run/docker.sock',
   version: '28.5.2',
@@ -33,7 +33,7 @@ export const anEngine = (wish: Partial<EngineFacts> = {}): EngineFacts => ({
   published: [],
   swarm: null,
   host: aHost(),
-  ...wish,
+  ...overrides,
 });
 
 const RUNS: NodeTestResult = { kind: 'runs', imageOrigin: 'docker:28-dind, already here', further: {} };

@@ -7,7 +7,7 @@ import { NOW } from './cli-context.ts';
 
 const at = (ms: number) => new Date(ms).toISOString();
 
-export function aNode(name: string, wish: Partial<NodeStatus> = {}): NodeStatus {
+export function aNode(name: string, overrides: Partial<NodeStatus> = {}): NodeStatus {
   return {
     name,
     pool: 'web',
@@ -19,7 +19,7 @@ export function aNode(name: string, wish: Partial<NodeStatus> = {}): NodeStatus 
     outdated: false,
     tasks: 1,
     message: null,
-    ...wish,
+    ...overrides,
   };
 }
 
@@ -34,7 +34,7 @@ const ready = (status: 'True' | 'False') => ({
 /** A Ready cluster: 1 manager, 2 workers in `web`. Checked against the schema. */
 export function aStatus(
   name = 'demo',
-  wish: Partial<ClusterStatus> = {},
+  overrides: Partial<ClusterStatus> = {},
   metadata: Partial<StatusFile['metadata']> = {},
 ): StatusFile {
   return statusFileSchema.parse({
@@ -49,7 +49,7 @@ export function aStatus(
       provider: 'local',
       phase: 'Ready',
       because: 'everything is as declared.',
-      conditions: [ready(wish.phase && wish.phase !== 'Ready' ? 'False' : 'True')],
+      conditions: [ready(overrides.phase && overrides.phase !== 'Ready' ? 'False' : 'True')],
       holds: [],
       warnings: [],
       complaints: [],
@@ -76,12 +76,12 @@ export function aStatus(
       lastProblem: null,
       observation: null,
       controller: { owner: 'owner', id: 'c1', term: 3 },
-      ...wish,
+      ...overrides,
     },
   });
 }
 
-export function aController(wish: Partial<ControllerFile> = {}): ControllerFile {
+export function aController(overrides: Partial<ControllerFile> = {}): ControllerFile {
   return controllerFileSchema.parse({
     apiVersion: 'skep/v1alpha1',
     kind: 'ControllerStatus',
@@ -93,7 +93,7 @@ export function aController(wish: Partial<ControllerFile> = {}): ControllerFile 
     term: 3,
     startedAt: at(NOW - 60_000),
     beatAt: at(NOW - 1_000),
-    ...wish,
+    ...overrides,
   });
 }
 
@@ -106,7 +106,7 @@ export async function put(dir: string, path: string, content: unknown): Promise<
 }
 
 export const putStatus = (dir: string, file: StatusFile) => put(dir, `status/${file.metadata.name}.json`, file);
-export async function putController(dir: string, wish: Partial<ControllerFile> = {}): Promise<void> {
+export async function putController(dir: string, overrides: Partial<ControllerFile> = {}): Promise<void> {
   await mkdir(join(dir, '.skep'), { recursive: true });
-  await put(dir, 'status/_controller.json', aController(wish));
+  await put(dir, 'status/_controller.json', aController(overrides));
 }

@@ -6,8 +6,8 @@ import { fail, ok } from '../../../src/base/result.ts';
 import { type Dial, openManagerSocket } from '../../../src/docker/manager-socket.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { obey } from '../../support/obey.ts';
-import { createBench, createOutput } from '../support/cli-context.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { createCliBench, createOutput } from '../support/cli-context.ts';
 import { aStatus, putStatus } from '../support/status-builder.ts';
 
 const servers: Server[] = [];
@@ -46,7 +46,7 @@ const ask = (path: string, text: string): Promise<string> =>
 
 describe('the proxy socket for a cluster', () => {
   it('is accessible only to its owner, and is removed on close', async () => {
-    const { dir, stop } = await createBench();
+    const { dir, stop } = await createCliBench();
     const socket = await openManagerSocket(await shouting(dir), stop.signal);
     expect((await stat(socket.path)).mode & 0o777).toBe(0o600);
     expect((await stat(dirname(socket.path))).mode & 0o777).toBe(0o700);
@@ -56,7 +56,7 @@ describe('the proxy socket for a cluster', () => {
   });
 
   it('forwards any amount of data in both directions, even after the client half-closes', async () => {
-    const { dir, stop } = await createBench();
+    const { dir, stop } = await createCliBench();
     const socket = await openManagerSocket(await shouting(dir), stop.signal);
     const much = 'abc'.repeat(500_000);
     expect(await Promise.all([ask(socket.path, 'hello'), ask(socket.path, much)])).toEqual([
@@ -67,7 +67,7 @@ describe('the proxy socket for a cluster', () => {
   });
 
   it('dials again for every connection, so that it fails over', async () => {
-    const { dir, stop } = await createBench();
+    const { dir, stop } = await createCliBench();
     const managers = [await shouting(dir, '1'), await shouting(dir, '2')];
     let dialled = 0;
     const socket = await openManagerSocket(
@@ -79,7 +79,7 @@ describe('the proxy socket for a cluster', () => {
   });
 
   it('returns the reason to the docker client when no manager is reachable', async () => {
-    const { stop } = await createBench();
+    const { stop } = await createCliBench();
     const socket = await openManagerSocket(
       async () => fail({ kind: 'unreachable', what: 'demo', detail: 'all down' }),
       stop.signal,
@@ -103,7 +103,7 @@ esac
 `;
 
 async function benchWithDocker(dial: Dial) {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const bin = join(bench.dir, 'bin');
   await mkdir(bin);
   await writeFile(join(bin, 'docker'), CLIENT, { mode: 0o755 });
@@ -204,7 +204,7 @@ describe('skep connect', () => {
     const stop = new AbortController();
     const stderr = createOutput();
     Object.assign(bench.context, { signal: stop.signal, stderr });
-    await obey(refusal, SKEP.connect('demo'), async (line) => {
+    await runAdvice(refusal, SKEP.connect('demo'), async (line) => {
       const again = bench.run(...line.split(' ').slice(1));
       await isOpen({ stderr });
       stop.abort();

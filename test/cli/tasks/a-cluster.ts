@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { createBench } from '../support/cli-context.ts';
+import { createCliBench } from '../support/cli-context.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
 
 interface Task {
@@ -66,7 +66,7 @@ export async function aCluster(
   runsOn: readonly string[] = [],
   down: readonly string[] = [],
 ) {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const bin = join(bench.dir, 'bin');
   await mkdir(bin);
   await writeFile(join(bin, 'docker'), CLIENT);

@@ -9,8 +9,8 @@ import { Interrupted } from '../../../src/base/exit.ts';
 import { RELAY_SCRIPT } from '../../../src/cli/tasks/dial-inside.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { TerminalCommands } from '../../../src/web/service/service-page.tsx';
-import { obey } from '../../support/obey.ts';
-import { createBench } from '../support/cli-context.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { createCliBench } from '../support/cli-context.ts';
 
 import { aCluster } from './a-cluster.ts';
 
@@ -26,8 +26,8 @@ describe('skep exec', () => {
     const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] }, ['w1']);
     const page = String(TerminalCommands({ cluster: 'demo', service: 'shop_web' })).replaceAll(/<[^>]+>/g, '');
     const type = (line: string) => bench.run(...line.split(' ').slice(1));
-    expect(await obey(page, SKEP.exec('demo', 'shop_web', 'sh'), type)).toBe(7);
-    expect(await obey(page, SKEP.logs('demo', 'shop_web'), type)).toBe(7);
+    expect(await runAdvice(page, SKEP.exec('demo', 'shop_web', 'sh'), type)).toBe(7);
+    expect(await runAdvice(page, SKEP.logs('demo', 'shop_web'), type)).toBe(7);
     expect(await bench.calls()).toMatch(/^exec .*shop_web\.1\.abc sh\nlogs .*shop_web\.1\.abc\n$/);
   });
 
@@ -154,7 +154,7 @@ describe('skep forward', () => {
   });
 
   it('falls back to bash when the image has no nc, and closes when either side does', async () => {
-    const { dir } = await createBench();
+    const { dir } = await createCliBench();
     for (const tool of ['sh', 'bash', 'cat']) await symlink(`/bin/${tool}`, join(dir, tool));
     let ended = 0;
     const there = createPort((socket) => {
@@ -182,7 +182,7 @@ describe('skep forward', () => {
     const { port } = taken.address() as AddressInfo;
     const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
     expect(await bench.run('forward', 'demo', 'shop_web', String(port))).toBe(1);
-    const typed = await obey(bench.stderr.text(), SKEP.forward('demo', 'shop_web', `0:${port}`), async (line) => {
+    const typed = await runAdvice(bench.stderr.text(), SKEP.forward('demo', 'shop_web', `0:${port}`), async (line) => {
       const running = bench.run(...line.split(' ').slice(1));
       await expect.poll(() => bench.stderr.text()).toContain('Open until');
       bench.stop.abort();

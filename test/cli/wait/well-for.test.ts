@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import type { ClusterStatus, StatusFile } from '../../../src/model/status/status.ts';
-import { type Bench, createBench, NOW } from '../support/cli-context.ts';
+import { type CliBench, createCliBench, NOW } from '../support/cli-context.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 const MINUTE = 60_000;
@@ -17,7 +17,7 @@ type Course = (minute: number) => StatusFile | readonly StatusFile[];
 
 /** Runs `skep wait` beside a controller that writes, each minute, how the clusters are then. */
 async function waitThrough(course: Course, argv: readonly string[], endsAt = Number.POSITIVE_INFINITY): Promise<Ended> {
-  const bench = await createBench();
+  const bench = await createCliBench();
   const live = async (minute: number): Promise<void> => {
     if (minute < endsAt) await putController(bench.dir, { beatAt: new Date(bench.clock.now()).toISOString() });
     for (const file of [course(minute)].flat()) await putStatus(bench.dir, file);
@@ -25,7 +25,11 @@ async function waitThrough(course: Course, argv: readonly string[], endsAt = Num
   return follow(bench, live, argv);
 }
 
-async function follow(bench: Bench, live: (minute: number) => Promise<void>, argv: readonly string[]): Promise<Ended> {
+async function follow(
+  bench: CliBench,
+  live: (minute: number) => Promise<void>,
+  argv: readonly string[],
+): Promise<Ended> {
   const { clock, stderr } = bench;
   let code: number | null = null;
   await live(0);
@@ -95,7 +99,7 @@ describe('skep wait --well-for', () => {
 
   it('fails when the files that it waits for are superseded', async () => {
     const newer = { specHash: 'hash-2', observedSpecHash: 'hash-2' };
-    const bench = await createBench();
+    const bench = await createCliBench();
     await put(bench.dir, 'clusters/demo.yaml', SPEC);
     const hash = hashOf(SPEC);
     const seen = { specHash: hash, observedSpecHash: hash };
@@ -109,7 +113,7 @@ describe('skep wait --well-for', () => {
   });
 
   it('fails as soon as one of several clusters fails, and does not report the others', async () => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     const specs = { demo: SPEC, other: SPEC.replace('demo', 'other') };
     await put(bench.dir, 'clusters/all.yaml', Object.values(specs).join('---\n'));
     const live = async (minute: number) => {
@@ -131,7 +135,7 @@ describe('skep wait --well-for', () => {
     [['demo', '--well-for', 'long']],
     [['demo', '--well-for', '1h', '--for', 'Deleted']],
   ])('refuses %j', async (argv) => {
-    const bench = await createBench();
+    const bench = await createCliBench();
     await putStatus(bench.dir, aStatus());
     expect(await bench.run('wait', ...argv)).toBe(2);
     expect(bench.stderr.text()).toContain('--well-for');

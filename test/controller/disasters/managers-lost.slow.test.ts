@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../../src/model/ids.ts';
-import { film, runningIn, swarmIn } from '../../support/planner/film.ts';
 import { aCluster, expectWhole, holdsOf, keepFor, namesOf, recordOf } from '../../support/planner/healing.ts';
+import { recordWorlds, runningIn, swarmIn } from '../../support/planner/record-worlds.ts';
 
 /** What happened when managers were lost together, and what skep does instead. README.md tells what was learnt. */
 
@@ -15,26 +15,26 @@ describe('docker-archive/for-aws #153', () => {
   it.each(['freeze', 'cutOff'] as const)(
     'removes no manager when a health check fails for all of them (%s)',
     async (how) => {
-      const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
-      const before = await namesOf(keeper);
-      for (const id of await namesOf(keeper, 'managers')) await keeper.acts[how](keeper.cluster, id);
-      await keepFor(keeper, 40 * MINUTE);
-      expect(await namesOf(keeper)).toEqual(before);
-      expect(keeper.status().status.because).toMatch(/managers are running but unreachable|has had no leader/);
-      for (const id of before) await keeper.acts[how === 'freeze' ? 'thaw' : 'heal'](keeper.cluster, id);
-      await keeper.keep();
-      expect(await namesOf(keeper)).toEqual(before);
-      await expectWhole(keeper, 3, 2);
+      const sim = await aCluster({ managers: 3, workers: { web: 2 } });
+      const before = await namesOf(sim);
+      for (const id of await namesOf(sim, 'managers')) await sim.acts[how](sim.cluster, id);
+      await keepFor(sim, 40 * MINUTE);
+      expect(await namesOf(sim)).toEqual(before);
+      expect(sim.status().status.because).toMatch(/managers are running but unreachable|has had no leader/);
+      for (const id of before) await sim.acts[how === 'freeze' ? 'thaw' : 'heal'](sim.cluster, id);
+      await sim.keep();
+      expect(await namesOf(sim)).toEqual(before);
+      await expectWhole(sim, 3, 2);
     },
   );
 
   it('removes no worker when all of them look unhealthy, because the circuit breaker trips', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 5 } });
-    const before = await namesOf(keeper, 'web');
-    for (const id of before) await keeper.acts.cutOff(keeper.cluster, id);
-    await keepFor(keeper, 40 * MINUTE);
-    expect(await namesOf(keeper, 'web')).toEqual(before);
-    expect(new Set(holdsOf(keeper))).toEqual(new Set(['Braked']));
+    const sim = await aCluster({ managers: 3, workers: { web: 5 } });
+    const before = await namesOf(sim, 'web');
+    for (const id of before) await sim.acts.cutOff(sim.cluster, id);
+    await keepFor(sim, 40 * MINUTE);
+    expect(await namesOf(sim, 'web')).toEqual(before);
+    expect(new Set(holdsOf(sim))).toEqual(new Set(['Braked']));
   });
 });
 
@@ -44,23 +44,23 @@ describe('docker-archive/for-aws #153', () => {
  */
 describe('docker-archive/for-aws #39', () => {
   it('reports the loss of all managers immediately, and lets an operator approve a new swarm', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
-    const workers = await namesOf(keeper, 'web');
-    const { swarmId } = await recordOf(keeper);
+    const sim = await aCluster({ managers: 3, workers: { web: 2 } });
+    const workers = await namesOf(sim, 'web');
+    const { swarmId } = await recordOf(sim);
     if (!swarmId) throw new Error('no swarm');
-    for (const id of await namesOf(keeper, 'managers')) await keeper.acts.removeMachine(keeper.cluster, id);
-    await keepFor(keeper, 20 * MINUTE);
-    keeper.declare({ managers: 3, workers: { web: 4 } });
-    await keepFor(keeper, 20 * MINUTE);
-    expect(holdsOf(keeper)).toEqual(['QuorumLost']);
-    expect(keeper.status().status.because).toMatch(/0 of 3 managers respond .* skep recover demo .* --start-over/);
-    expect(await namesOf(keeper)).toEqual(workers);
-    const at = keeper.clock.now();
+    for (const id of await namesOf(sim, 'managers')) await sim.acts.removeMachine(sim.cluster, id);
+    await keepFor(sim, 20 * MINUTE);
+    sim.declare({ managers: 3, workers: { web: 4 } });
+    await keepFor(sim, 20 * MINUTE);
+    expect(holdsOf(sim)).toEqual(['QuorumLost']);
+    expect(sim.status().status.because).toMatch(/0 of 3 managers respond .* skep recover demo .* --start-over/);
+    expect(await namesOf(sim)).toEqual(workers);
+    const at = sim.clock.now();
     const recovery = { how: 'start-over', swarmId, removes: [] } as const;
-    keeper.intents.push({ id: 'agreed', kind: 'recover', by: 'ann', at, reason: null, until: at + MINUTE, recovery });
-    await keeper.keep(10 * MINUTE);
-    await expectWhole(keeper, 3, 4);
-    expect(await namesOf(keeper, 'web')).toEqual(expect.arrayContaining([...workers]));
+    sim.intents.push({ id: 'agreed', kind: 'recover', by: 'ann', at, reason: null, until: at + MINUTE, recovery });
+    await sim.keep(10 * MINUTE);
+    await expectWhole(sim, 3, 4);
+    expect(await namesOf(sim, 'web')).toEqual(expect.arrayContaining([...workers]));
   });
 });
 
@@ -70,48 +70,48 @@ describe('docker-archive/for-aws #39', () => {
  */
 describe('docker-archive/for-aws #30', () => {
   it('preserves the swarm and its tasks when three managers are replaced in a row', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
-    const [before, { swarmId }] = [await namesOf(keeper, 'managers'), await recordOf(keeper)];
-    await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 4 });
+    const sim = await aCluster({ managers: 3, workers: { web: 2 } });
+    const [before, { swarmId }] = [await namesOf(sim, 'managers'), await recordOf(sim)];
+    await sim.acts.deployService(sim.cluster, { name: 'hello', replicas: 4 });
     for (const id of before) {
-      await keeper.acts.removeMachine(keeper.cluster, id);
-      const seen = await film(keeper, 10 * MINUTE);
+      await sim.acts.removeMachine(sim.cluster, id);
+      const seen = await recordWorlds(sim, 10 * MINUTE);
       expect(seen.filter((world) => swarmIn(world).id !== swarmId)).toEqual([]);
-      await expectWhole(keeper, 3, 2);
+      await expectWhole(sim, 3, 2);
     }
-    expect((await namesOf(keeper, 'managers')).filter((id) => before.includes(id))).toEqual([]);
-    expect(runningIn((await film(keeper, MINUTE))[0] as never, 'hello')).toBe(4);
+    expect((await namesOf(sim, 'managers')).filter((id) => before.includes(id))).toEqual([]);
+    expect(runningIn((await recordWorlds(sim, MINUTE))[0] as never, 'hello')).toBe(4);
   });
 
   it.each([2_000, 12_000])(
     'initializes no second swarm when the managers are lost %i ms apart, too fast to be replaced',
     async (ms) => {
-      const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
-      const { swarmId } = await recordOf(keeper);
-      for (const id of await namesOf(keeper, 'managers')) {
-        await keeper.acts.removeMachine(keeper.cluster, id);
-        await keepFor(keeper, ms);
+      const sim = await aCluster({ managers: 3, workers: { web: 2 } });
+      const { swarmId } = await recordOf(sim);
+      for (const id of await namesOf(sim, 'managers')) {
+        await sim.acts.removeMachine(sim.cluster, id);
+        await keepFor(sim, ms);
       }
-      await keepFor(keeper, 20 * MINUTE);
-      expect(keeper.worlds.read(keeper.cluster)?.swarms.map(({ id }) => id)).toEqual([swarmId]);
-      expect(holdsOf(keeper)).toEqual(['QuorumLost']);
+      await keepFor(sim, 20 * MINUTE);
+      expect(sim.worlds.read(sim.cluster)?.swarms.map(({ id }) => id)).toEqual([swarmId]);
+      expect(holdsOf(sim)).toEqual(['QuorumLost']);
     },
   );
 
   it('initializes no swarm on the empty replacement for the first manager when the other two are lost', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
-    const [old, { swarmId }] = [await namesOf(keeper, 'managers'), await recordOf(keeper)];
-    await keeper.acts.removeMachine(keeper.cluster, old[0] as MachineId);
+    const sim = await aCluster({ managers: 3, workers: { web: 2 } });
+    const [old, { swarmId }] = [await namesOf(sim, 'managers'), await recordOf(sim)];
+    await sim.acts.removeMachine(sim.cluster, old[0] as MachineId);
     let fresh: MachineId | null = null;
-    await film(keeper, 20 * MINUTE, async ({ machines }) => {
+    await recordWorlds(sim, 20 * MINUTE, async ({ machines }) => {
       const empty = machines.find((m) => !old.includes(m.id) && m.state === 'running' && m.membership === null);
       if (fresh !== null || !empty) return;
       fresh = empty.id;
-      for (const id of old.slice(1)) await keeper.acts.removeMachine(keeper.cluster, id);
+      for (const id of old.slice(1)) await sim.acts.removeMachine(sim.cluster, id);
     });
-    expect(await namesOf(keeper, 'managers')).toEqual([fresh]);
-    expect(keeper.worlds.read(keeper.cluster)?.swarms.map(({ id }) => id)).toEqual([swarmId]);
-    expect(holdsOf(keeper)).toEqual(['QuorumLost']);
+    expect(await namesOf(sim, 'managers')).toEqual([fresh]);
+    expect(sim.worlds.read(sim.cluster)?.swarms.map(({ id }) => id)).toEqual([swarmId]);
+    expect(holdsOf(sim)).toEqual(['QuorumLost']);
   });
 });
 
@@ -121,14 +121,14 @@ describe('docker-archive/for-aws #30', () => {
  */
 describe('moby #33769', () => {
   it('restarts all three managers with their previous addresses, and preserves the swarm', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
-    const { swarmId } = await recordOf(keeper);
-    const placesOf = () => keeper.worlds.read(keeper.cluster)?.machines.map(({ id, address }) => [id, address]);
+    const sim = await aCluster({ managers: 3, workers: { web: 2 } });
+    const { swarmId } = await recordOf(sim);
+    const placesOf = () => sim.worlds.read(sim.cluster)?.machines.map(({ id, address }) => [id, address]);
     const before = placesOf();
-    await keeper.acts.stopAll(keeper.cluster);
-    await keeper.keep(10 * MINUTE);
-    await expectWhole(keeper, 3, 2);
+    await sim.acts.stopAll(sim.cluster);
+    await sim.keep(10 * MINUTE);
+    await expectWhole(sim, 3, 2);
     expect(placesOf()).toEqual(before);
-    expect((await recordOf(keeper)).swarmId).toBe(swarmId);
+    expect((await recordOf(sim)).swarmId).toBe(swarmId);
   });
 });

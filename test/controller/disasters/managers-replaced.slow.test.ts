@@ -1,7 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../../src/model/ids.ts';
-import { type Film, film, machinesOfMembers, majority, swarmIn, votersIn } from '../../support/planner/film.ts';
-import { aCluster, expectWhole, type Keeper, namesOf, recordOf } from '../../support/planner/healing.ts';
+import { aCluster, expectWhole, namesOf, recordOf, type SimulatedController } from '../../support/planner/healing.ts';
+import {
+  machinesOfMembers,
+  majority,
+  recordWorlds,
+  swarmIn,
+  votersIn,
+  type WorldHistory,
+} from '../../support/planner/record-worlds.ts';
 
 /** What happened when managers were replaced, and what skep does instead. README.md tells what was learnt. */
 
@@ -9,14 +16,14 @@ const MINUTE = 60_000;
 const NEWER = { engine: { config: { debug: true } } };
 
 /** Never are fewer voters there than raft needs, and never does it count one whose machine is gone. */
-function expectSafe(seen: Film, most: number): void {
+function expectSafe(seen: WorldHistory, most: number): void {
   expect(seen.filter((world) => votersIn(world) < majority(swarmIn(world).peers.length))).toEqual([]);
   expect(seen.filter((world) => machinesOfMembers(world).includes(null))).toEqual([]);
   expect(Math.max(...seen.map((world) => swarmIn(world).peers.length))).toBe(most);
 }
 
-const leaderOf = (keeper: Keeper): MachineId => {
-  const world = keeper.worlds.read(keeper.cluster);
+const leaderOf = (sim: SimulatedController): MachineId => {
+  const world = sim.worlds.read(sim.cluster);
   const leader = world && swarmIn(world).leader;
   const machine = world?.machines.find((m) => m.membership?.node === leader);
   if (!machine) throw new Error('no leader');
@@ -30,13 +37,13 @@ const leaderOf = (keeper: Keeper): MachineId => {
  */
 describe('docker-archive/for-aws #81', () => {
   it('retains the quorum of five managers by removing each from Raft before its machine is terminated', async () => {
-    const keeper = await aCluster({ managers: 5 });
-    const before = await namesOf(keeper);
-    keeper.declare({ managers: 5, spec: NEWER });
-    const seen = await film(keeper, 60 * MINUTE);
+    const sim = await aCluster({ managers: 5 });
+    const before = await namesOf(sim);
+    sim.declare({ managers: 5, spec: NEWER });
+    const seen = await recordWorlds(sim, 60 * MINUTE);
     expectSafe(seen, 6);
-    await expectWhole(keeper, 5, 0);
-    expect((await namesOf(keeper)).filter((id) => before.includes(id))).toEqual([]);
+    await expectWhole(sim, 5, 0);
+    expect((await namesOf(sim)).filter((id) => before.includes(id))).toEqual([]);
   });
 });
 
@@ -46,13 +53,13 @@ describe('docker-archive/for-aws #81', () => {
  */
 describe('moby #30847', () => {
   it('removes a dead manager from Raft before its replacement joins', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 1 } });
+    const sim = await aCluster({ managers: 3, workers: { web: 1 } });
     for (let i = 0; i < 3; i++) {
-      await keeper.acts.removeMachine(keeper.cluster, leaderOf(keeper));
-      const seen = await film(keeper, 10 * MINUTE);
+      await sim.acts.removeMachine(sim.cluster, leaderOf(sim));
+      const seen = await recordWorlds(sim, 10 * MINUTE);
       expect(Math.max(...seen.map((world) => swarmIn(world).peers.length))).toBe(3);
       expect(Math.min(...seen.map((world) => swarmIn(world).peers.length))).toBe(2);
-      await expectWhole(keeper, 3, 1);
+      await expectWhole(sim, 3, 1);
     }
   });
 });
@@ -63,14 +70,14 @@ describe('moby #30847', () => {
  */
 describe('docker-archive/deploykit #401 (InfraKit)', () => {
   it('replaces all three managers and three workers, with the leader as the last manager', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 3 } });
-    const before = await namesOf(keeper);
-    const leader = leaderOf(keeper);
-    keeper.declare({ managers: 3, workers: { web: 3 }, spec: NEWER });
-    const seen = await film(keeper, 60 * MINUTE);
+    const sim = await aCluster({ managers: 3, workers: { web: 3 } });
+    const before = await namesOf(sim);
+    const leader = leaderOf(sim);
+    sim.declare({ managers: 3, workers: { web: 3 }, spec: NEWER });
+    const seen = await recordWorlds(sim, 60 * MINUTE);
     expectSafe(seen, 4);
-    await expectWhole(keeper, 3, 3);
-    expect((await namesOf(keeper)).filter((id) => before.includes(id))).toEqual([]);
+    await expectWhole(sim, 3, 3);
+    expect((await namesOf(sim)).filter((id) => before.includes(id))).toEqual([]);
     const old = seen.map((world) =>
       machinesOfMembers(world).flatMap((m) => (m && before.includes(m.id) ? [m.id] : [])),
     );
@@ -78,19 +85,19 @@ describe('docker-archive/deploykit #401 (InfraKit)', () => {
   });
 
   it('completes the rollout when the leader dies midway, whichever manager is elected next', async () => {
-    const keeper = await aCluster({ managers: 3, workers: { web: 3 } });
-    const before = await namesOf(keeper);
-    keeper.declare({ managers: 3, workers: { web: 3 }, spec: NEWER });
+    const sim = await aCluster({ managers: 3, workers: { web: 3 } });
+    const before = await namesOf(sim);
+    sim.declare({ managers: 3, workers: { web: 3 }, spec: NEWER });
     let hasDied = false;
-    await film(keeper, 60 * MINUTE, async (world) => {
+    await recordWorlds(sim, 60 * MINUTE, async (world) => {
       const old = machinesOfMembers(world).filter((m) => m && before.includes(m.id)).length;
       if (hasDied || old > 2 || votersIn(world) < 3) return;
       hasDied = true;
-      await keeper.acts.removeMachine(keeper.cluster, leaderOf(keeper));
+      await sim.acts.removeMachine(sim.cluster, leaderOf(sim));
     });
     expect(hasDied).toBe(true);
-    await expectWhole(keeper, 3, 3);
-    expect((await namesOf(keeper)).filter((id) => before.includes(id))).toEqual([]);
+    await expectWhole(sim, 3, 3);
+    expect((await namesOf(sim)).filter((id) => before.includes(id))).toEqual([]);
   });
 });
 
@@ -103,16 +110,16 @@ describe('kubernetes-sigs/cluster-api #11772', () => {
   it('safely reverts the rollout of a single manager at any point', async () => {
     const ends = new Set<number>();
     for (let moment = 1; moment <= 24; moment += 2) {
-      const keeper = await aCluster({ managers: 1 });
-      const { swarmId } = await recordOf(keeper);
-      keeper.declare({ managers: 1, spec: NEWER });
-      const seen = await film(keeper, 30 * MINUTE, async (_world, frames) => {
-        if (frames >= moment * 4) keeper.declare({ managers: 1 });
+      const sim = await aCluster({ managers: 1 });
+      const { swarmId } = await recordOf(sim);
+      sim.declare({ managers: 1, spec: NEWER });
+      const seen = await recordWorlds(sim, 30 * MINUTE, async (_world, frames) => {
+        if (frames >= moment * 4) sim.declare({ managers: 1 });
       });
       ends.add(Math.max(...seen.map((world) => swarmIn(world).peers.length)));
       expect(seen.filter((world) => machinesOfMembers(world).includes(null))).toEqual([]);
-      await expectWhole(keeper, 1, 0);
-      expect((await recordOf(keeper)).swarmId).toBe(swarmId);
+      await expectWhole(sim, 1, 0);
+      expect((await recordOf(sim)).swarmId).toBe(swarmId);
     }
     // Some of the moments were before the second joined raft, others after.
     expect([...ends].sort()).toEqual([1, 2]);

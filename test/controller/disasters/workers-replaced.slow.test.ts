@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { injectBootFaults } from '../../../src/simulation/startup-faults.ts';
-import { type Film, film, runningIn, swarmIn } from '../../support/planner/film.ts';
-import { aCluster, expectWhole, holdsOf, type Keeper, namesOf } from '../../support/planner/healing.ts';
+import { aCluster, expectWhole, holdsOf, namesOf, type SimulatedController } from '../../support/planner/healing.ts';
+import { recordWorlds, runningIn, swarmIn, type WorldHistory } from '../../support/planner/record-worlds.ts';
 
 /** What happened when workers were replaced, and what skep does instead. README.md tells what was learnt. */
 
@@ -11,26 +11,26 @@ const WORKERS = { web: 3 };
 const NEWER = { engine: { config: { debug: true } } };
 const ON_WEB = ['node.labels.skep.pool==web'];
 
-async function replaced(labels: Record<string, string>): Promise<{ keeper: Keeper; seen: Film }> {
-  const keeper = await aCluster({ managers: 1, workers: WORKERS });
+async function replaced(labels: Record<string, string>): Promise<{ sim: SimulatedController; seen: WorldHistory }> {
+  const sim = await aCluster({ managers: 1, workers: WORKERS });
   const updateOrder = labels['skep.drain'] === 'surge' ? 'start-first' : 'stop-first';
-  await keeper.acts.deployService(keeper.cluster, {
+  await sim.acts.deployService(sim.cluster, {
     name: 'shop',
     replicas: 6,
     constraints: ON_WEB,
     labels,
     updateOrder,
   });
-  await keeper.clock.step(10_000);
-  const before = await namesOf(keeper, 'web');
-  keeper.declare({ managers: 1, workers: WORKERS, spec: NEWER });
-  const seen = await film(keeper, 60 * MINUTE);
-  await expectWhole(keeper, 1, 3);
-  expect((await namesOf(keeper, 'web')).filter((id) => before.includes(id))).toEqual([]);
-  return { keeper, seen };
+  await sim.clock.step(10_000);
+  const before = await namesOf(sim, 'web');
+  sim.declare({ managers: 1, workers: WORKERS, spec: NEWER });
+  const seen = await recordWorlds(sim, 60 * MINUTE);
+  await expectWhole(sim, 1, 3);
+  expect((await namesOf(sim, 'web')).filter((id) => before.includes(id))).toEqual([]);
+  return { sim, seen };
 }
 
-const pairs = (seen: Film): readonly (readonly [World, World])[] =>
+const pairs = (seen: WorldHistory): readonly (readonly [World, World])[] =>
   seen.slice(1).map((world, i) => [seen[i] as World, world] as const);
 const drainedIn = (world: World): readonly string[] =>
   swarmIn(world)
@@ -74,29 +74,29 @@ describe('docker-archive/for-aws #165', () => {
  */
 describe('kubernetes-sigs/cluster-api #13020', () => {
   it('removes no old worker while none is available or the new ones never join', async () => {
-    const keeper = await aCluster({ managers: 1, workers: WORKERS });
-    const old = await namesOf(keeper);
+    const sim = await aCluster({ managers: 1, workers: WORKERS });
+    const old = await namesOf(sim);
     /** Machines that are made from now on never boot. */
     const passFor = async (ms: number): Promise<void> => {
-      for (const end = keeper.clock.now() + ms; keeper.clock.now() < end; ) {
-        await keeper.pass();
+      for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
+        await sim.pass();
         const never = { how: 'never', left: 100 } as const;
         const nature = new AbortController().signal;
-        await keeper.worlds.change(keeper.cluster, null, nature, ({ world }) => injectBootFaults(world, never));
-        await keeper.clock.step(5_000);
+        await sim.worlds.change(sim.cluster, null, nature, ({ world }) => injectBootFaults(world, never));
+        await sim.clock.step(5_000);
       }
     };
-    for (const id of await namesOf(keeper, 'web')) await keeper.acts.freeze(keeper.cluster, id);
-    await keeper.clock.step(MINUTE);
-    keeper.declare({ managers: 1, workers: WORKERS, spec: NEWER });
+    for (const id of await namesOf(sim, 'web')) await sim.acts.freeze(sim.cluster, id);
+    await sim.clock.step(MINUTE);
+    sim.declare({ managers: 1, workers: WORKERS, spec: NEWER });
     await passFor(20 * MINUTE);
-    expect(await namesOf(keeper)).toEqual(old);
-    expect(holdsOf(keeper)).toContain('Braked');
-    for (const id of await namesOf(keeper, 'web')) await keeper.acts.thaw(keeper.cluster, id);
+    expect(await namesOf(sim)).toEqual(old);
+    expect(holdsOf(sim)).toContain('Braked');
+    for (const id of await namesOf(sim, 'web')) await sim.acts.thaw(sim.cluster, id);
     await passFor(60 * MINUTE);
-    const now = await namesOf(keeper);
+    const now = await namesOf(sim);
     expect(now).toEqual(expect.arrayContaining([...old]));
     expect(now.length).toBeLessThanOrEqual(old.length + 1);
-    expect(holdsOf(keeper)).toEqual(['StartupFailed']);
+    expect(holdsOf(sim)).toEqual(['StartupFailed']);
   });
 });

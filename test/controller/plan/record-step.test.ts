@@ -4,20 +4,20 @@ import { situationOf } from '../../../src/controller/plan/situation.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Observed } from '../../../src/model/observed.ts';
 import type { ClusterRecord, Intent, Source } from '../../../src/model/record.ts';
-import { aDesired, anInfrastructure, SOURCE, type SpecWish, START } from '../../support/planner/builders.ts';
+import { aDesired, anInfrastructure, SOURCE, type SpecOptions, START } from '../../support/planner/builders.ts';
 import { silent } from '../../support/planner/guard-rows.ts';
 import { aSituation, FACTS, seen } from '../../support/planner/worlds.ts';
 
 const M1 = 'demo-managers-0001' as MachineId;
 const M2 = 'demo-managers-0002' as MachineId;
 const GONE = 'demo-managers-gone' as MachineId;
-const SPEC: SpecWish = { workers: { web: { count: 1, nodeLabels: { tier: 'web' } } } };
+const SPEC: SpecOptions = { workers: { web: { count: 1, nodeLabels: { tier: 'web' } } } };
 const steady = aSituation({ managers: 2, web: 1 }, SPEC);
 const none = { swarm: { ok: true, value: null } } as const;
 
 interface Case {
   readonly record?: Partial<ClusterRecord>;
-  readonly spec?: SpecWish;
+  readonly spec?: SpecOptions;
   readonly source?: Partial<Source>;
   readonly look?: Partial<Observed>;
   readonly learnt?: Partial<RecordUpdates> & { readonly documented?: boolean };

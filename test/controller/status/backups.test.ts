@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import { createKeeper } from '../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
 const BACKUPS = { to: 'rest:http://store/', env: 'backup.env' };
 
 async function noticed(service: object, spec: Readonly<Record<string, unknown>> = {}) {
-  const keeper = createKeeper(1);
-  Object.assign(keeper.ports, { stores: { read: async () => ok({ to: BACKUPS.to, env: {}, image: 'restic' }) } });
-  keeper.declare({ managers: 1, workers: { web: 1 }, spec });
-  await keeper.keep();
-  await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 1, localData: ['pg'], ...service });
-  await keeper.clock.step(10_000);
-  await keeper.pass();
-  return (keeper.status().status.notices ?? []).filter(({ kind }) => kind === 'NotBackedUp');
+  const sim = createSimulatedController(1);
+  Object.assign(sim.ports, { stores: { read: async () => ok({ to: BACKUPS.to, env: {}, image: 'restic' }) } });
+  sim.declare({ managers: 1, workers: { web: 1 }, spec });
+  await sim.keep();
+  await sim.acts.deployService(sim.cluster, { name: 'db', replicas: 1, localData: ['pg'], ...service });
+  await sim.clock.step(10_000);
+  await sim.pass();
+  return (sim.status().status.notices ?? []).filter(({ kind }) => kind === 'NotBackedUp');
 }
 
 describe('the NotBackedUp notice', () => {

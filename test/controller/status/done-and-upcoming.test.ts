@@ -4,7 +4,7 @@ import type { StatusInput } from '../../../src/controller/status/status-input.ts
 import type { MachineId, NodeId } from '../../../src/model/ids.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import type { Step } from '../../../src/model/step.ts';
-import { createKeeper } from '../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
 const HOUR = 3_600_000;
 const removed = (name: string, why: string): Step => ({ kind: 'remove-machine', machine: name as MachineId, why });
@@ -96,15 +96,15 @@ describe('the list of recent actions', () => {
   });
 
   it('is unchanged while nothing happens, and omits intermediate steps', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    expect(keeper.status().status.done).toBeUndefined();
-    const [node] = keeper.status().status.nodes.filter(({ pool }) => pool === 'web');
-    await keeper.acts.removeMachine(keeper.cluster, node?.name as MachineId);
-    await keeper.keep();
-    await keeper.pass();
-    expect(keeper.status().status).toMatchObject({ phase: 'Ready', done: [{ why: 'its machine no longer exists' }] });
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    expect(sim.status().status.done).toBeUndefined();
+    const [node] = sim.status().status.nodes.filter(({ pool }) => pool === 'web');
+    await sim.acts.removeMachine(sim.cluster, node?.name as MachineId);
+    await sim.keep();
+    await sim.pass();
+    expect(sim.status().status).toMatchObject({ phase: 'Ready', done: [{ why: 'its machine no longer exists' }] });
   });
 });
 
@@ -112,11 +112,11 @@ describe('the list of upcoming actions', () => {
   const backups = { to: 'rest:https://backup.example.com/', env: 'backup.env', at: '0 4 * * *' };
 
   it('shows the next maintenance window and the next backups, soonest first', async () => {
-    const keeper = createKeeper();
+    const sim = createSimulatedController();
     const maintenance = { timeZone: 'UTC', windows: [{ start: '0 2 1 1 *', duration: '3h' }] };
-    keeper.declare({ workers: { web: 1 }, spec: { maintenance, backups } });
-    await keeper.keep();
-    const { upcoming = [] } = keeper.status().status;
+    sim.declare({ workers: { web: 1 }, spec: { maintenance, backups } });
+    await sim.keep();
+    const { upcoming = [] } = sim.status().status;
     expect(upcoming.map(({ kind, at }) => [kind, at.slice(5, 16)])).toEqual([
       ['Backup', expect.stringMatching(/T04:00$/)],
       ['WindowOpens', '01-01T02:00'],
@@ -124,9 +124,9 @@ describe('the list of upcoming actions', () => {
   });
 
   it('is omitted when nothing is scheduled', async () => {
-    const keeper = createKeeper();
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    expect(keeper.status().status.upcoming).toBeUndefined();
+    const sim = createSimulatedController();
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    expect(sim.status().status.upcoming).toBeUndefined();
   });
 });

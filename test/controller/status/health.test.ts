@@ -9,16 +9,16 @@ const condition = ({ status }: StatusFile, name: string) => status.conditions.fi
 async function aHealthyCluster(options: Parameters<typeof aClusterWithJob>[1] = {}) {
   const cluster = await aClusterWithJob('2026-12-01T12:00:00Z', options);
   await cluster.until('2026-12-01T12:05:00Z');
-  expect(condition(cluster.keeper.status(), 'Healthy')).toMatchObject({ status: 'True', reason: 'AsDeclared' });
+  expect(condition(cluster.sim.status(), 'Healthy')).toMatchObject({ status: 'True', reason: 'AsDeclared' });
   return cluster;
 }
 
 describe('the Healthy condition', () => {
   it('is False while a stack has failed, and Ready stays True', async () => {
-    const { keeper, declare, services, until } = await aHealthyCluster();
+    const { sim, declare, services, until } = await aHealthyCluster();
     declare({ ...services, web: { image: 'web:2', deploy: { labels: { 'skep.simulated': 'no-image' } } } });
     await until('2026-12-01T12:30:00Z');
-    const file = keeper.status();
+    const file = sim.status();
     expect(file.status).toMatchObject({ phase: 'Ready', because: expect.stringMatching(/^stack shop failed: /) });
     expect(condition(file, 'Ready')).toMatchObject({ status: 'True', reason: 'AsDeclared' });
     expect(condition(file, 'Healthy')).toMatchObject({ status: 'False', reason: 'StackFailed' });
@@ -26,13 +26,13 @@ describe('the Healthy condition', () => {
 
     declare(services);
     await until('2026-12-01T13:00:00Z');
-    expect(condition(keeper.status(), 'Healthy')?.status).toBe('True');
-    expect(indexRowOf(keeper.status()).problem).toBeUndefined();
+    expect(condition(sim.status(), 'Healthy')?.status).toBe('True');
+    expect(indexRowOf(sim.status()).problem).toBeUndefined();
   });
 
   it('is never True while a service that was removed from the files still exists', async () => {
     let isRefused = true;
-    const { keeper, declare, services, clock, until } = await aHealthyCluster({
+    const { sim, declare, services, clock, until } = await aHealthyCluster({
       over: ({ stacks, ...world }) => ({
         ...world,
         ...(stacks && {
@@ -49,8 +49,8 @@ describe('the Healthy condition', () => {
     declare({ job: services.job });
     const reasons = new Set<string | undefined>();
     for (let i = 0; i < 20; i++) {
-      await keeper.pass();
-      reasons.add(condition(keeper.status(), 'Healthy')?.reason);
+      await sim.pass();
+      reasons.add(condition(sim.status(), 'Healthy')?.reason);
       await clock.step(5_000);
     }
     expect(reasons).not.toContain('AsDeclared');
@@ -58,6 +58,6 @@ describe('the Healthy condition', () => {
 
     isRefused = false;
     await until('2026-12-01T14:00:00Z');
-    expect(condition(keeper.status(), 'Healthy')?.status).toBe('True');
+    expect(condition(sim.status(), 'Healthy')?.status).toBe('True');
   });
 });

@@ -16,7 +16,7 @@ import {
   asManager,
   START,
 } from '../../support/planner/builders.ts';
-import { createKeeper } from '../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const managers = (reachable: number, n = 3): SwarmView['members'] =>
@@ -194,16 +194,16 @@ describe('notices', () => {
   });
 
   it('are added to the status by a reconciliation, and clear with their cause', async () => {
-    const keeper = createKeeper();
+    const sim = createSimulatedController();
     let free = 1;
     const hostCapacity = async () => ({ disk: { free, total: 1e9 }, inotify: null });
-    keeper.ports.providers.simulated = { ...keeper.provider, hostCapacity };
-    keeper.declare({ workers: { web: 1 } });
-    await keeper.keep();
-    expect(keeper.status().status).toMatchObject({ phase: 'Ready', notices: [{ kind: 'DiskLow' }] });
+    sim.ports.providers.simulated = { ...sim.provider, hostCapacity };
+    sim.declare({ workers: { web: 1 } });
+    await sim.keep();
+    expect(sim.status().status).toMatchObject({ phase: 'Ready', notices: [{ kind: 'DiskLow' }] });
     free = 9e8;
-    await keeper.pass();
-    expect(keeper.status().status).not.toHaveProperty('notices');
+    await sim.pass();
+    expect(sim.status().status).not.toHaveProperty('notices');
   });
 
   it.each<[string, Readonly<Record<string, unknown>>, boolean]>([

@@ -24,7 +24,7 @@ describe('the list of deployments', () => {
     expect(cluster.status().deployments?.[0]).toMatchObject({ result: 'Deploying' });
     await cluster.deploy({ web: failing('fails', { update_config: { failure_action: 'rollback' } }) });
     await cluster.deploy({ web: failing('no-image') }, 120_000);
-    const { deployments = [] } = statusFileSchema.parse(cluster.keeper.status()).status;
+    const { deployments = [] } = statusFileSchema.parse(cluster.sim.status()).status;
     expect(deployments.map(({ result }) => result)).toEqual(['Failed', 'RolledBack', 'Superseded', 'Succeeded']);
     expect(deployments[0]?.message).toContain('No such image');
     expect(deployments.every(({ startedAt, endedAt = '' }) => endedAt > startedAt)).toBe(true);

@@ -3,31 +3,31 @@ import { readTemplate } from '../../../src/model/cloudformation/template.ts';
 import { validateCustomTemplate } from '../../../src/model/cloudformation/validate-template.ts';
 import { AMP_BYTES, ampTemplate, DOCKER_BYTES, dockerTemplate, POOLS } from '../../support/aws/own-templates.ts';
 
-const wish = { pools: POOLS, parameters: {}, bucket: null };
+const overrides = { pools: POOLS, parameters: {}, bucket: null };
 
 describe('a custom template', () => {
   it('is sent without white space and comments, so that a long template fits in a request', () => {
     expect(Buffer.byteLength(dockerTemplate())).toBe(DOCKER_BYTES.whole);
-    const docker = validateCustomTemplate(dockerTemplate(), wish);
+    const docker = validateCustomTemplate(dockerTemplate(), overrides);
     expect([docker.errors, Buffer.byteLength(docker.body)]).toEqual([[], DOCKER_BYTES.minified]);
     expect(JSON.parse(docker.body)).toEqual(JSON.parse(dockerTemplate()));
     expect(Buffer.byteLength(ampTemplate())).toBe(AMP_BYTES);
-    const amp = validateCustomTemplate(ampTemplate(), wish);
+    const amp = validateCustomTemplate(ampTemplate(), overrides);
     expect(amp.errors).toEqual([]);
     expect(Buffer.byteLength(amp.body)).toBeLessThan(2_000);
   });
 
   it('is rejected with a remediation if it is still too long', () => {
     const long = dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(8_846)}`);
-    expect(validateCustomTemplate(long, wish).errors).toEqual([
+    expect(validateCustomTemplate(long, overrides).errors).toEqual([
       '51201 bytes without white space and comments (allowed: 51200; 1000000 with spec.aws.template.bucket)',
     ]);
-    expect(validateCustomTemplate(long.replace('yy', 'y'), wish)).toMatchObject({ errors: [], isStored: false });
+    expect(validateCustomTemplate(long.replace('yy', 'y'), overrides)).toMatchObject({ errors: [], isStored: false });
   });
 
   it('is uploaded to the bucket if it is longer, up to the CloudFormation limit', () => {
     const of = (more: number) => dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(more)}`);
-    const judged = (more: number) => validateCustomTemplate(of(more), { ...wish, bucket: 'ours' });
+    const judged = (more: number) => validateCustomTemplate(of(more), { ...overrides, bucket: 'ours' });
     expect(judged(0)).toMatchObject({ errors: [], isStored: false });
     expect(judged(8_846)).toMatchObject({ errors: [], isStored: true });
     expect(judged(1_000_000).errors).toEqual([
@@ -98,7 +98,7 @@ y''z'},
     ['- a', 'Resources is missing'],
     [`| | a\n${'b: c\n'.repeat(1_000)}`, 'invalid YAML'],
   ])('is rejected if it is not a template: %s', (text, why) => {
-    const [wrong = ''] = validateCustomTemplate(text, wish).errors;
+    const [wrong = ''] = validateCustomTemplate(text, overrides).errors;
     expect(wrong).toContain(why);
     expect(wrong.length).toBeLessThan(200);
   });
@@ -113,20 +113,23 @@ y''z'},
   });
 
   it('gets warnings for settings that conflict with skep', () => {
-    const { warnings } = validateCustomTemplate(dockerTemplate(), { ...wish, pools: { managers: POOLS.managers } });
+    const { warnings } = validateCustomTemplate(dockerTemplate(), {
+      ...overrides,
+      pools: { managers: POOLS.managers },
+    });
     expect(warnings).toEqual([expect.stringContaining('UpdatePolicy'), expect.stringContaining('load balancer')]);
     const other = JSON.parse(dockerTemplate());
     const { Properties } = other.Resources.ManagerAsg;
     Object.assign(Properties, { DesiredCapacity: '3', HealthCheckType: 'EC2', MinSize: { Ref: 'ManagerSize' } });
     delete other.Resources.ManagerAsg.UpdatePolicy;
     const said = () =>
-      validateCustomTemplate(JSON.stringify(other), { ...wish, pools: { managers: POOLS.managers } }).warnings;
+      validateCustomTemplate(JSON.stringify(other), { ...overrides, pools: { managers: POOLS.managers } }).warnings;
     expect(said()).toEqual([
       expect.stringContaining('DesiredCapacity is not'),
       expect.stringContaining('MinSize is not 0'),
     ]);
     delete Properties.DesiredCapacity;
     expect(said()[0]).toContain('DesiredCapacity is not set');
-    expect(validateCustomTemplate(ampTemplate(), wish).warnings).toEqual([]);
+    expect(validateCustomTemplate(ampTemplate(), overrides).warnings).toEqual([]);
   });
 });

@@ -15,9 +15,9 @@ import {
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 
 const { signal } = new AbortController();
-const wish = { name: 'skep-one-Base', template: '{}', parameters: { A: '2' }, tags: {} };
-const own = { ...wish, customTemplate: { url: null, stored: null } };
-const stack = { name: wish.name, parameters: { A: '1' }, tags: {} } as unknown as Stack;
+const overrides = { name: 'skep-one-Base', template: '{}', parameters: { A: '2' }, tags: {} };
+const own = { ...overrides, customTemplate: { url: null, stored: null } };
+const stack = { name: overrides.name, parameters: { A: '1' }, tags: {} } as unknown as Stack;
 
 const change = (ResourceType: string, over: Partial<ResourceChange> = {}): ResourceChange => ({
   ...{ LogicalResourceId: 'It', ResourceType, Action: 'Modify', Replacement: 'True' },
@@ -37,7 +37,7 @@ const target = (
 describe('the loss that a change causes', () => {
   it('names the resource, the property and what is lost', () => {
     const Details = [target('CidrBlock', 'Always'), target('EnableDnsSupport', 'Never'), target('CidrBlock', 'Always')];
-    expect(destructiveEffectsOf(set(change('AWS::EC2::VPC', { Details })), wish)).toEqual([
+    expect(destructiveEffectsOf(set(change('AWS::EC2::VPC', { Details })), overrides)).toEqual([
       'replace It (AWS::EC2::VPC), due to a change in CidrBlock: this loses the machines in it',
     ]);
   });
@@ -49,12 +49,12 @@ describe('the loss that a change causes', () => {
     ['AWS::ElasticLoadBalancing::LoadBalancer', 'its address'],
     ['Custom::Something', 'its contents'],
   ])('for %s is %s', (type, lost) => {
-    expect(destructiveEffectsOf(set(change(type)), wish)).toEqual([`replace It (${type}): this loses ${lost}`]);
+    expect(destructiveEffectsOf(set(change(type)), overrides)).toEqual([`replace It (${type}): this loses ${lost}`]);
   });
 
   it('is nothing if the template retains the old resource', () => {
     const PolicyAction: PolicyAction = 'ReplaceAndRetain';
-    expect(destructiveEffectsOf(set(change('AWS::SQS::Queue', { PolicyAction })), wish)).toEqual([
+    expect(destructiveEffectsOf(set(change('AWS::SQS::Queue', { PolicyAction })), overrides)).toEqual([
       'replace It (AWS::SQS::Queue): this loses nothing (the old resource is retained but no longer used)',
     ]);
   });
@@ -66,7 +66,7 @@ describe('the loss that a change causes', () => {
       change('AWS::EC2::VPC', { Action: 'Add', Replacement: undefined }),
     ];
     expect(destructiveEffectsOf(set(...changes), own)).toEqual([]);
-    expect(heldChangeOf(set(...changes), wish, stack)).toBeNull();
+    expect(heldChangeOf(set(...changes), overrides, stack)).toBeNull();
   });
 
   it('includes a conditional replacement due to a direct property change, in a custom template', () => {
@@ -85,8 +85,8 @@ describe('the loss that a change causes', () => {
     const subnets = target('VPCZoneIdentifier', 'Conditionally');
     const Details = [subnets];
     const group = set(change('AWS::AutoScaling::AutoScalingGroup', { Replacement: 'Conditional', Details }));
-    expect(destructiveEffectsOf(group, wish)).toEqual([]);
-    expect([replaces(maybe(...direct), own), replaces(maybe(...referring), own), replaces(group, wish)]).toEqual([
+    expect(destructiveEffectsOf(group, overrides)).toEqual([]);
+    expect([replaces(maybe(...direct), own), replaces(maybe(...referring), own), replaces(group, overrides)]).toEqual([
       ...[true, false, false],
     ]);
   });
@@ -97,13 +97,13 @@ describe('the loss that a change causes', () => {
     expect(destructiveEffectsOf(set(gone, role), own)).toEqual([
       'remove It (AWS::EFS::FileSystem): this loses the data in it',
     ]);
-    expect(destructiveEffectsOf(set(gone, role), wish)).toEqual([]);
+    expect(destructiveEffectsOf(set(gone, role), overrides)).toEqual([]);
   });
 });
 
 describe('the digest of a change', () => {
   const [one, two] = [change('AWS::EC2::VPC'), change('AWS::SQS::Queue', { LogicalResourceId: 'Queue' })];
-  const digest = (from: DescribeChangeSetCommandOutput) => heldChangeOf(from, wish, stack)?.digest;
+  const digest = (from: DescribeChangeSetCommandOutput) => heldChangeOf(from, overrides, stack)?.digest;
 
   it('does not depend on the order of the changes', () => {
     const Details = [target('A', 'Always'), target('B', 'Never')];
@@ -131,7 +131,7 @@ describe('a pending held change', () => {
       return described;
     };
     const changes = ['skep-one-Base: parameter A is 1, declared 2'];
-    const differing = { desired: wish, stack, action: 'change', changes };
+    const differing = { desired: overrides, stack, action: 'change', changes };
     const client = { send } as unknown as CloudFormationClient;
     return findHeld(client, { ...differing, stack: { ...stack, name: 'skep-one-Base' }, ...over } as never, signal);
   };

@@ -17,7 +17,7 @@ function kindOf(item: string, isRemoved: boolean, condition: Condition | null): 
 it('the table documentation lists every write that the controller and the agents make', async () => {
   const table = createMemoryTable();
   const done = new Set<string>();
-  const { keeper, stop } = createTableLife({
+  const { sim, stop } = createTableLife({
     ...table,
     write(key, row, condition, signal) {
       done.add(kindOf(`${key.pk} ${key.sk}`, false, condition));
@@ -29,10 +29,10 @@ it('the table documentation lists every write that the controller and the agents
     },
   });
   try {
-    keeper.declare({ managers: 3, workers: { web: 1 } });
-    await keeper.keep();
-    keeper.declare({ managers: 1, workers: { web: 2 } });
-    await keeper.keep();
+    sim.declare({ managers: 3, workers: { web: 1 } });
+    await sim.keep();
+    sim.declare({ managers: 1, workers: { web: 2 } });
+    await sim.keep();
   } finally {
     await stop();
   }

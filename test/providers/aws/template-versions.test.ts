@@ -2,7 +2,7 @@ import { GetTemplateCommand } from '@aws-sdk/client-cloudformation';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { builtInTemplate } from '../../../src/providers/aws/shipped/desired-stacks.ts';
-import { type Aws, providerOn, refOf, see, settle, startAws, type Wish } from '../../support/aws/aws-provider.ts';
+import { type Aws, type Overrides, providerOn, refOf, see, settle, startAws } from '../../support/aws/aws-provider.ts';
 import { startRegion } from '../../support/aws/region.ts';
 
 const PULL = 'arn:aws:iam::aws:policy/AmazonEC2ContainerRegistryReadOnly';
@@ -21,7 +21,7 @@ async function versionOf(StackName: string): Promise<number | undefined> {
 
 it('an existing cluster is unchanged when its spec selects the latest templates, and new pools use them', async () => {
   const subject = providerOn(aws);
-  const ref = (wish: Wish) => refOf('one' as ClusterName, wish);
+  const ref = (overrides: Overrides) => refOf('one' as ClusterName, overrides);
   await settle(subject, ref({ web: null }));
   expect((await see(subject, ref({ web: null, aws: { templateVersion: 2 } }))).shared.differences).toEqual([]);
   await settle(subject, ref({ web: 1, aws: { templateVersion: 2 } }));

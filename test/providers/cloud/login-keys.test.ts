@@ -8,8 +8,8 @@ import { runProgram } from '../../../src/base/run-program.ts';
 import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 import { createLoginKeys } from '../../../src/providers/cloud/login-keys.ts';
-import { obey } from '../../support/obey.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
+import { runAdvice } from '../../support/run-advice.ts';
 
 const SSH = { user: null, identityFile: null, config: null, jump: null };
 
@@ -20,7 +20,7 @@ it('a user without an SSH key is shown how to create one, and new machines then 
   const env = { HOME: home, PATH: process.env.PATH ?? '' };
   const keys = () => createLoginKeys(runProgram, env)(SSH, new AbortController().signal);
   const before = await keys();
-  await obey(before.ok ? '' : describeProblem(before.problem), ON_CONTROLLER_HOST.generateSshKey(), (line) =>
+  await runAdvice(before.ok ? '' : describeProblem(before.problem), ON_CONTROLLER_HOST.generateSshKey(), (line) =>
     promisify(execFile)('sh', ['-c', line], { env }),
   );
   expect(await keys()).toEqual({ ok: true, value: [expect.stringMatching(/^ssh-ed25519 /)] });

@@ -18,8 +18,8 @@ it('a host whose engine was killed while it was being claimed is unowned, and ca
   const engine = { call } as unknown as Engine;
   expect(await readClaim(engine, signal)).toBeNull();
   const by = { owner: 'ops', cluster: 'prod' as ClusterName, clock: createFakeClock() };
-  const wish = { pool: 'web', zone: 'a', hash: '1' } as unknown as Parameters<typeof claim>[2];
-  expect(await claim(engine, by, wish, signal)).toMatchObject({ owner: 'ops', cluster: 'prod', pool: 'web' });
-  expect(await claim(engine, { ...by, owner: 'dev' }, wish, signal)).toMatchObject({ owner: 'ops' });
+  const overrides = { pool: 'web', zone: 'a', hash: '1' } as unknown as Parameters<typeof claim>[2];
+  expect(await claim(engine, by, overrides, signal)).toMatchObject({ owner: 'ops', cluster: 'prod', pool: 'web' });
+  expect(await claim(engine, { ...by, owner: 'dev' }, overrides, signal)).toMatchObject({ owner: 'ops' });
   expect(await readClaim(engine, signal)).toMatchObject({ owner: 'ops' });
 });

@@ -6,13 +6,13 @@ import type { Images } from '../../../src/providers/local/images.ts';
 import { createMachines } from '../../../src/providers/local/machines.ts';
 import { labelsOf } from '../../../src/providers/local/names.ts';
 import { must, signal } from '../../conformance/subject.ts';
-import { aMachineRequest, aRef, type SpecWish } from '../../support/planner/builders.ts';
+import { aMachineRequest, aRef, type SpecOptions } from '../../support/planner/builders.ts';
 import { aHostEngine, aNetwork } from './host-engine.ts';
 
 const CONFIG = { 'log-opts': { 'max-size': '50m' } };
 
 describe("a machine's daemon.json", () => {
-  function aHost(spec: SpecWish['spec'], made: Readonly<Record<string, string>> = {}) {
+  function aHost(spec: SpecOptions['spec'], made: Readonly<Record<string, string>> = {}) {
     const ref = aRef({ workers: { web: 1 }, ...(spec ? { spec } : {}) });
     const { cluster } = ref;
     const subnet = labelsOf('me', cluster, 'network', { [LABEL.subnet]: '172.30.9.0/24' });

@@ -6,7 +6,7 @@ import { createRecordsReader } from '../../../src/controller/records-reader.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { createLocalProvider } from '../../../src/providers/local/provider.ts';
 import { aRef } from '../../support/planner/builders.ts';
-import { createKeeper } from '../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
 const { signal } = new AbortController();
 
@@ -43,13 +43,13 @@ describe.each(['ssh://ops@host', 'tcp://10.0.0.1:2375', 'unix:///no/such.sock'])
     });
 
     it('simulated clusters are still managed', async () => {
-      const keeper = createKeeper();
+      const sim = createSimulatedController();
       const provider = local();
-      keeper.ports.providers.local = provider;
-      keeper.declare({ workers: { web: 1 } });
-      await keeper.keep();
-      expect(keeper.status().status.phase).toBe('Ready');
-      const view = await createRecordsReader([provider, keeper.provider], new Set())(signal);
+      sim.ports.providers.local = provider;
+      sim.declare({ workers: { web: 1 } });
+      await sim.keep();
+      expect(sim.status().status.phase).toBe('Ready');
+      const view = await createRecordsReader([provider, sim.provider], new Set())(signal);
       expect(view).toMatchObject({ records: [{ cluster: 'demo' }], unreadable: [], missing: null });
       await provider.close();
     });

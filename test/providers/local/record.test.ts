@@ -21,9 +21,9 @@ function aVolumeEngine(volumes: Map<string, LabelledVolume>): Engine {
       if (!volumes.delete(path.replace('/volumes/', ''))) throw new EngineError(404, 'no such volume');
       return undefined;
     }
-    const wish = body as unknown as LabelledVolume;
-    const there = volumes.get(wish.Name) ?? wish;
-    volumes.set(wish.Name, there);
+    const overrides = body as unknown as LabelledVolume;
+    const there = volumes.get(overrides.Name) ?? overrides;
+    volumes.set(overrides.Name, there);
     return there;
   };
   const no = (): never => {

@@ -8,8 +8,8 @@ import { HOST_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
 import { HOST_CONDITIONS_SCRIPT } from '../../../src/providers/remote/care/conditions-script.ts';
 import { parseHostConditions, parseSkippedChecks } from '../../../src/providers/remote/care/parse-conditions.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
-import { obey } from '../../support/obey.ts';
 import { aMachine, anInfrastructure, anObserved } from '../../support/planner/builders.ts';
+import { runAdvice } from '../../support/run-advice.ts';
 
 const NOW = 1_766_000_000_000;
 
@@ -186,7 +186,7 @@ Conf libssl3 (3.0.15 Debian-Security:12/stable-security [amd64])\n`,
     write('etc/timers', TIMER.apt);
     const signs = look();
     expect(signs).toEqual([{ sign: 'RebootsByItself', what: '02:00', system: 'apt' }]);
-    await obey(cureOf(signs), ON_SERVER.disableAutoReboot('apt'), async (line) => run(line));
+    await runAdvice(cureOf(signs), ON_SERVER.disableAutoReboot('apt'), async (line) => run(line));
     expect(look()).toEqual([]);
   });
 
@@ -197,7 +197,7 @@ Conf libssl3 (3.0.15 Debian-Security:12/stable-security [amd64])\n`,
     write('run/packages', 'ii  docker.io\n');
     const signs = look();
     expect(signs).toEqual([{ sign: 'EngineMayRestart', what: 'docker.io' }]);
-    await obey(cureOf(signs), ON_SERVER.holdPackages('docker.io'), async (line) => run(line));
+    await runAdvice(cureOf(signs), ON_SERVER.holdPackages('docker.io'), async (line) => run(line));
     expect(look()).toEqual([]);
   });
 });
@@ -233,7 +233,7 @@ More information: https://access.redhat.com/solutions/27943\n`;
     write('etc/dnf/dnf5-plugins/automatic.conf', '[commands]\napply_updates = yes\nreboot = when-needed\n');
     const signs = look();
     expect(signs).toEqual([{ sign: 'RebootsByItself', what: '', system: 'dnf' }]);
-    await obey(cureOf(signs), ON_SERVER.disableAutoReboot('dnf'), async (line) => run(line));
+    await runAdvice(cureOf(signs), ON_SERVER.disableAutoReboot('dnf'), async (line) => run(line));
     expect(look()).toEqual([]);
   });
 });
@@ -269,7 +269,7 @@ describe('an unhealthy server reports', () => {
       { sign: 'UnitFailed', what: 'srv.mount' },
       { sign: 'ClockOff', what: '', aheadS: -60 },
     ]);
-    await obey(cureOf(signs), ON_SERVER.showUnit('srv.mount'), async (line) => run(line));
+    await runAdvice(cureOf(signs), ON_SERVER.showUnit('srv.mount'), async (line) => run(line));
     expect(calls()).toContain('systemctl status srv.mount');
   });
 
@@ -302,7 +302,7 @@ esac`,
     age(180);
     const signs = look();
     expect(signs).toEqual([{ sign: 'ContainersOff', what: 'proxy' }]);
-    await obey(cureOf(signs), ON_SERVER.startContainers('proxy'), async (line) => run(line));
+    await runAdvice(cureOf(signs), ON_SERVER.startContainers('proxy'), async (line) => run(line));
     expect(calls()).toContain('docker start proxy');
   });
 

@@ -7,7 +7,7 @@ import { noFaults } from '../../../src/providers/simulated/faults.ts';
 import { createSimulatedHosts } from '../../../src/providers/simulated/hosts/provider.ts';
 import { createWorldStore } from '../../../src/providers/simulated/world-store.ts';
 import { must } from '../../conformance/subject.ts';
-import { createHostActs } from '../../simulation/search/people/host-acts.ts';
+import { createHostActs } from '../../simulation/search/operators/host-acts.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aRecord } from '../../support/planner/builders.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { desiredFrom, parseStackFile } from '../../../src/controller/stacks/stack-file.ts';
 import { createStacks } from '../../../src/controller/stacks/stacks.ts';
-import { createKeeper } from '../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
 const service = (more: object = {}, deploy: object = {}) => ({ image: 'web', ...more, deploy });
 const rollback = { update_config: { failure_action: 'rollback' } };
@@ -20,70 +20,70 @@ async function kept() {
     forget() {},
   };
   const stacks = createStacks({ specs: '/', env: {}, run: () => Promise.reject(new Error()), renderer });
-  const keeper = createKeeper();
-  Object.assign(keeper.ports, { stacks });
-  keeper.declare({ workers: { web: 2 }, spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } });
+  const sim = createSimulatedController();
+  Object.assign(sim.ports, { stacks });
+  sim.declare({ workers: { web: 2 }, spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } });
   return {
-    ...keeper,
+    ...sim,
     async declared(services: object, state: string) {
       text = JSON.stringify({ services });
-      const end = keeper.clock.now() + 120_000;
-      while (keeper.clock.now() < end) {
-        const { nextMs } = await keeper.pass();
+      const end = sim.clock.now() + 120_000;
+      while (sim.clock.now() < end) {
+        const { nextMs } = await sim.pass();
         await new Promise((done) => setImmediate(done)); // the deployment runs beside the passes
-        const stack = keeper.status().status.stacks?.[0];
+        const stack = sim.status().status.stacks?.[0];
         if (stack?.state === state && stack.hash === desiredFrom('shop', parseStackFile(text)).hash) return stack;
-        await keeper.clock.step(nextMs ?? 1_000);
+        await sim.clock.step(nextMs ?? 1_000);
       }
-      throw new Error(JSON.stringify(keeper.status().status.stacks));
+      throw new Error(JSON.stringify(sim.status().status.stacks));
     },
     async rest() {
       for (let i = 0; i < 20; i++) {
-        await keeper.pass();
+        await sim.pass();
         await new Promise((done) => setImmediate(done));
-        await keeper.clock.step(5_000);
+        await sim.clock.step(5_000);
       }
     },
-    services: async () => (await keeper.world()).swarm?.services ?? [],
+    services: async () => (await sim.world()).swarm?.services ?? [],
   };
 }
 
 describe('a stack of a simulated cluster', () => {
   it('is deployed, updated and removed', async () => {
-    const keeper = await kept();
-    expect(await keeper.declared({ web: service({}, { replicas: 3 }) }, 'Healthy')).toMatchObject({ running: 3 });
-    await keeper.declared({ api: service() }, 'Healthy');
-    await keeper.rest();
-    expect((await keeper.services()).map(({ name }) => name)).toEqual(['shop_api']);
-    keeper.declare({ workers: { web: 2 } });
-    await keeper.rest();
-    expect(await keeper.services()).toEqual([]);
+    const sim = await kept();
+    expect(await sim.declared({ web: service({}, { replicas: 3 }) }, 'Healthy')).toMatchObject({ running: 3 });
+    await sim.declared({ api: service() }, 'Healthy');
+    await sim.rest();
+    expect((await sim.services()).map(({ name }) => name)).toEqual(['shop_api']);
+    sim.declare({ workers: { web: 2 } });
+    await sim.rest();
+    expect(await sim.services()).toEqual([]);
   });
 
   it('pauses or rolls back when its update fails', async () => {
-    const keeper = await kept();
-    await keeper.declared({ web: service() }, 'Healthy');
-    await keeper.declared({ web: service({}, fails) }, 'Failed');
-    await keeper.declared({ web: service() }, 'Healthy');
-    const back = await keeper.declared({ web: service({}, { ...fails, ...rollback }) }, 'RolledBack');
+    const sim = await kept();
+    await sim.declared({ web: service() }, 'Healthy');
+    await sim.declared({ web: service({}, fails) }, 'Failed');
+    await sim.declared({ web: service() }, 'Healthy');
+    const back = await sim.declared({ web: service({}, { ...fails, ...rollback }) }, 'RolledBack');
     expect(back.because).toContain('shop_web was rolled back: task: non-zero exit (1)');
-    await keeper.rest();
-    expect(keeper.status().status.stacks, 'it is left alone').toMatchObject([{ state: 'RolledBack', running: 1 }]);
+    await sim.rest();
+    expect(sim.status().status.stacks, 'it is left alone').toMatchObject([{ state: 'RolledBack', running: 1 }]);
   });
 
   it('reports an image that its nodes lack', async () => {
-    const keeper = await kept();
-    await keeper.declared({ web: service() }, 'Healthy');
+    const sim = await kept();
+    await sim.declared({ web: service() }, 'Healthy');
     const unseen = service({}, { labels: { 'skep.simulated': 'no-image' } });
-    expect((await keeper.declared({ web: unseen }, 'Failed')).because).toContain('No such image: web');
+    expect((await sim.declared({ web: unseen }, 'Failed')).because).toContain('No such image: web');
   });
 
   it('is complete when a process exits and is not restarted', async () => {
-    const keeper = await kept();
+    const sim = await kept();
     const migrate = service({}, { restart_policy: { condition: 'none' } });
-    await keeper.declared({ migrate }, 'Healthy');
-    await keeper.rest();
-    expect(keeper.status().status).toMatchObject({
+    await sim.declared({ migrate }, 'Healthy');
+    await sim.rest();
+    expect(sim.status().status).toMatchObject({
       stacks: [{ state: 'Healthy', declared: 0 }],
       servicesBelowStrength: [],
     });

@@ -6,9 +6,9 @@ import { desiredFrom, parseStackFile } from '../../../src/controller/stacks/stac
 import { createStacks } from '../../../src/controller/stacks/stacks.ts';
 import type { Services } from '../../../src/providers/services.ts';
 import type { ServiceAccess } from '../../../src/services/access.ts';
-import { createBench } from '../../cli/support/cli-context.ts';
+import { createCliBench } from '../../cli/support/cli-context.ts';
 import { aController, put } from '../../cli/support/status-builder.ts';
-import { createKeeper } from '../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
 /** A compose service whose tasks fail in a simulated swarm. */
 export const failing = (kind: string, deploy: object = {}) => ({
@@ -36,16 +36,16 @@ export async function aStackCluster(wrap: (services: Services) => Services = (se
     changed: async () => [],
     forget() {},
   };
-  const keeper = createKeeper();
-  const { clock, provider } = keeper;
+  const sim = createSimulatedController();
+  const { clock, provider } = sim;
   const stacks = createStacks({ specs: '/', env: {}, run: () => Promise.reject(new Error()), renderer });
-  Object.assign(keeper.ports, { stacks });
-  keeper.declare({ workers: { web: 2 }, spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'], timeout: '20s' }] } });
+  Object.assign(sim.ports, { stacks });
+  sim.declare({ workers: { web: 2 }, spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'], timeout: '20s' }] } });
   const services = wrap(provider.services as Services);
 
   async function reconcileFor(ms: number, stepMs = 2_000): Promise<void> {
     for (const end = clock.now() + ms; clock.now() < end; await clock.step(stepMs)) {
-      await keeper.pass();
+      await sim.pass();
       await clock.settle();
     }
   }
@@ -63,26 +63,26 @@ export async function aStackCluster(wrap: (services: Services) => Services = (se
   }
 
   return {
-    keeper,
+    sim,
     clock,
     during,
     reconcileFor,
     signal: new AbortController().signal,
-    status: () => keeper.status().status,
-    access: (): ServiceAccess => ({ services, file: keeper.status(), clock }),
+    status: () => sim.status().status,
+    access: (): ServiceAccess => ({ services, file: sim.status(), clock }),
     async deploy(declared: object, ms = 40_000): Promise<void> {
       text = JSON.stringify({ services: declared, volumes: { data: {} } });
       await reconcileFor(ms);
     },
     async service(name: string) {
-      const found = (await keeper.world()).swarm?.services.find((service) => service.name === name);
+      const found = (await sim.world()).swarm?.services.find((service) => service.name === name);
       if (!found) throw new Error(`no service ${name}`);
       return found;
     },
     /** Runs a command line against the current status. */
     async skep(...argv: readonly string[]) {
-      const bench = await createBench({ provider: async () => ({ ...provider, services }), clock });
-      await put(bench.dir, 'status/.next', keeper.status());
+      const bench = await createCliBench({ provider: async () => ({ ...provider, services }), clock });
+      await put(bench.dir, 'status/.next', sim.status());
       await rename(join(bench.dir, 'status/.next'), join(bench.dir, 'status/demo.json'));
       await put(bench.dir, 'status/_controller.json', aController({ beatAt: new Date(clock.now()).toISOString() }));
       const code = await during(runCli(argv, { ...bench.context, env: { COLUMNS: '200' } }));

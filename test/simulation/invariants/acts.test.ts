@@ -5,7 +5,7 @@ import type { Intent } from '../../../src/model/record.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import type { Call, Entry, Files } from '../../../src/simulation/trace.ts';
-import { aSpec, SOURCE, type SpecWish, START } from '../../support/planner/builders.ts';
+import { aSpec, SOURCE, type SpecOptions, START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, CLUSTER, memberIn, PLAN, removeMachine } from '../support/a-trace.ts';
 
 const judged = (invariant: keyof typeof INVARIANTS, ...entries: Entry[]): readonly string[] =>
@@ -56,7 +56,7 @@ describe('S9: a disallowed deletion', () => {
     removed: [],
     vanished,
   });
-  function deletion(policy: string, more: Partial<SpecWish['spec']> = {}, at = 60_000) {
+  function deletion(policy: string, more: Partial<SpecOptions['spec']> = {}, at = 60_000) {
     const world = { ...aWorld({ ...WEB, spec: { deletionPolicy: policy, ...more } }), at: START + at };
     const look = aLook(world, { listedAt: START + at, at });
     return anEffect('write-record', world, mark, { look, at });

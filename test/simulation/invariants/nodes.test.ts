@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { World, WorldLocalResource } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import type { Change } from '../../../src/simulation/trace.ts';
-import { type SpecWish, START } from '../../support/planner/builders.ts';
+import { type SpecOptions, START } from '../../support/planner/builders.ts';
 import {
   aLook,
   anEffect,
@@ -85,8 +85,8 @@ describe('S4 and S13: removing nodes that have tasks or data', () => {
 describe('S16: the only copy of data', () => {
   const LONG = 60_000;
   /** web-1 goes; on its disk is what a service left there that runs elsewhere, or a container. */
-  function removal(wish: SpecWish, change: (world: World) => void = () => {}, things = LEFT): Change {
-    const world = aWorld(wish);
+  function removal(overrides: SpecOptions, change: (world: World) => void = () => {}, things = LEFT): Change {
+    const world = aWorld(overrides);
     runTask(world, 'web-2', ['data']);
     Object.assign(machineIn(world, 'web-1'), { things });
     change(world);

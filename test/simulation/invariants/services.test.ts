@@ -4,7 +4,7 @@ import type { WorldService, WorldTask } from '../../../src/providers/simulated/w
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import type { Entry } from '../../../src/simulation/trace.ts';
-import type { SpecWish } from '../../support/planner/builders.ts';
+import type { SpecOptions } from '../../support/planner/builders.ts';
 import { START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, memberIn, runTask, swarmIn } from '../support/a-trace.ts';
 
@@ -18,7 +18,7 @@ describe('S17: tasks stopped by a drain', () => {
   const first = <T>(list: readonly T[]): T => list[0] as T;
 
   interface Case {
-    readonly wish?: SpecWish;
+    readonly overrides?: SpecOptions;
     readonly service?: Partial<WorldService>;
     /** What came in the place of the task. */
     readonly next?: Partial<WorldTask> | null;
@@ -26,8 +26,8 @@ describe('S17: tasks stopped by a drain', () => {
     readonly acts?: readonly Entry[];
   }
   /** The only task of a service is on the node that is drained. */
-  function judged({ wish = WEB, service = {}, next = null, later = {}, acts = [] }: Case): readonly string[] {
-    const before = aWorld(wish);
+  function judged({ overrides = WEB, service = {}, next = null, later = {}, acts = [] }: Case): readonly string[] {
+    const before = aWorld(overrides);
     runTask(before, 'web-1');
     Object.assign(first(swarmIn(before).services), service);
     const end = structuredClone(before);
@@ -60,7 +60,7 @@ describe('S17: tasks stopped by a drain', () => {
     ['its service was already degraded', { service: { replicas: 2 } }],
     ['its service was changed since', { later: { broken: true } }],
     ['its service allows the disruption', { service: { labels: { 'skep.drain': 'force' } } }],
-    ['the spec forces drains', { wish: { ...WEB, spec: { rollout: { onDrainTimeout: 'Force' } } } }],
+    ['the spec forces drains', { overrides: { ...WEB, spec: { rollout: { onDrainTimeout: 'Force' } } } }],
   ])('does not blame the drain: %s', (_, one) => {
     expect(judged(one)).toEqual([]);
   });

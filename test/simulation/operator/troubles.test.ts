@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { ScenarioResult } from '../../../src/simulation/run-schedule.ts';
 import type { EventKind, Scenario } from '../../../src/simulation/scenario.ts';
 import { reconcileEntriesOf } from '../../../src/simulation/trace.ts';
-import { drawOperatorStory } from '../search/operator/draw-story.ts';
+import { drawOperatorStory } from '../search/operator/generate-schedule.ts';
 import { runStory } from '../search/run-schedule.ts';
 
 /** The first drawn schedule with this trouble, without everything that is not needed for it. */

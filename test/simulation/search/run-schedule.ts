@@ -1,8 +1,8 @@
 import { runScenario as runSimulated, type ScenarioResult } from '../../../src/simulation/run-schedule.ts';
 import type { Scenario } from '../../../src/simulation/scenario.ts';
 import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
-import { drawStory } from './draw-story.ts';
-import { createPeople } from './people/people.ts';
+import { drawStory } from './generate-schedule.ts';
+import { createPeople } from './operators/operators.ts';
 
 /** Runs the schedule of a seed. */
 export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawStory(seed));

@@ -6,7 +6,7 @@ import { worldService } from '../../../src/providers/simulated/workload.ts';
 import type { World, WorldMachine, WorldMember, WorldSwarm } from '../../../src/providers/simulated/world.ts';
 import { snapshotOf } from '../../../src/simulation/snapshot.ts';
 import type { Change, Entry, ReconcileEntry, Trace } from '../../../src/simulation/trace.ts';
-import { aRecord, aSpec, SOURCE, type SpecWish, START } from '../../support/planner/builders.ts';
+import { aRecord, aSpec, SOURCE, type SpecOptions, START } from '../../support/planner/builders.ts';
 
 /** Hand-made traces: a whole cluster, one effect on it, and what the pass saw that began the effect. */
 
@@ -15,8 +15,8 @@ const SWARM = 'swarm1' as SwarmId;
 export const PLAN: Plan = { batch: [], holds: [], waits: [], asDeclared: false, differences: [], drift: [] };
 
 /** A healthy cluster as declared: nodes `<pool>-<n>`, members `n-<pool>-<n>`; `there` where other numbers of nodes are there. */
-export function aWorld(wish: SpecWish, there: Readonly<Record<string, number>> = {}): World {
-  const spec = aSpec({ name: CLUSTER, ...wish });
+export function aWorld(overrides: SpecOptions, there: Readonly<Record<string, number>> = {}): World {
+  const spec = aSpec({ name: CLUSTER, ...overrides });
   const { pools } = expand(spec, SOURCE);
   const counts = { ...Object.fromEntries(pools.map((pool) => [pool.name, pool.count])), ...there };
   const nodes = Object.entries(counts).flatMap(([pool, n]) =>

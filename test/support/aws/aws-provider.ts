@@ -63,7 +63,7 @@ export async function startAws(start: () => Promise<StandIn> = cleanMoto) {
   return { url, cloudformation, autoscaling, ec2, end };
 }
 
-export interface Wish {
+export interface Overrides {
   readonly type?: string;
   readonly web?: number | null;
   readonly zones?: readonly string[];
@@ -71,7 +71,7 @@ export interface Wish {
 }
 export function refOf(
   cluster: ClusterName,
-  { type = 't3.medium', web = 2, zones = [], aws = {} }: Wish = {},
+  { type = 't3.medium', web = 2, zones = [], aws = {} }: Overrides = {},
 ): ClusterRef {
   const spec = clusterSpecSchema.parse({
     apiVersion: 'skep/v1alpha1',

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import { type Account, IMAGES } from './account.ts';
 
-export interface AwsWish {
+export interface AwsSpecOptions {
   readonly managers: 1 | 3;
   readonly workers?: Readonly<Record<string, number>>;
   /** Instance type of the managers, and of all pools of workers. */
@@ -14,8 +14,8 @@ export interface AwsWish {
 }
 
 /** A document of a cluster in this account, with the short times of tests. */
-export function awsSpec(name: string, account: Account, wish: AwsWish): string {
-  const { managers, workers = {}, type = 't3.medium', workerType = type, after = [], aws = {}, spec = {} } = wish;
+export function awsSpec(name: string, account: Account, overrides: AwsSpecOptions): string {
+  const { managers, workers = {}, type = 't3.medium', workerType = type, after = [], aws = {}, spec = {} } = overrides;
   const { host, offered } = account;
   return stringify({
     apiVersion: 'skep/v1alpha1',

@@ -16,7 +16,7 @@ import { type RealEngine, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { removeFolder } from '../remove-folder.ts';
 import { type InstanceMetadata, startInstanceMetadata } from './instance-metadata.ts';
 
-const launcher = fileURLToPath(new URL('../kept-cluster/launch.mjs', import.meta.url));
+const launcher = fileURLToPath(new URL('../real-cluster/launch.mjs', import.meta.url));
 const ACCOUNT = '123456789012';
 const ZONE = 'eu-west-3a';
 

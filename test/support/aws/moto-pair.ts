@@ -82,11 +82,14 @@ function worldOn(url: string) {
       });
     return name;
   }
-  async function group(wish: Partial<CreateAutoScalingGroupCommandInput> = {}, hookSeconds?: number): Promise<string> {
+  async function group(
+    overrides: Partial<CreateAutoScalingGroupCommandInput> = {},
+    hookSeconds?: number,
+  ): Promise<string> {
     const AutoScalingGroupName = aName();
     const LaunchTemplate = { LaunchTemplateName: await launchTemplate('t3.small') };
     const least = { MinSize: 0, MaxSize: 5, AvailabilityZones: ['us-east-1a'], LaunchTemplate };
-    await autoscaling.send(new CreateAutoScalingGroupCommand({ ...least, ...wish, AutoScalingGroupName }));
+    await autoscaling.send(new CreateAutoScalingGroupCommand({ ...least, ...overrides, AutoScalingGroupName }));
     if (hookSeconds !== undefined) {
       const hook = { LifecycleHookName: 'hook', LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING' };
       const of = { AutoScalingGroupName, HeartbeatTimeout: hookSeconds };

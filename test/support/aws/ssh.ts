@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { copySshd, ENABLE_SSHD, makeKey, makeSshClient, SSHD_CONFIG } from '../hosts/sshd.ts';
 import type { Account } from './account.ts';
-import type { AwsWish } from './document.ts';
+import type { AwsSpecOptions } from './document.ts';
 
 /** How operators come to machines whose image has no ssh server: their own user data installs one. */
 export interface SshWay {
-  readonly wish: Pick<AwsWish, 'after' | 'aws'>;
+  readonly overrides: Pick<AwsSpecOptions, 'after' | 'aws'>;
   /** For the process that dials. */
   readonly env: Readonly<Record<string, string>>;
 }
@@ -29,7 +29,7 @@ export function offerSsh({ offered }: Account): SshWay {
   execFileSync('tar', ['-czf', archive, '--owner=0', '--group=0', '-C', tree, 'ssh', 'host']);
   makeSshClient(join(at, 'bin'), join(at, 'known_hosts'));
   return {
-    wish: {
+    overrides: {
       after: [`curl -fsS ${offered.url}/sshd.tgz | tar -xzC /`, ENABLE_SSHD],
       aws: { access: { ssh: { user: 'root', identityFile: join(at, 'operator') } } },
     },

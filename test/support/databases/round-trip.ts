@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
 import { NODE_FLAGS } from '../engine/real-engine.ts';
-import { startSkep } from '../kept-cluster/controller-process.ts';
-import { type KeptCluster, keptCluster } from '../kept-cluster/kept-cluster.ts';
+import { startSkep } from '../real-cluster/controller-process.ts';
+import { type RealCluster, startRealCluster } from '../real-cluster/real-cluster.ts';
 import type { Database } from './database.ts';
 import { dataDirectoryOf, importServer, isPostgres, type Server } from './servers.ts';
 import { createShop } from './shop.ts';
@@ -12,22 +12,22 @@ import { REPOSITORY, RESTIC_PASSWORD, type SwarmNode, swarmNode } from './swarm-
 
 /** A cluster of one node with a backup repository, managed by a real controller. */
 export interface DatabaseCluster extends SwarmNode {
-  readonly kept: KeptCluster;
+  readonly kept: RealCluster;
   /** Runs `skep COMMAND CLUSTER ARGS...`. */
   skep(command: string, ...args: string[]): Promise<{ readonly code: number | string; readonly output: string }>;
 }
 
 export async function databaseCluster(name: string): Promise<DatabaseCluster> {
-  const wish = { managers: 1, workers: {}, local: { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] } } as const;
-  const kept = await keptCluster(name, 1, wish);
+  const overrides = { managers: 1, workers: {}, local: { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] } } as const;
+  const kept = await startRealCluster(name, 1, overrides);
   const node = await swarmNode(`kept-${name}`, await kept.node('managers'));
-  await writeFile(join(kept.place.specs, 'backup.env'), `RESTIC_PASSWORD=${RESTIC_PASSWORD}\n`);
-  await kept.commit({ ...wish, spec: { backups: { to: REPOSITORY, env: 'backup.env', image: RESTIC_IMAGE } } });
+  await writeFile(join(kept.workspace.specs, 'backup.env'), `RESTIC_PASSWORD=${RESTIC_PASSWORD}\n`);
+  await kept.commit({ ...overrides, spec: { backups: { to: REPOSITORY, env: 'backup.env', image: RESTIC_IMAGE } } });
   return {
     ...node,
     kept,
     async skep(command, ...args) {
-      const program = startSkep(kept.place, [command, name, ...args], { DOCKER_HOST: kept.engine.dockerHost });
+      const program = startSkep(kept.workspace, [command, name, ...args], { DOCKER_HOST: kept.engine.dockerHost });
       return { code: await program.ended, output: program.log() };
     },
   };

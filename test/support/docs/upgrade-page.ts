@@ -9,7 +9,7 @@ import { type Planner, reconcile } from '../../../src/controller/reconcile.ts';
 import { drawTree } from '../../../src/report/branch.ts';
 import { fleetTree } from '../../../src/report/fleet-tree.ts';
 import { noPaint } from '../../../src/report/paint.ts';
-import { createKeeper } from '../planner/keeper.ts';
+import { createSimulatedController } from '../planner/simulated-controller.ts';
 import { FACTS } from '../planner/worlds.ts';
 
 const WISH = { managers: 3, workers: { web: 2 } } as const;
@@ -55,32 +55,32 @@ Three managers and two workers get another engine configuration, which replaces 
 [Rollouts](../../../docs/guides/rollouts.md) explains the steps.`;
 
 async function upgrade() {
-  const keeper = createKeeper(6);
-  keeper.declare(WISH);
-  await keeper.keep();
+  const sim = createSimulatedController(6);
+  sim.declare(WISH);
+  await sim.keep();
   const constraints = ['node.labels.skep.pool==web'];
-  await keeper.acts.deployService(keeper.cluster, { name: 'shop', replicas: 2, constraints });
-  await keeper.clock.step(10_000);
-  await keeper.keep();
-  const desired = keeper.declare(NEWER);
-  const record = keeper.worlds.read(keeper.cluster)?.record ?? null;
-  const ref = { cluster: keeper.cluster, spec: desired.spec, path: desired.source.path };
-  const observed = await observe(ref, ok(record), keeper.provider, keeper.clock, new AbortController().signal);
+  await sim.acts.deployService(sim.cluster, { name: 'shop', replicas: 2, constraints });
+  await sim.clock.step(10_000);
+  await sim.keep();
+  const desired = sim.declare(NEWER);
+  const record = sim.worlds.read(sim.cluster)?.record ?? null;
+  const ref = { cluster: sim.cluster, spec: desired.spec, path: desired.source.path };
+  const observed = await observe(ref, ok(record), sim.provider, sim.clock, new AbortController().signal);
   const planned: Planned = {
-    name: keeper.cluster,
+    name: sim.cluster,
     provider: 'simulated',
     location: 'demo.yaml:1',
     warnings: [],
     forecast: makeForecast({ kind: 'document', desired }, observed, FACTS),
-    observedAt: keeper.clock.now(),
+    observedAt: sim.clock.now(),
     observationErrors: [],
   };
   const at = async (title: string, because: RegExp) => {
-    while (!because.test(keeper.status().status.because)) {
-      const { nextMs } = await reconcile(keeper.cluster, keeper.ports, NEAR);
-      if (!because.test(keeper.status().status.because)) await keeper.clock.step(nextMs ?? 1_000);
+    while (!because.test(sim.status().status.because)) {
+      const { nextMs } = await reconcile(sim.cluster, sim.ports, NEAR);
+      if (!because.test(sim.status().status.because)) await sim.clock.step(nextMs ?? 1_000);
     }
-    const [file, now] = [keeper.status(), keeper.clock.now()];
+    const [file, now] = [sim.status(), sim.clock.now()];
     const fleet = { clusters: [file], source: null, controller: null, unreadable: [] };
     const draw = (width: number) => drawTree(fleetTree(fleet, { now, all: true, isInProcess: true }), width, noPaint);
     return { title, draw };

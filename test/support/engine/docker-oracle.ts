@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BUSY } from '../kept-cluster/busy.ts';
+import { BUSY } from '../real-cluster/busy.ts';
 import type { RealEngine } from './real-engine.ts';
 
 /** What Docker itself says there is. Tests go by this, not by what skep says. */

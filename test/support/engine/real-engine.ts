@@ -59,9 +59,9 @@ export interface RealEngine {
 export async function startEngine(
   name: string,
   args: readonly string[] = ['--images', IMAGES],
-  wish: { readonly docker29?: boolean } = {},
+  overrides: { readonly docker29?: boolean } = {},
 ): Promise<RealEngine> {
-  const docker29 = wish.docker29 === true && !process.env.SKEP_TEST_DOCKER;
+  const docker29 = overrides.docker29 === true && !process.env.SKEP_TEST_DOCKER;
   const store = docker29 ? ['--containerd-store'] : [];
   const { stdout } = await run(engineScript, ['up', name, ...args, ...store]);
   const dockerHost = /DOCKER_HOST=(\S+)/.exec(stdout)?.[1];

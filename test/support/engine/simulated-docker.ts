@@ -5,7 +5,7 @@ import { startServiceUpdate } from '../../../src/providers/simulated/updates.ts'
 import type { WorldService } from '../../../src/providers/simulated/workload.ts';
 import { UNLOCK_KEY } from '../../../src/providers/simulated/world.ts';
 import { aSpec, SOURCE } from '../planner/builders.ts';
-import type { Keeper } from '../planner/healing.ts';
+import type { SimulatedController } from '../planner/healing.ts';
 
 const signal = new AbortController().signal;
 
@@ -13,26 +13,26 @@ const signal = new AbortController().signal;
  * `docker` as people type it beside a simulated cluster, as far as `CURES` names it. What the simulated swarm refuses, and a command that is not
  * known here, fails.
  */
-export async function typeDocker(keeper: Keeper, line: string): Promise<string> {
+export async function typeDocker(sim: SimulatedController, line: string): Promise<string> {
   const inSwarm = /^skep docker (\S+) -- (.+)$/.exec(line);
-  if (inSwarm?.[1] === keeper.cluster) return onManager(keeper, (inSwarm[2] ?? '').split(' '));
+  if (inSwarm?.[1] === sim.cluster) return onManager(sim, (inSwarm[2] ?? '').split(' '));
   const [, machine, command] = /^docker exec -it (\S+) docker (.+)$/.exec(line) ?? [];
-  if (machine && command === 'swarm unlock') await keeper.acts.unlock(keeper.cluster, machine as MachineId);
+  if (machine && command === 'swarm unlock') await sim.acts.unlock(sim.cluster, machine as MachineId);
   else if (machine && command === 'swarm leave --force')
-    done(await keeper.provider.swarm.leave(refOf(keeper), machine as MachineId, signal));
+    done(await sim.provider.swarm.leave(refOf(sim), machine as MachineId, signal));
   else throw new Error(`nobody knows ${line}`);
   return '';
 }
 
 /** The same on one of its nodes. */
-export async function typeOnNode(keeper: Keeper, node: MachineId, line: string): Promise<string> {
+export async function typeOnNode(sim: SimulatedController, node: MachineId, line: string): Promise<string> {
   if (line !== 'docker volume ls') throw new Error(`nobody knows ${line}`);
-  const { things = [] } = keeper.worlds.read(keeper.cluster)?.machines.find(({ id }) => id === node) ?? {};
+  const { things = [] } = sim.worlds.read(sim.cluster)?.machines.find(({ id }) => id === node) ?? {};
   return things.flatMap(({ kind, name }) => (kind === 'volume' ? [name] : [])).join('\n');
 }
 
-async function onManager(keeper: Keeper, words: readonly string[]): Promise<string> {
-  const { cluster, acts, provider } = keeper;
+async function onManager(sim: SimulatedController, words: readonly string[]): Promise<string> {
+  const { cluster, acts, provider } = sim;
   const [what, verb] = words;
   const subject = words.at(-1) ?? '';
   const after = (option: string): string | undefined => words[words.indexOf(option, 2) + 1 || words.length];
@@ -40,14 +40,14 @@ async function onManager(keeper: Keeper, words: readonly string[]): Promise<stri
   const onNode = async (
     act: (via: MachineId, member: Member) => Promise<{ readonly ok: boolean }>,
   ): Promise<string> => {
-    const { swarm } = await keeper.world();
+    const { swarm } = await sim.world();
     const member = swarm?.members.find(({ hostname }) => hostname === subject);
     if (!swarm || !member) throw new Error(`there is no node ${subject}`);
     return done(await act(swarm.through as MachineId, member));
   };
   const onService = async (change: (service: WorldService) => void): Promise<string> =>
     done(
-      await createActionHelpers(keeper.worlds, signal).onSwarm(cluster, (swarm) => {
+      await createActionHelpers(sim.worlds, signal).onSwarm(cluster, (swarm) => {
         const service = swarm.services.find(({ name }) => name === subject);
         if (!service) throw new Error(`there is no service ${subject}`);
         change(service);
@@ -55,7 +55,7 @@ async function onManager(keeper: Keeper, words: readonly string[]): Promise<stri
         return { ok: true, value: undefined };
       }),
     );
-  const ref = refOf(keeper);
+  const ref = refOf(sim);
   switch (`${what} ${verb}`) {
     case 'node promote':
       return onNode((via, member) => provider.swarm.promote(ref, via, member, signal));
@@ -89,7 +89,7 @@ async function onManager(keeper: Keeper, words: readonly string[]): Promise<stri
   }
 }
 
-const refOf = ({ cluster }: Keeper) => ({ cluster, spec: aSpec({ name: cluster }), path: SOURCE.path });
+const refOf = ({ cluster }: SimulatedController) => ({ cluster, spec: aSpec({ name: cluster }), path: SOURCE.path });
 
 function done(result: { readonly ok: boolean }): string {
   if (!result.ok) throw new Error(JSON.stringify(result));

@@ -57,7 +57,7 @@ const AFTER_BOOT = [
   ENABLE_SSHD,
 ].join('\n');
 
-export interface HostsWish {
+export interface HostsSpecOptions {
   readonly image: string;
   /** The number of the subnet among the engine's own. */
   readonly subnet: number;
@@ -75,7 +75,7 @@ export interface HostsWish {
 export async function startHosts(
   engine: RealEngine,
   names: readonly string[],
-  { image, subnet, packages, isBare, asRoot }: HostsWish,
+  { image, subnet, packages, isBare, asRoot }: HostsSpecOptions,
 ): Promise<Hosts> {
   const dir = mkdtempSync(join(tmpdir(), 'skep-hosts-'));
   chmodSync(dir, 0o755);

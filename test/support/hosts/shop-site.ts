@@ -8,12 +8,12 @@ import { importServer } from '../databases/servers.ts';
 import { NODE_IMAGES, type RealEngine, startEngine } from '../engine/real-engine.ts';
 import {
   type ControllerProcess,
-  createPlace,
+  createWorkspace,
   launcher,
-  type Place,
   startController,
   startProgram,
-} from '../kept-cluster/controller-process.ts';
+  type Workspace,
+} from '../real-cluster/controller-process.ts';
 import { removeFolder } from '../remove-folder.ts';
 import { type Hosts, startHosts } from './hosts.ts';
 
@@ -33,7 +33,7 @@ export interface ShopSite {
   readonly repository: string;
   hosts: Hosts;
   /** The machine that runs skep. */
-  place: Place;
+  workspace: Workspace;
   controller: ControllerProcess | null;
   /** Destroys all servers and skep's directories, provides new servers, and clones the git repository. The first is the manager. */
   replaceEverything(names: readonly string[]): Promise<void>;
@@ -78,24 +78,24 @@ export async function startShopSite(name: string, servers: readonly string[]): P
       await importImage(resticTar, 'restic:1', ['ENTRYPOINT ["/entry"]']);
       await importServer({ importImage }, 'postgres-17');
     }
-    site.place = await createPlace();
-    execFileSync('git', ['clone', '-q', origin, site.place.specs]);
-    await site.place.commit('backup.env', `RESTIC_PASSWORD=${SHOP_PASSWORD}\n`);
-    await site.place.commit('prod.yaml', clusterSpec(hosts, repository));
+    site.workspace = await createWorkspace();
+    execFileSync('git', ['clone', '-q', origin, site.workspace.specs]);
+    await site.workspace.commit('backup.env', `RESTIC_PASSWORD=${SHOP_PASSWORD}\n`);
+    await site.workspace.commit('prod.yaml', clusterSpec(hosts, repository));
   }
 
   async function destroy(): Promise<void> {
     await site.controller?.kill();
     site.controller = null;
     await site.hosts?.remove();
-    await site.place?.remove();
+    await site.workspace?.remove();
   }
 
   const site: ShopSite = {
     engine,
     repository,
     hosts: undefined as never,
-    place: undefined as never,
+    workspace: undefined as never,
     controller: null,
     async replaceEverything(names) {
       await destroy();
@@ -104,11 +104,11 @@ export async function startShopSite(name: string, servers: readonly string[]): P
       await provide(names);
     },
     startController(env = {}) {
-      site.controller = startController(site.place, engine.dockerHost, { SKEP_RESYNC: '5s', ...env });
+      site.controller = startController(site.workspace, engine.dockerHost, { SKEP_RESYNC: '5s', ...env });
       return site.controller;
     },
     skep: (...args) =>
-      startProgram(launcher, site.place, args, {}, args[0] === 'wait' ? ['specs', 'status'] : undefined),
+      startProgram(launcher, site.workspace, args, {}, args[0] === 'wait' ? ['specs', 'status'] : undefined),
     async exec(service, ...command) {
       for (const server of await live()) {
         const task = await site.hosts.docker(server, 'ps', ...taskFilter(service));

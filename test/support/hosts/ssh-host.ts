@@ -23,7 +23,7 @@ export interface SshHost {
 /** The port of all of them. */
 export const PORT = 22_078;
 
-export interface SshHostWish {
+export interface SshHostOptions {
   /** Of loopback. */
   readonly address: string;
   /** Lines for sshd's configuration. */
@@ -43,7 +43,7 @@ export async function startSshHost({
   key = '',
   others = [],
   api = '1.41',
-}: SshHostWish): Promise<SshHost> {
+}: SshHostOptions): Promise<SshHost> {
   const dir = mkdtempSync(join(tmpdir(), 'skep-host-'));
   const at = (...names: string[]): string => join(dir, ...names);
   for (const name of ['host', 'user']) makeKey(at(name));

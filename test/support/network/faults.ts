@@ -14,8 +14,12 @@ export const nodeOf = (machine: string): NodeId => `n-${machine}` as NodeId;
 /** A manager and two workers, on servers that are reached by ssh. */
 export function threeServers(spec: object = {}): Situation {
   const machines = [M1, W1, W2].map((name) => ({ name, ssh: name, pool: name === M1 ? 'managers' : 'web' }));
-  const wish = { managers: 1, workers: { web: 2 }, spec: { provider: 'hosts', hosts: { machines }, ...spec } } as const;
-  const at = aSituation({ managers: 1, web: 2 }, wish);
+  const overrides = {
+    managers: 1,
+    workers: { web: 2 },
+    spec: { provider: 'hosts', hosts: { machines }, ...spec },
+  } as const;
+  const at = aSituation({ managers: 1, web: 2 }, overrides);
   const hash = at.declared.kind === 'document' ? (at.declared.desired.pools[0]?.machineHash ?? '') : '';
   return { ...at, machines: at.machines.map((machine) => ({ ...machine, hash })) };
 }

@@ -8,7 +8,7 @@ import { aNode, aSituation, draining, JOINING, type Situation } from './worlds.t
 /** Worlds that a planner may find, likely and unlikely ones: nodes in every state, strangers, doubles, tasks anywhere. */
 
 const POOLS = ['managers', 'web', 'api'] as const;
-const wish = () =>
+const overrides = () =>
   fc.record({
     managers: fc.constantFrom(1, 3, 5) as fc.Arbitrary<1 | 3 | 5>,
     web: fc.nat(3),
@@ -29,12 +29,12 @@ const node = () =>
     tasks: fc.nat(2),
     outdated: fc.boolean(),
   });
-type NodeWish = ReturnType<typeof node> extends fc.Arbitrary<infer T> ? T : never;
+type NodeOptions = ReturnType<typeof node> extends fc.Arbitrary<infer T> ? T : never;
 
 export function situations(): fc.Arbitrary<Situation> {
   return fc
     .record({
-      wish: wish(),
+      overrides: overrides(),
       nodes: fc.array(node(), { maxLength: 7 }),
       strangers: fc.nat(1),
       ready: fc.boolean(),
@@ -42,7 +42,7 @@ export function situations(): fc.Arbitrary<Situation> {
       swarmId: fc.constantFrom<SwarmId | null>('swarm1' as SwarmId, 'swarm1' as SwarmId, 'swarm1' as SwarmId, null),
       founder: fc.constantFrom('demo-managers-0001', 'demo-managers-0009'),
     })
-    .map(({ wish: { managers, web, api, force }, nodes, strangers, ready, rollout: state, swarmId, founder }) => {
+    .map(({ overrides: { managers, web, api, force }, nodes, strangers, ready, rollout: state, swarmId, founder }) => {
       const rollout = { onDrainTimeout: force ? 'Force' : 'Pause' };
       const workers = { web: { count: web, rollout }, ...(api === null ? {} : { api: { count: api, rollout } }) };
       const base = aSituation(
@@ -73,7 +73,10 @@ export function situations(): fc.Arbitrary<Situation> {
     });
 }
 
-function build(n: NodeWish, i: number): { machine: Machine; member: Member | null; tasks: ReturnType<typeof aTask>[] } {
+function build(
+  n: NodeOptions,
+  i: number,
+): { machine: Machine; member: Member | null; tasks: ReturnType<typeof aTask>[] } {
   const { machine, member } = aNode(n.pool, i);
   const raft = { leader: i === 1, reachability: n.role === 'unreachable' ? 'unreachable' : 'reachable' } as const;
   const inRaft = n.role === 'manager' || n.role === 'demoting' || n.role === 'unreachable';
@@ -83,7 +86,7 @@ function build(n: NodeWish, i: number): { machine: Machine; member: Member | nul
     n.engine === 'silent' ? 'in' : n.engine
   ];
   const nodeId = n.engine === 'in' ? (member.id as NodeId) : null;
-  const kinds: Record<NodeWish['kind'], Partial<Member>> = {
+  const kinds: Record<NodeOptions['kind'], Partial<Member>> = {
     admitted: {},
     joining: JOINING,
     draining: draining(n.pool),

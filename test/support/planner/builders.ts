@@ -20,7 +20,7 @@ import type { ClusterRef } from '../../../src/providers/provider.ts';
 /** The wall time at which fake clocks begin. */
 export const START = 1_700_000_000_000;
 
-export interface SpecWish {
+export interface SpecOptions {
   readonly name?: string;
   readonly managers?: 1 | 3 | 5 | 7;
   /** Worker pools: name → count, or → all other fields of the pool. */
@@ -30,7 +30,7 @@ export interface SpecWish {
 }
 
 /** A normalised document: simulated, 1 manager, no workers, every default filled in. */
-export function aSpec({ name = 'demo', managers = 1, workers = {}, spec = {} }: SpecWish = {}): ClusterSpec {
+export function aSpec({ name = 'demo', managers = 1, workers = {}, spec = {} }: SpecOptions = {}): ClusterSpec {
   const pools = Object.entries(workers).map(([pool, given]) => ({
     name: pool,
     ...(typeof given === 'number' ? { count: given } : given),
@@ -45,11 +45,11 @@ export function aSpec({ name = 'demo', managers = 1, workers = {}, spec = {} }: 
 
 export const SOURCE = { path: 'demo.yaml', line: 1, commit: null };
 
-export function aDesired(given: SpecWish = {}): Desired {
+export function aDesired(given: SpecOptions = {}): Desired {
   return expand(aSpec(given), SOURCE);
 }
 
-export function aRef(given: SpecWish = {}): ClusterRef {
+export function aRef(given: SpecOptions = {}): ClusterRef {
   const spec = aSpec(given);
   return { cluster: spec.metadata.name as ClusterName, spec, path: SOURCE.path };
 }

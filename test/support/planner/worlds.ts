@@ -13,7 +13,7 @@ import {
   anObserved,
   aRecord,
   aSwarm,
-  type SpecWish,
+  type SpecOptions,
   START,
 } from './builders.ts';
 
@@ -65,7 +65,7 @@ export function aNode(
 /** `there` nodes by pool, healthy; `options`: what is declared. */
 export function aSituation(
   there: Readonly<Record<string, number>>,
-  options: SpecWish,
+  options: SpecOptions,
   over: Partial<ClusterRecord> = {},
 ): Situation {
   const desired = aDesired(options);

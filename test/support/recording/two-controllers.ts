@@ -3,14 +3,19 @@ import { fileURLToPath } from 'node:url';
 import { makeTableAt } from '../../stores/tables.ts';
 import { startDynamoDbLocal } from '../aws/stand-ins.ts';
 import type { RealEngine } from '../engine/real-engine.ts';
-import { type ControllerProcess, createPlace, type Place, startProgram } from '../kept-cluster/controller-process.ts';
+import {
+  type ControllerProcess,
+  createWorkspace,
+  startProgram,
+  type Workspace,
+} from '../real-cluster/controller-process.ts';
 import { type DockerProxy, openDockerProxy } from './docker-proxy.ts';
 import { createLedger, type Ledger, type Write } from './ledger.ts';
 import { openTableProxy, type TableProxy } from './table-proxy.ts';
 
-const jumpingClock = new URL('../kept-cluster/jumping-clock.mjs', import.meta.url).href;
+const jumpingClock = new URL('../real-cluster/jumping-clock.mjs', import.meta.url).href;
 const shipped = fileURLToPath(new URL('../../../bin/skep.js', import.meta.url));
-const quick = fileURLToPath(new URL('../kept-cluster/launch.mjs', import.meta.url));
+const quick = fileURLToPath(new URL('../real-cluster/launch.mjs', import.meta.url));
 
 /** A host with one controller at a time on it, behind proxies of its own. */
 export interface Host {
@@ -22,12 +27,12 @@ export interface Host {
   kill(): Promise<unknown>;
   readonly table: TableProxy;
   /** A cluster's status in this host's status directory. */
-  readonly statusOf: Place['statusOf'];
+  readonly statusOf: Workspace['statusOf'];
 }
 
 /** Two hosts whose controllers keep the clusters of one directory, on one engine, with their state in one table. */
 export interface TwoControllers {
-  readonly place: Place;
+  readonly workspace: Workspace;
   readonly ledger: Ledger;
   readonly hosts: readonly [Host, Host];
   /** The host whose process took the highest term; and the other. */
@@ -41,15 +46,15 @@ export interface TwoControllers {
 export async function startTwoControllers(engine: RealEngine, times: 'shipped' | 'quick'): Promise<TwoControllers> {
   const store = await startDynamoDbLocal();
   const table = await makeTableAt(store.url);
-  const places = [await createPlace(), await createPlace()] as const;
-  const [place] = places;
+  const places = [await createWorkspace(), await createWorkspace()] as const;
+  const [workspace] = places;
   const ledger = createLedger();
   const hosts = [await aHost('a', places[0], 3_600_000), await aHost('b', places[1], -3_600_000)] as const;
   const termOf = (host: Host): number => ledger.termOf(host.id());
 
   async function aHost(
     name: string,
-    own: Place,
+    own: Workspace,
     jumpMs: number,
   ): Promise<Host & { docker: DockerProxy; log: () => string }> {
     let started = 0;
@@ -76,7 +81,7 @@ export async function startTwoControllers(engine: RealEngine, times: 'shipped' |
         started += 1;
         const args = ['run', '--owner', 'ops', '--log-format', 'json', '--log-level', 'debug'];
         const program = times === 'shipped' ? shipped : quick;
-        running = startProgram(program, { ...own, specs: place.specs }, args, env, ['specs', 'status']);
+        running = startProgram(program, { ...own, specs: workspace.specs }, args, env, ['specs', 'status']);
       },
       process() {
         if (!running) throw new Error(`no controller was started on ${name}`);
@@ -88,7 +93,7 @@ export async function startTwoControllers(engine: RealEngine, times: 'shipped' |
   }
 
   return {
-    place,
+    workspace,
     ledger,
     hosts,
     roles() {

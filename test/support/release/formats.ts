@@ -7,7 +7,7 @@ import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { anAwsSpec } from '../aws/an-aws-spec.ts';
 import { SOURCE } from '../planner/builders.ts';
-import { createKeeper } from '../planner/keeper.ts';
+import { createSimulatedController } from '../planner/simulated-controller.ts';
 
 /** Everything durable that this version writes in the short life of one cluster. Later versions must be able to read it. */
 export interface Formats {
@@ -71,22 +71,22 @@ export function documentOf(yaml: string): ClusterSpec {
 /** Lets this document live in the simulation and answers the formats that skep writes now. The seed is fixed, and so are names and times. */
 export async function writeFormats(yaml: string): Promise<Formats> {
   const spec = documentOf(yaml);
-  const keeper = createKeeper(1, { withForecasts: true });
-  const say = (next: ClusterSpec): void => keeper.say({ kind: 'document', desired: expand(next, SOURCE) });
+  const sim = createSimulatedController(1, { withForecasts: true });
+  const say = (next: ClusterSpec): void => sim.say({ kind: 'document', desired: expand(next, SOURCE) });
   say(spec);
-  await keeper.keep();
+  await sim.keep();
   // The record learns how long a node takes only when one joins a living cluster.
-  const lost = keeper.worlds.read(keeper.cluster)?.machines.findLast((m) => m.pool === 'managers');
-  if (lost) await keeper.acts.removeMachine(keeper.cluster, lost.id);
-  await keeper.keep();
-  await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 4 });
-  await keeper.clock.step(60_000);
-  await keeper.pass();
-  const status = keeper.status();
-  const world = keeper.worlds.read(keeper.cluster);
+  const lost = sim.worlds.read(sim.cluster)?.machines.findLast((m) => m.pool === 'managers');
+  if (lost) await sim.acts.removeMachine(sim.cluster, lost.id);
+  await sim.keep();
+  await sim.acts.deployService(sim.cluster, { name: 'hello', replicas: 4 });
+  await sim.clock.step(60_000);
+  await sim.pass();
+  const status = sim.status();
+  const world = sim.worlds.read(sim.cluster);
   if (!world?.record) throw new Error('no world');
   const labelsOf = (pool: string, leaving: boolean) => {
-    const members = keeper.worlds.read(keeper.cluster)?.swarms[0]?.members ?? [];
+    const members = sim.worlds.read(sim.cluster)?.swarms[0]?.members ?? [];
     return members.find((m) => m.labels['skep.pool'] === pool && (m.labels['skep.intent'] !== undefined) === leaving)
       ?.labels;
   };
@@ -94,7 +94,7 @@ export async function writeFormats(yaml: string): Promise<Formats> {
   say(withWorkers(spec, 1));
   let leaving = labelsOf('web', true);
   for (let passes = 0; !leaving && passes < 20; passes++) {
-    await keeper.pass();
+    await sim.pass();
     leaving = labelsOf('web', true);
   }
   if (!manager || !worker || !leaving) throw new Error('no labels');

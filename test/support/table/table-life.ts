@@ -2,7 +2,7 @@ import { seededRandom } from '../../../src/base/random.ts';
 import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
 import type { Table } from '../../../src/providers/aws/table/table.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { createKeeper } from '../planner/keeper.ts';
+import { createSimulatedController } from '../planner/simulated-controller.ts';
 import { type AgentsOverWorld, createAgentsOverWorld } from './agents-over-world.ts';
 
 /** Fewer turns than with the shipped times, because only their results matter here. */
@@ -51,7 +51,7 @@ export function createTableLife(
     } while (underWay.size > 0);
   });
   let agents: AgentsOverWorld | undefined;
-  const keeper = createKeeper(1, {
+  const sim = createSimulatedController(1, {
     clock,
     over(world) {
       const agentsTable = asAgentsUseIt(timeless);
@@ -66,5 +66,5 @@ export function createTableLife(
       return over(agents.provider);
     },
   });
-  return { keeper, stop: () => agents?.stop() };
+  return { sim, stop: () => agents?.stop() };
 }

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseDocument } from 'yaml';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { eventually } from '../engine/docker-oracle.ts';
-import { createPlace } from '../kept-cluster/controller-process.ts';
+import { createWorkspace } from '../real-cluster/controller-process.ts';
 import { log } from './load.ts';
 import { addressOf, type Guest, on, openLab, startSkepInLab } from './vm-lab.ts';
 
@@ -21,37 +21,37 @@ export type ManagedLab = Awaited<ReturnType<typeof manageLab>>;
 
 /** Adopts the lab's swarm as the cluster `lab`, starts a controller, and logs each change of the status. */
 export async function manageLab() {
-  const place = await createPlace();
+  const workspace = await createWorkspace();
   const closeLab = await openLab();
   /** Runs a command, and returns its output. Rejects if it fails. */
   async function skep(command: string, ...args: readonly string[]): Promise<string> {
-    const { code, output } = await startSkepInLab(place, command, ...args).result;
+    const { code, output } = await startSkepInLab(workspace, command, ...args).result;
     if (code !== 0) throw new Error(`skep ${command} exited with ${code}: ${output}`);
     return output;
   }
   await skep('adopt', `root@${addressOf('vm1')}`, '--name', 'lab', '--yes-i-know', 'lab');
-  startSkepInLab(place, 'run');
+  startSkepInLab(workspace, 'run');
   let last = '';
   const follower = setInterval(async () => {
-    const { phase, because } = (await place.statusOf('lab'))?.status ?? {};
+    const { phase, because } = (await workspace.statusOf('lab'))?.status ?? {};
     if (because && because !== last) log(`${phase}: ${because}`);
     last = because ?? last;
   }, 1_000);
   return {
-    place,
+    workspace,
     skep,
     until: async (what: string, check: (status: ClusterStatus) => boolean, limitMs = 600_000) =>
-      (await place.until('lab', what, ({ status }) => check(status), limitMs)).status,
+      (await workspace.until('lab', what, ({ status }) => check(status), limitMs)).status,
     /** Sets a field below `spec`. */
     async set(field: string, value: unknown): Promise<void> {
-      const spec = parseDocument(readFileSync(join(place.specs, 'lab.yaml'), 'utf8'));
+      const spec = parseDocument(readFileSync(join(workspace.specs, 'lab.yaml'), 'utf8'));
       spec.setIn(['spec', field], value);
-      await place.commit('lab.yaml', `${spec}`);
+      await workspace.commit('lab.yaml', `${spec}`);
     },
     async close(): Promise<void> {
       clearInterval(follower);
       await skep('release', 'lab', '--yes-i-know', 'lab');
-      await place.remove();
+      await workspace.remove();
       await closeLab();
     },
   };

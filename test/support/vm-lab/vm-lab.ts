@@ -1,7 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { Place } from '../kept-cluster/controller-process.ts';
+import type { Workspace } from '../real-cluster/controller-process.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../env/vm-lab.sh', import.meta.url));
 /** The unchanged program, with the timeouts that users have. */
@@ -62,13 +62,13 @@ export async function openLab(): Promise<() => Promise<void>> {
 }
 
 /** Starts a skep command on the lab's network. `output` has both streams. */
-export function startSkepInLab(place: Place, command: string, ...args: readonly string[]) {
-  const paths = ['--specs', place.specs, '--status', place.status, '--state', place.state];
+export function startSkepInLab(workspace: Workspace, command: string, ...args: readonly string[]) {
+  const paths = ['--specs', workspace.specs, '--status', workspace.status, '--state', workspace.state];
   const child = spawn(SCRIPT, ['exec', process.execPath, SKEP, command, ...paths, ...args], {
     env: { ...process.env, NO_COLOR: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  place.host(child);
+  workspace.host(child);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => (output += text));
   const result = once(child, 'close').then(([code]) => ({ code: code as number | null, output }));

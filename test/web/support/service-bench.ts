@@ -9,7 +9,7 @@ export async function createServiceBench(declared: object, wrap?: (services: Ser
   const bench = await createWebBench({ clock: cluster.clock, services: async () => cluster.access().services });
   async function publish(): Promise<void> {
     await cluster.clock.step(1_000);
-    await bench.show(cluster.keeper.status());
+    await bench.show(cluster.sim.status());
     await putController(bench.dir, { beatAt: new Date(cluster.clock.now()).toISOString() });
   }
   await cluster.deploy(declared);

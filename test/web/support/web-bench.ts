@@ -17,7 +17,7 @@ import { removeFolder } from '../../support/remove-folder.ts';
 export const TOKENS = { ada: 'a'.repeat(32), eye: 'e'.repeat(32), proxy: 'p'.repeat(32) };
 const FILE = `act ada ${TOKENS.ada}\nview eye ${TOKENS.eye}\nact * ${TOKENS.proxy}\n`;
 
-interface Wish {
+interface Overrides {
   readonly as?: keyof typeof TOKENS;
   /** Where the connection comes from. */
   readonly from?: string;
@@ -40,8 +40,8 @@ export interface WebBench {
   readonly events: LoggedEvent[];
   /** Shows these clusters, as a controller would. */
   show(...files: readonly StatusFile[]): Promise<void>;
-  ask(path: string, wish?: Wish): Promise<Response>;
-  text(path: string, wish?: Wish): Promise<string>;
+  ask(path: string, overrides?: Overrides): Promise<Response>;
+  text(path: string, overrides?: Overrides): Promise<string>;
 }
 
 export async function createWebBench(over: Partial<WebDependencies> = {}): Promise<WebBench> {
@@ -66,8 +66,8 @@ export async function createWebBench(over: Partial<WebDependencies> = {}): Promi
   await putController(dir);
   const ends = new WeakMap<object, PeerProcess>();
   const app = createApp(needs, async (socket) => ends.get(socket) ?? { description: 'curl', mayBeProxy: false });
-  async function ask(path: string, wish: Wish = {}): Promise<Response> {
-    const { as, from = '127.0.0.1', httpVersion = '1.1', through, headers, form, json } = wish;
+  async function ask(path: string, overrides: Overrides = {}): Promise<Response> {
+    const { as, from = '127.0.0.1', httpVersion = '1.1', through, headers, form, json } = overrides;
     const body = form ? new URLSearchParams(form) : json === undefined ? null : JSON.stringify(json);
     const init: RequestInit = {
       method: body === null ? 'GET' : 'POST',
@@ -92,6 +92,6 @@ export async function createWebBench(over: Partial<WebDependencies> = {}): Promi
       await clock.step(10_000);
       await putController(dir, { beatAt: new Date(clock.now()).toISOString() });
     },
-    text: async (path, wish) => (await ask(path, wish)).text(),
+    text: async (path, overrides) => (await ask(path, overrides)).text(),
   };
 }

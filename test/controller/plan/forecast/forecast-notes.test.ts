@@ -7,7 +7,7 @@ import { aDesired, anObserved, aService, aTask } from '../../../support/planner/
 import { aSituation, FACTS, seen } from '../../../support/planner/worlds.ts';
 
 const NEWER = { engine: { config: { debug: true } } };
-interface Wish {
+interface Overrides {
   readonly managers: 1 | 3;
   readonly web: number;
   readonly spec?: Readonly<Record<string, unknown>>;
@@ -17,7 +17,7 @@ interface Wish {
 }
 
 /** The forecast of an upgrade of every node; on each worker run a task of `shop` and one of `api`, which is moved start-first. */
-function upgrade({ managers, web, spec = {}, record = {}, now, work }: Wish): Forecast {
+function upgrade({ managers, web, spec = {}, record = {}, now, work }: Overrides): Forecast {
   const at = aSituation({ managers, web }, { managers, workers: { web } }, record);
   const services = [aService('shop', { replicas: web }), aService('api', { labels: { 'skep.drain': 'surge' } })];
   const workers = at.swarm.members.filter((m) => m.role === 'worker');

@@ -114,10 +114,10 @@ describe('simulated time in a forecast', () => {
   });
 
   it('advances by the settle time of each pool', () => {
-    const wish = { workers: { web: { count: 2, rollout: { settle: '60s' } } } };
+    const overrides = { workers: { web: { count: 2, rollout: { settle: '60s' } } } };
     const rollout = { ...WELL, since: START - 40_000 };
-    const at = withMachine(aSituation({ managers: 1, web: 2 }, wish, { rollout }), W1, { hash: 'v1:old' });
-    expect(waits(forecast({ kind: 'document', desired: aDesired(wish) }, at))).toEqual([18_000]);
+    const at = withMachine(aSituation({ managers: 1, web: 2 }, overrides, { rollout }), W1, { hash: 'v1:old' });
+    expect(waits(forecast({ kind: 'document', desired: aDesired(overrides) }, at))).toEqual([18_000]);
   });
 
   it('does not advance for a condition that settling does not resolve', () => {
@@ -131,11 +131,11 @@ describe('simulated time in a forecast', () => {
 
   it('does not advance while the cluster is unhealthy', () => {
     const health = { unhealthyAfter: '1m' };
-    const wish = { workers: { web: 2 }, spec: { rollout: { settle: '10m' }, health } };
+    const overrides = { workers: { web: 2 }, spec: { rollout: { settle: '10m' }, health } };
     const rollout = { ...WELL, state: 'dipped' } as const;
-    const at = withMember(aSituation({ managers: 1, web: 2 }, wish, { rollout }), W1, { state: 'down' });
+    const at = withMember(aSituation({ managers: 1, web: 2 }, overrides, { rollout }), W1, { state: 'down' });
     const upgrade = forecast(
-      { kind: 'document', desired: aDesired(wish) },
+      { kind: 'document', desired: aDesired(overrides) },
       withMachine(at, 'demo-web-0002', { hash: 'v1:old' }),
     );
     expect(kinds(upgrade)).toEqual(['write-record']);

@@ -5,7 +5,7 @@ import type { ForecastStep } from '../../../../src/model/plan.ts';
 import type { Durations } from '../../../../src/model/policy/durations.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import { DEFAULT_SWARM_SECURITY } from '../../../../src/model/swarm/swarm-security.ts';
-import { anObserved, aRecord, aService, aSpec, aTask, type SpecWish } from '../../../support/planner/builders.ts';
+import { anObserved, aRecord, aService, aSpec, aTask, type SpecOptions } from '../../../support/planner/builders.ts';
 import { aSituation, seen } from '../../../support/planner/worlds.ts';
 
 /** How long steps take, and a forecast of them. */
@@ -31,7 +31,7 @@ const SEEN: Durations = { startup: { ms: 31_000, count: 2 }, drain: SECONDS };
 
 describe('the estimated duration of a step', () => {
   it('comes from observed startups, then the spec, then the measured default when it starts a machine', () => {
-    const booting = (spec: SpecWish['spec'] & object) =>
+    const booting = (spec: SpecOptions['spec'] & object) =>
       anObserved({ record: { ok: true, value: aRecord({ spec: aSpec({ spec }) }) } });
     const simulated = booting({ simulated: { bootTime: '20s' } });
     for (const step of [start, grow]) {

@@ -30,10 +30,10 @@ const NEVER = { timeZone: 'UTC', windows: [{ start: '0 0 29 2 *', duration: '1m'
 /** Every node is of the spec before. */
 function outdated(
   there: Readonly<Record<string, number>>,
-  wish: Parameters<typeof aSituation>[1],
+  overrides: Parameters<typeof aSituation>[1],
   rollout: Rollout | null = FRESH,
 ): Situation {
-  return aSituation(there, { ...wish, spec: { ...NEWER, ...wish.spec } }, { rollout });
+  return aSituation(there, { ...overrides, spec: { ...NEWER, ...overrides.spec } }, { rollout });
 }
 /** This node was made from today's spec. */
 function newer(at: Situation, ...ids: readonly string[]): Situation {

@@ -61,7 +61,7 @@ describe('a job', () => {
     await late.until('2026-12-02T12:00:00Z');
     expect(late.starts).toEqual(['12-02T02:30']);
 
-    const { until, starts, job, clock, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z');
+    const { until, starts, job, clock, sim } = await aClusterWithJob('2026-12-01T12:00:00Z');
     await until('2026-12-02T01:00:00Z');
     await clock.step(54 * HOUR_MS);
     await until('2026-12-04T08:00:00Z');
@@ -71,12 +71,12 @@ describe('a job', () => {
       because:
         '3 runs were skipped, most recently at 2026-12-04 02:00:00 UTC: skep was down, or the swarm was unreachable; skep retry demo runs it now',
     });
-    expect(keeper.status().status.notices).toMatchObject([{ kind: 'JobMissed' }]);
-    keeper.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
+    expect(sim.status().status.notices).toMatchObject([{ kind: 'JobMissed' }]);
+    sim.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
     await until('2026-12-04T12:00:00Z');
     expect(starts).toEqual(['12-04T08:00']);
     expect(job()).toMatchObject({ state: 'Done' });
-    expect(keeper.status().status.notices).toBeUndefined();
+    expect(sim.status().status.notices).toBeUndefined();
   });
 
   it('starts once even if the response to the start request was lost', async () => {
@@ -101,10 +101,10 @@ describe('a job', () => {
 
   it('skips a run while the previous one is in progress', async () => {
     const labels = { 'skep.schedule': '* * * * *' };
-    const { until, starts, keeper, job } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels });
+    const { until, starts, sim, job } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels });
     await until('2026-12-01T12:01:02Z');
     expect(starts).toHaveLength(1);
-    await keeper.worlds.change(keeper.cluster, null, NEVER, ({ world }) => {
+    await sim.worlds.change(sim.cluster, null, NEVER, ({ world }) => {
       for (const task of world?.swarms[0]?.tasks ?? []) if (task.changesAt) task.changesAt += 2 * 60_000;
     });
     await until('2026-12-01T12:03:03Z');
@@ -119,7 +119,7 @@ describe('a job', () => {
 
   it('reports a failure with its stack, and runs again on request', async () => {
     const labels = { ...NIGHTLY, 'skep.simulated': 'fails' };
-    const { until, starts, job, stack, keeper, clock } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels });
+    const { until, starts, job, stack, sim, clock } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels });
     await until('2026-12-02T12:00:00Z');
     expect(starts).toEqual(['12-02T02:00']);
     expect(job()).toMatchObject({
@@ -130,17 +130,17 @@ describe('a job', () => {
       state: 'Degraded',
       because: 'job shop_job failed (task: non-zero exit (1)); skep retry demo runs it now',
     });
-    keeper.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
+    sim.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
     await until('2026-12-02T13:00:00Z');
     expect(starts).toEqual(['12-02T02:00', '12-02T12:00']);
   });
 
   it('is updated after its current run finishes', async () => {
-    const { until, starts, declare, services, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z');
+    const { until, starts, declare, services, sim } = await aClusterWithJob('2026-12-01T12:00:00Z');
     await until('2026-12-02T02:00:02Z');
     declare({ ...services, job: { image: 'job:2', deploy: { labels: NIGHTLY } } });
     await until('2026-12-02T02:00:04Z');
-    const image = () => keeper.worlds.read(keeper.cluster)?.swarms[0]?.services.find(({ name }) => name === 'shop_job');
+    const image = () => sim.worlds.read(sim.cluster)?.swarms[0]?.services.find(({ name }) => name === 'shop_job');
     expect(image()).toMatchObject({ replicas: 1, labels: { 'skep.run': '2026-12-02T02:00:00.000Z' } });
     await until('2026-12-02T12:00:00Z');
     expect(image()).toMatchObject({ replicas: 0 });
@@ -171,7 +171,7 @@ describe('a swarm-cronjob job', () => {
   const itself = { image: 'ghcr.io/crazy-max/swarm-cronjob:1.16' };
 
   it('is started by skep after a short delay when swarm-cronjob is not running', async () => {
-    const { until, starts, job, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
+    const { until, starts, job, sim } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
     await until('2026-12-02T01:59:59Z');
     expect(job()).toMatchObject({
       state: 'Waiting',
@@ -181,7 +181,7 @@ describe('a swarm-cronjob job', () => {
     expect(starts).toEqual([]);
     await until('2026-12-02T12:00:00Z');
     expect(starts).toEqual(['12-02T02:00']);
-    expect(keeper.status().status.stacks).toMatchObject([{ state: 'Healthy' }]);
+    expect(sim.status().status.stacks).toMatchObject([{ state: 'Healthy' }]);
   });
 
   it.each([
@@ -216,14 +216,14 @@ describe('a swarm-cronjob job', () => {
   });
 
   it('is left to swarm-cronjob when that is running, and its completion is reported', async () => {
-    const { until, starts, job, stack, declare, services, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z', {
+    const { until, starts, job, stack, declare, services, sim } = await aClusterWithJob('2026-12-01T12:00:00Z', {
       labels,
       deploy,
     });
     declare({ ...services, itself });
     await until('2026-12-02T02:00:00Z');
     // As swarm-cronjob does it.
-    await keeper.worlds.change(keeper.cluster, null, NEVER, ({ world }) => {
+    await sim.worlds.change(sim.cluster, null, NEVER, ({ world }) => {
       const [swarm] = world?.swarms ?? [];
       const service = swarm?.services.find(({ name }) => name === 'shop_job');
       if (swarm && service) runJob(swarm, service, { due: '', replicas: 1 });
@@ -238,9 +238,9 @@ describe('a swarm-cronjob job', () => {
   });
 
   it('is left alone when an external scheduler starts it', async () => {
-    const { until, starts, keeper, job } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
+    const { until, starts, sim, job } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
     await until('2026-12-02T02:00:00Z');
-    await keeper.worlds.change(keeper.cluster, null, NEVER, ({ world }) => {
+    await sim.worlds.change(sim.cluster, null, NEVER, ({ world }) => {
       const [swarm] = world?.swarms ?? [];
       const service = swarm?.services.find(({ name }) => name === 'shop_job');
       if (swarm && service) runJob(swarm, service, { due: '', replicas: 1 });
@@ -254,12 +254,12 @@ describe('a swarm-cronjob job', () => {
   });
 
   it('appears in the plan before skep starts it', async () => {
-    const { until, keeper } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
+    const { until, sim } = await aClusterWithJob('2026-12-01T12:00:00Z', { labels, deploy });
     await until('2026-12-01T12:10:00Z');
-    const { swarm, machines } = await keeper.world();
+    const { swarm, machines } = await sim.world();
     if (!swarm) throw new Error('there is no swarm');
-    const declared = await keeper.ports.declared();
-    const record = await keeper.provider.records.read(keeper.cluster, NEVER);
+    const declared = await sim.ports.declared();
+    const record = await sim.provider.records.read(sim.cluster, NEVER);
     if (declared.kind !== 'document' || !record.ok || !record.value) throw new Error('it is kept');
     const { jobs: _, ...before } = record.value;
     const { services } = desiredFrom('shop', fileOf(declared.desired.spec.spec.stacks?.[0]?.compose ?? []));

@@ -10,7 +10,7 @@ import {
   aRecord,
   aSpec,
   SOURCE,
-  type SpecWish,
+  type SpecOptions,
 } from '../../../support/planner/builders.ts';
 import { outdatedIn, plannersView } from '../../../support/planner/rollout-worlds.ts';
 import { aSituation, JOINING, type Situation, withMember } from '../../../support/planner/worlds.ts';
@@ -22,7 +22,11 @@ const textOf = ({ sign, subject, change }: Difference): string => `${sign} ${sub
 describe('the diff between desired and observed state', () => {
   const two = { workers: { web: 2 } };
   const base = aSituation({ managers: 1, web: 2 }, two);
-  const found = ({ record, machines, swarm }: Situation, options: SpecWish = two, shared: readonly string[] = []) => {
+  const found = (
+    { record, machines, swarm }: Situation,
+    options: SpecOptions = two,
+    shared: readonly string[] = [],
+  ) => {
     const infrastructure = anInfrastructure(machines);
     const seen = { ...infrastructure, shared: { ...infrastructure.shared, differences: shared } };
     const desired = aDesired(options);
@@ -73,11 +77,11 @@ describe('the diff between desired and observed state', () => {
 });
 
 describe('the immutable settings of a running cluster', () => {
-  const refused = (before: SpecWish, after: SpecWish, swarmId: string | null = 'swarm1') =>
+  const refused = (before: SpecOptions, after: SpecOptions, swarmId: string | null = 'swarm1') =>
     immutableDifferences(aDesired(after), aRecord({ spec: aSpec(before), swarmId: swarmId as SwarmId | null })).map(
       (d) => d.subject,
     );
-  const on = (provider: 'local' | 'simulated', subnet: string): SpecWish => ({
+  const on = (provider: 'local' | 'simulated', subnet: string): SpecOptions => ({
     spec: { provider, local: { subnet } },
   });
   const meshed = { spec: { swarm: { addressPools: ['10.9.0.0/16'], subnetSize: 25, dataPathPort: 4790 } } };

@@ -8,18 +8,18 @@ import {
   aRecord,
   aSpec,
   SOURCE,
-  type SpecWish,
+  type SpecOptions,
   START,
 } from '../../../support/planner/builders.ts';
 import { FACTS } from '../../../support/planner/worlds.ts';
 
 const record = aRecord({ spec: aSpec({ workers: { web: 1 } }) });
-const document = (wish: SpecWish, behind?: string): Declared => ({
-  ...{ kind: 'document', desired: aDesired(wish) },
+const document = (overrides: SpecOptions, behind?: string): Declared => ({
+  ...{ kind: 'document', desired: aDesired(overrides) },
   ...(behind !== undefined && { behind }),
 });
-const more: SpecWish = { workers: { web: 2 } };
-const elsewhere: SpecWish = { ...more, spec: { provider: 'local' } };
+const more: SpecOptions = { workers: { web: 2 } };
+const elsewhere: SpecOptions = { ...more, spec: { provider: 'local' } };
 const absence = { firstMissedAt: null, settled: false, settlesAt: null, suspicion: null };
 const complaint = { path: 'demo.yaml', line: 3, column: 5, message: 'no such field' };
 
@@ -53,10 +53,10 @@ describe('the effective spec', () => {
 });
 
 describe('a Docker version that is known to damage swarms', () => {
-  const engine = (version: string | null, provider: 'simulated' | 'local' = 'simulated'): SpecWish => ({
+  const engine = (version: string | null, provider: 'simulated' | 'local' = 'simulated'): SpecOptions => ({
     spec: { provider, engine: { version } },
   });
-  const kept = (from: SpecWish, to: SpecWish) =>
+  const kept = (from: SpecOptions, to: SpecOptions) =>
     effectiveSpec(document(to), aRecord({ spec: aSpec(from) })).holds.map(({ why }) => why);
 
   it('is rejected, and the last valid spec stays in effect', () => {

@@ -9,7 +9,7 @@ import {
   aService,
   asManager,
   aTask,
-  type SpecWish,
+  type SpecOptions,
   START,
 } from '../../../support/planner/builders.ts';
 import {
@@ -26,7 +26,7 @@ const W2 = 'demo-web-0002';
 
 interface Case {
   readonly gone?: readonly string[];
-  readonly spec?: SpecWish['spec'];
+  readonly spec?: SpecOptions['spec'];
   readonly leftDisks?: readonly LeftDisk[];
   readonly isDocumented?: boolean;
   /** The second worker's machine is there, and its engine is in no swarm. */
@@ -40,8 +40,8 @@ function planned(
   member: Partial<Member>,
   { gone = [W2], spec = {}, leftDisks, isDocumented = true, isBack = false, other = {} }: Case = {},
 ) {
-  const wish = { managers: 1, workers: { web: 3 }, spec: { provider: 'local', ...spec } } as const;
-  const at = withMember(withMember(aSituation({ managers: 1, web: 3 }, wish), W1, other), W2, member);
+  const overrides = { managers: 1, workers: { web: 3 }, spec: { provider: 'local', ...spec } } as const;
+  const at = withMember(withMember(aSituation({ managers: 1, web: 3 }, overrides), W1, other), W2, member);
   const infrastructure = anInfrastructure(
     at.machines.flatMap((machine) => {
       if (!gone.includes(machine.id)) return [machine];
@@ -50,9 +50,9 @@ function planned(
     leftDisks ? { leftDisks } : {},
   );
   const seen = { swarm: { ok: true, value: at.swarm }, now: START } as const;
-  return planGoneMembers(situationOf(aDesired(wish), at.record, infrastructure, seen, FACTS, isDocumented)).steps.map(
-    (step) => [step.kind, W2, 'force' in step && step.force, ...('drained' in step ? ['drained'] : [])],
-  );
+  return planGoneMembers(
+    situationOf(aDesired(overrides), at.record, infrastructure, seen, FACTS, isDocumented),
+  ).steps.map((step) => [step.kind, W2, 'force' in step && step.force, ...('drained' in step ? ['drained'] : [])]);
 }
 
 describe('a worker whose machine is gone', () => {
@@ -88,14 +88,18 @@ function plannedOff(
   off: readonly string[] = [W2],
   change = (at: Situation) => at,
 ) {
-  const wish = { managers: 1, workers: { web: 3 }, spec: { provider: 'cloud', cloud: { program: 'paper' } } } as const;
-  const at = change(withMember(aSituation({ managers: 1, web: 3 }, wish), W2, member));
+  const overrides = {
+    managers: 1,
+    workers: { web: 3 },
+    spec: { provider: 'cloud', cloud: { program: 'paper' } },
+  } as const;
+  const at = change(withMember(aSituation({ managers: 1, web: 3 }, overrides), W2, member));
   const isOff = { state: 'stopped', engine: null, isDead: true, things: [], ...machine } as const;
   const infrastructure = anInfrastructure(
     at.machines.map((one) => (off.includes(one.id) ? { ...one, ...isOff } : one)),
   );
   const seen = { swarm: { ok: true, value: at.swarm }, now: START } as const;
-  return planGoneMembers(situationOf(aDesired(wish), at.record, infrastructure, seen, FACTS, true)).steps;
+  return planGoneMembers(situationOf(aDesired(overrides), at.record, infrastructure, seen, FACTS, true)).steps;
 }
 
 describe('an unreachable worker that its cloud reports as powered off', () => {

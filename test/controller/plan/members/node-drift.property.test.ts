@@ -113,8 +113,8 @@ describe('a node that was changed manually', () => {
   });
 
   it('stays drained when a skep drain is undone and the spec declares it drained', () => {
-    const wish = { workers: { web: 1 }, spec: { managers: { count: 1, availability: 'Drain' } } };
-    const at = withMember(aSituation({ managers: 1, web: 1 }, wish), 'demo-managers-0001', draining('managers'));
+    const overrides = { workers: { web: 1 }, spec: { managers: { count: 1, availability: 'Drain' } } };
+    const at = withMember(aSituation({ managers: 1, web: 1 }, overrides), 'demo-managers-0001', draining('managers'));
     expect(writes(planned(at).batch)).toMatchObject([{ hostname: 'demo-managers-0001', availability: 'drain' }]);
   });
 

@@ -12,11 +12,11 @@ import { ADMITTED, aSituation, draining, JOINING, withMember } from '../../../su
 const W1 = 'demo-web-0001';
 const MINE = { ...ADMITTED('web'), tier: 'web' };
 const NOTHING = { steps: [], holds: [], waits: [], drift: [], corrected: [] };
-const wish = (pool: object = {}) => ({ workers: { web: { count: 1, nodeLabels: { tier: 'web' }, ...pool } } });
+const overrides = (pool: object = {}) => ({ workers: { web: { count: 1, nodeLabels: { tier: 'web' }, ...pool } } });
 
 function upkeep(member: Partial<Member>, pool: object = {}, labels: ClusterRecord['applied']['labels'] = {}) {
-  const at = aSituation({ managers: 1, web: 1 }, wish(pool));
-  const desired = aDesired(wish(pool));
+  const at = aSituation({ managers: 1, web: 1 }, overrides(pool));
+  const desired = aDesired(overrides(pool));
   const record = { ...at.record, applied: { specHash: desired.specHash, labels } };
   const view = plannersView(withMember(at, W1, { labels: MINE, ...member }), { desired, record });
   return planNodeCorrections(view, view.nodes);
@@ -117,7 +117,7 @@ describe('managers that are declared unschedulable', () => {
 });
 
 describe('node drift is corrected', () => {
-  const [managers, web] = aDesired(wish()).pools as readonly [DesiredPool, DesiredPool];
+  const [managers, web] = aDesired(overrides()).pools as readonly [DesiredPool, DesiredPool];
   const lost = { labels: {} };
   it.each<[string, DesiredPool, Partial<Member>, boolean]>([
     ['once the node is admitted', web, { labels: MINE }, true],

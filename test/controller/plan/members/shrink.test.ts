@@ -28,11 +28,11 @@ const DEMOTED = { role: 'worker', manager: null } as const;
 const base = aSituation({ managers: 3, web: 2 }, {});
 const desired = aDesired({ managers: 3, workers: { web: 1 } });
 const careless = aDesired({ managers: 3, workers: { web: { count: 1, localData: 'Discard' } } });
-const nodes = (at: Situation, wish: Desired = desired) => plannersView(at, { desired: wish }).nodes;
+const nodes = (at: Situation, overrides: Desired = desired) => plannersView(at, { desired: overrides }).nodes;
 
 /** What is done, e.g. `remove-machine`, the reason of a hold, or what is waited for. */
-function leaving(at: Situation, id: string, over: Partial<LeavingNode> = {}, wish: Desired = desired): string {
-  const view = plannersView(at, { desired: wish });
+function leaving(at: Situation, id: string, over: Partial<LeavingNode> = {}, overrides: Desired = desired): string {
+  const view = plannersView(at, { desired: overrides });
   const leavers = view.nodes
     .filter(({ machine }) => machine.id === id)
     .map((node): LeavingNode => ({ node, why: 'test', intent: 'remove', ...over }));
@@ -249,8 +249,8 @@ it('two replaced managers are both removed when only one slot is free, because o
 });
 
 describe('a drain that is no longer needed', () => {
-  const undone = (member: Partial<Member>, wish = desired) =>
-    planDrainCancellations(nodes(withMember(base, W1, member), wish));
+  const undone = (member: Partial<Member>, overrides = desired) =>
+    planDrainCancellations(nodes(withMember(base, W1, member), overrides));
 
   it('is undone, which restores the pool settings and removes the skep drain labels', () => {
     const labels = { ...draining('web').labels, mine: 'yes' };
@@ -269,7 +269,7 @@ describe('a drain that is no longer needed', () => {
       desired,
     ],
     ['in a pool that is no longer declared', draining('web'), aDesired({ managers: 3 })],
-  ])('is left alone when it is %s', (_, member, wish) => expect(undone(member, wish)).toEqual([]));
+  ])('is left alone when it is %s', (_, member, overrides) => expect(undone(member, overrides)).toEqual([]));
 });
 
 it('nodes that are removed together are paused before the drain when moving twice could exhaust the restart attempts of a task', () => {

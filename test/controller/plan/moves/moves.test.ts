@@ -7,7 +7,7 @@ import type { Move } from '../../../../src/model/data/move.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { aMachine, anInfrastructure, aRecord, aService, aSwarm } from '../../../support/planner/builders.ts';
 import { namesOf, recordOf } from '../../../support/planner/healing.ts';
-import { createKeeper } from '../../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
 import { aNode } from '../../../support/planner/worlds.ts';
 
 const STORE = { to: 'rest:http://store/', env: {}, image: 'restic' };
@@ -15,81 +15,81 @@ const STORE = { to: 'rest:http://store/', env: {}, image: 'restic' };
 /** A database on the first of two workers, in a simulated world. */
 async function aDatabase(failpoint: Failpoint = noFailpoint, sharers: readonly string[] = []) {
   const backups = { to: STORE.to, env: 'backup.env' };
-  const keeper = createKeeper(1, { failpoint });
-  keeper.declare({ managers: 1, workers: { web: 2 }, spec: { backups } });
-  await keeper.keep();
+  const sim = createSimulatedController(1, { failpoint });
+  sim.declare({ managers: 1, workers: { web: 2 }, spec: { backups } });
+  await sim.keep();
   const store = { isSilent: false };
   const read = async () => (store.isSilent ? fail('the store does not answer') : ok(STORE));
-  Object.assign(keeper.ports, { stores: { read } });
-  const [w1 = '', w2 = ''] = await namesOf(keeper, 'web');
+  Object.assign(sim.ports, { stores: { read } });
+  const [w1 = '', w2 = ''] = await namesOf(sim, 'web');
   const constraints = [`node.hostname==${w1}`];
   for (const name of ['db', ...sharers])
-    await keeper.acts.deployService(keeper.cluster, { name, replicas: 1, localData: ['pg'], constraints });
-  await keeper.clock.step(10_000);
+    await sim.acts.deployService(sim.cluster, { name, replicas: 1, localData: ['pg'], constraints });
+  await sim.clock.step(10_000);
   const ask = (to: string) => {
-    const intent = { id: to, kind: 'move', by: 'ada', at: keeper.clock.now(), reason: null, until: null } as const;
-    keeper.intents.push({ ...intent, service: 'db', to, limitMs: 60_000 } as Intent);
+    const intent = { id: to, kind: 'move', by: 'ada', at: sim.clock.now(), reason: null, until: null } as const;
+    sim.intents.push({ ...intent, service: 'db', to, limitMs: 60_000 } as Intent);
   };
-  const move = async (): Promise<Move | undefined> => (await recordOf(keeper)).backups?.move;
+  const move = async (): Promise<Move | undefined> => (await recordOf(sim)).backups?.move;
   async function until(phase: Move['phase']): Promise<Move> {
     for (let i = 0; i < 400; i += 1) {
       // A controller that was killed is followed by the next one.
-      const { nextMs } = await keeper.pass().catch(() => ({ nextMs: 1_000 }));
+      const { nextMs } = await sim.pass().catch(() => ({ nextMs: 1_000 }));
       const now = await move();
       if (now?.phase === phase) return now;
-      await keeper.clock.step(Math.min(nextMs ?? 1_000, 1_000));
+      await sim.clock.step(Math.min(nextMs ?? 1_000, 1_000));
     }
     throw new Error(`still ${JSON.stringify(await move())}`);
   }
-  const services = async () => (await keeper.world()).swarm?.services ?? [];
+  const services = async () => (await sim.world()).swarm?.services ?? [];
   const service = async () => (await services()).find(({ name }) => name === 'db');
   /** What people read afterwards, in the status and in the history. */
   const told = () => {
-    const { done = [] } = keeper.status().status;
-    const logged = keeper.events.flatMap(({ code, data }) => (code === 'SKP212' ? [data?.what] : []));
+    const { done = [] } = sim.status().status;
+    const logged = sim.events.flatMap(({ code, data }) => (code === 'SKP212' ? [data?.what] : []));
     return {
       done: done.filter(({ request }) => request).map(({ what, why }) => (why ? `${what}: ${why}` : what)),
       logged,
     };
   };
-  return { keeper, store, w1, w2, ask, until, service, services, told };
+  return { sim, store, w1, w2, ask, until, service, services, told };
 }
 
 describe('a move', () => {
   it('returns to the source node when it is canceled or the destination is unschedulable', async () => {
-    const { keeper, w1, w2, ask, until, service, told } = await aDatabase();
+    const { sim, w1, w2, ask, until, service, told } = await aDatabase();
     const here = { replicas: 1, constraints: [`node.hostname==${w1}`] };
     ask(w2);
     await until('last-copy');
     expect(await service()).toMatchObject({ ...here, replicas: 0 });
-    await keeper.clock.step(1_000);
+    await sim.clock.step(1_000);
     ask(w1);
     expect(await until('over')).toMatchObject({ why: 'canceled by ada', awayMs: expect.any(Number) });
     expect(await service()).toMatchObject(here);
     expect(told().done).toEqual([
       expect.stringMatching(`^did not move db to ${w2}: canceled by ada; downtime \\d+ s$`),
     ]);
-    await keeper.clock.step(1_000);
+    await sim.clock.step(1_000);
     ask(w2);
     await until('last-bring');
-    await keeper.acts.drainByHand(keeper.cluster, w2 as never);
+    await sim.acts.drainByHand(sim.cluster, w2 as never);
     expect(await until('return')).toMatchObject({ why: `${w2} is not accepting tasks` });
-    await keeper.clock.step(1_000);
-    await keeper.pass();
+    await sim.clock.step(1_000);
+    await sim.pass();
     expect(await service()).toMatchObject(here);
   });
 
   it('catches up once more, and prepares the containers of the final copy, before it stops the service', async () => {
-    const { keeper, w1, w2, ask, until, service } = await aDatabase();
+    const { sim, w1, w2, ask, until, service } = await aDatabase();
     const prepared: (readonly [string, string, number | null | undefined])[] = [];
-    const { data } = keeper.ports.providers.simulated;
+    const { data } = sim.ports.providers.simulated;
     Object.assign(data ?? {}, {
       prepare: (_: unknown, machine: string, { id }: { id: string }) =>
-        void prepared.push([machine, id, keeper.worlds.read(keeper.cluster)?.swarms[0]?.services[0]?.replicas]),
+        void prepared.push([machine, id, sim.worlds.read(sim.cluster)?.swarms[0]?.services[0]?.replicas]),
     });
     const workIn = async (phase: Move['phase']) => {
       await until(phase);
-      const { machine, id } = (await recordOf(keeper)).backups?.work ?? {};
+      const { machine, id } = (await recordOf(sim)).backups?.work ?? {};
       return [machine, id, 1];
     };
     ask(w2);
@@ -101,40 +101,40 @@ describe('a move', () => {
   });
 
   it('repeats the final copy as a new operation when the service was updated meanwhile', async () => {
-    const { keeper, w1, w2, ask, until } = await aDatabase();
-    const workId = async () => (await recordOf(keeper)).backups?.work?.id;
+    const { sim, w1, w2, ask, until } = await aDatabase();
+    const workId = async () => (await recordOf(sim)).backups?.work?.id;
     ask(w2);
     await until('last-copy');
     const first = await workId();
     const constraints = [`node.hostname==${w1}`];
-    await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 1, localData: ['pg'], constraints });
+    await sim.acts.deployService(sim.cluster, { name: 'db', replicas: 1, localData: ['pg'], constraints });
     await until('stop');
     await until('last-copy');
     expect(await workId()).not.toBe(first);
   });
 
   it('leaves no service stopped when the cluster is paused', async () => {
-    const { keeper, w1, w2, ask, until, service } = await aDatabase();
+    const { sim, w1, w2, ask, until, service } = await aDatabase();
     ask(w2);
     await until('last-copy');
     expect(await service()).toMatchObject({ replicas: 0 });
-    const pause = { id: 'pause', kind: 'pause', by: 'ada', at: keeper.clock.now(), reason: null, until: null } as const;
-    keeper.intents.push(pause as Intent);
+    const pause = { id: 'pause', kind: 'pause', by: 'ada', at: sim.clock.now(), reason: null, until: null } as const;
+    sim.intents.push(pause as Intent);
     expect(await until('tidy')).toMatchObject({ why: 'the cluster was paused' });
     expect(await service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${w1}`] });
-    expect(keeper.status().status.holds).toMatchObject([{ reason: 'Paused' }]);
+    expect(sim.status().status.holds).toMatchObject([{ reason: 'Paused' }]);
   });
 
   it('loses nothing when the controller is killed before and after each step', async () => {
     const deaths = new Set<string>();
     let phase = (): string | undefined => undefined;
-    const { keeper, w1, w2, ask, until, service } = await aDatabase((name) => {
+    const { sim, w1, w2, ask, until, service } = await aDatabase((name) => {
       const moment = `${phase()} ${name}`;
       if (phase() === undefined || deaths.has(moment)) return;
       deaths.add(moment);
       throw new Error(`killed at ${moment}`);
     });
-    const world = () => keeper.worlds.read(keeper.cluster);
+    const world = () => sim.worlds.read(sim.cluster);
     phase = () => world()?.record?.backups?.move?.phase;
     ask(w2);
     const { why, awayMs } = await until('over');
@@ -146,10 +146,10 @@ describe('a move', () => {
   });
 
   it('is reported once in the history, with the downtime of the service', async () => {
-    const { keeper, w1, w2, ask, until, told } = await aDatabase();
+    const { sim, w1, w2, ask, until, told } = await aDatabase();
     ask(w2);
     await until('over');
-    for (let i = 0; i < 3; i += 1) await keeper.pass();
+    for (let i = 0; i < 3; i += 1) await sim.pass();
     const said = expect.stringMatching(`^moved db from ${w1} to ${w2}, downtime \\d+ s$`);
     expect(told()).toEqual({ done: [said], logged: [said] });
   });
@@ -157,7 +157,7 @@ describe('a move', () => {
   it('includes services that share the volume, and never lets two nodes write, even if the controller is killed at each step', async () => {
     const deaths = new Set<string>();
     let phase = (): string | undefined => undefined;
-    const { keeper, w1, w2, ask, until, services } = await aDatabase(
+    const { sim, w1, w2, ask, until, services } = await aDatabase(
       (name) => {
         const moment = `${phase()} ${name}`;
         if (phase() === undefined || deaths.has(moment)) return;
@@ -166,10 +166,10 @@ describe('a move', () => {
       },
       ['cron', 'web'],
     );
-    const world = () => keeper.worlds.read(keeper.cluster);
+    const world = () => sim.worlds.read(sim.cluster);
     phase = () => world()?.record?.backups?.move?.phase;
     const both: string[] = [];
-    keeper.hooks.beforePass = async () => {
+    sim.hooks.beforePass = async () => {
       const { machines = [], swarms = [] } = world() ?? {};
       const writers = swarms.flatMap(({ tasks }) => tasks.filter(({ state }) => state === 'running'));
       const at = machines.filter(({ membership }) => writers.some(({ node }) => node === membership?.node));
@@ -186,11 +186,11 @@ describe('a move', () => {
   });
 
   it('returns all services that share the volume to the source node when it is canceled', async () => {
-    const { keeper, w1, w2, ask, until, services } = await aDatabase(noFailpoint, ['cron']);
+    const { sim, w1, w2, ask, until, services } = await aDatabase(noFailpoint, ['cron']);
     ask(w2);
     await until('last-bring');
     expect((await services()).map(({ replicas }) => replicas)).toEqual([0, 0]);
-    await keeper.clock.step(1_000);
+    await sim.clock.step(1_000);
     ask(w1);
     await until('over');
     const here = { replicas: 1, constraints: [`node.hostname==${w1}`] };
@@ -198,11 +198,11 @@ describe('a move', () => {
   });
 
   it('is canceled when another service starts using the volume', async () => {
-    const { keeper, w1, w2, ask, until, services } = await aDatabase();
+    const { sim, w1, w2, ask, until, services } = await aDatabase();
     ask(w2);
     await until('bring');
     const constraints = [`node.hostname==${w1}`];
-    await keeper.acts.deployService(keeper.cluster, { name: 'cron', replicas: 1, localData: ['pg'], constraints });
+    await sim.acts.deployService(sim.cluster, { name: 'cron', replicas: 1, localData: ['pg'], constraints });
     expect(await until('over')).toMatchObject({ why: expect.stringContaining('cron started using a volume of db') });
     expect(await services()).toMatchObject([
       { replicas: 1, constraints },
@@ -211,19 +211,19 @@ describe('a move', () => {
   });
 
   it("sets aside the destination's own data when it is canceled, so that no later move builds on it", async () => {
-    const { keeper, w1, w2, ask, until } = await aDatabase();
+    const { sim, w1, w2, ask, until } = await aDatabase();
     const constraints = [`node.hostname==${w2}`];
-    await keeper.acts.deployService(keeper.cluster, { name: 'old', replicas: 1, localData: ['pg'], constraints });
-    await keeper.clock.step(10_000);
-    await keeper.pass();
-    await keeper.acts.removeService(keeper.cluster, 'old');
-    await keeper.clock.step(60_000);
+    await sim.acts.deployService(sim.cluster, { name: 'old', replicas: 1, localData: ['pg'], constraints });
+    await sim.clock.step(10_000);
+    await sim.pass();
+    await sim.acts.removeService(sim.cluster, 'old');
+    await sim.clock.step(60_000);
     ask(w2);
     await until('bring');
-    await keeper.clock.step(1_000);
+    await sim.clock.step(1_000);
     ask(w1);
     await until('tidy');
-    const { work } = (await recordOf(keeper)).backups ?? {};
+    const { work } = (await recordOf(sim)).backups ?? {};
     expect(work).toMatchObject({ machine: w2, act: { kind: 'aside', mark: expect.stringMatching(/^_before_/) } });
   });
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { HeldChange } from '../../../../src/model/observed.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import type { Provider } from '../../../../src/providers/provider.ts';
-import { createKeeper } from '../../../support/planner/keeper.ts';
+import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
 
 /** A Ready cluster whose change of the infrastructure is held, as it looks to everybody; `asked`: what `ensure` was given. */
 async function heldWorld(...first: HeldChange[]) {
@@ -28,22 +28,22 @@ async function heldWorld(...first: HeldChange[]) {
       },
     },
   });
-  const keeper = createKeeper(1, { over });
-  keeper.declare({ workers: { web: 1 } });
-  await keeper.keep();
+  const sim = createSimulatedController(1, { over });
+  sim.declare({ workers: { web: 1 } });
+  await sim.keep();
   asked.length = 0;
   held = first;
   return {
-    ...keeper,
+    ...sim,
     asked,
     world(next: { held?: readonly HeldChange[]; others?: readonly string[]; underWay?: string }) {
       held = next.held ?? [];
       others = next.others ?? [];
       underWay = next.underWay;
     },
-    confirm: (change: string) => void keeper.intents.push(anIntent(change)),
+    confirm: (change: string) => void sim.intents.push(anIntent(change)),
     async words(): Promise<readonly Intent[]> {
-      const record = await keeper.provider.records.read(keeper.cluster, new AbortController().signal);
+      const record = await sim.provider.records.read(sim.cluster, new AbortController().signal);
       return record.ok && record.value ? record.value.intents : [];
     },
   };

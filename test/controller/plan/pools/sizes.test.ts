@@ -4,7 +4,7 @@ import type { Plan } from '../../../../src/model/plan.ts';
 import type { PoolSize, PoolSizes } from '../../../../src/model/policy/pool-size.ts';
 import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
 import type { ServiceView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
-import { aService, aTask, type SpecWish, START } from '../../../support/planner/builders.ts';
+import { aService, aTask, type SpecOptions, START } from '../../../support/planner/builders.ts';
 import {
   aSituation,
   FACTS,
@@ -27,10 +27,10 @@ const size = (count: number, over: Partial<PoolSize> = {}): PoolSize => ({
 });
 const web = (n: number): string => `n-demo-web-000${n}`;
 
-interface Wish {
+interface Overrides {
   readonly there?: Readonly<Record<string, number>>;
-  readonly workers?: SpecWish['workers'];
-  readonly spec?: SpecWish['spec'];
+  readonly workers?: SpecOptions['workers'];
+  readonly spec?: SpecOptions['spec'];
   readonly sizes?: PoolSizes;
   readonly services?: readonly ServiceView[];
   readonly tasks?: readonly TaskView[];
@@ -42,7 +42,7 @@ function world({
   workers = { web: RANGE },
   spec = {},
   ...over
-}: Wish = {}): Situation {
+}: Overrides = {}): Situation {
   const sizes = over.sizes ?? { web: size(there.web ?? 0) };
   const at = aSituation(there, { managers: 1, workers, spec }, { sizes, ...over.record });
   return { ...at, swarm: { ...at.swarm, services: over.services ?? [], tasks: over.tasks ?? [] } };
@@ -202,7 +202,7 @@ describe('an autoscaled pool scales down', () => {
 
   const SINGLES = [aTask('db', web(1)), aTask('b', web(2))];
 
-  it.each<[string, Wish, number]>([
+  it.each<[string, Overrides, number]>([
     [
       'its tasks fit on the other nodes',
       {
@@ -229,11 +229,11 @@ describe('an autoscaled pool scales down', () => {
       },
       1,
     ],
-  ])('when %s', (_, wish, count) => {
-    expect(counts(world({ ...wish, sizes: IDLE }))).toEqual({ web: count });
+  ])('when %s', (_, overrides, count) => {
+    expect(counts(world({ ...overrides, sizes: IDLE }))).toEqual({ web: count });
   });
 
-  it.each<[string, Wish, RegExp]>([
+  it.each<[string, Overrides, RegExp]>([
     [
       'a service has its only task there',
       { services: [small(), small({ id: 'service-b', name: 'b' })], tasks: [aTask('db', web(1)), aTask('b', web(2))] },
@@ -252,8 +252,8 @@ describe('an autoscaled pool scales down', () => {
     ],
     ['the tasks do not fit elsewhere', { services: [OLD], tasks: FULL }, /lack capacity for another node's tasks/],
     ['tasks would not restart', { services: [small({ restart: 'none' })], tasks: both.tasks }, /would not restart/],
-  ])('not when %s, and reports why', (_, wish, why) => {
-    const at = world({ ...wish, sizes: IDLE });
+  ])('not when %s, and reports why', (_, overrides, why) => {
+    const at = world({ ...overrides, sizes: IDLE });
     expect(counts(at)).toEqual({ web: 2 });
     expect(plan(at).sizes?.web).toMatch(why);
   });

@@ -14,12 +14,12 @@ import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
 import type { Restart } from '../../../../src/model/restart.ts';
 import { describeStep } from '../../../../src/model/step.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
-import { createBench } from '../../../cli/support/cli-context.ts';
+import { createCliBench } from '../../../cli/support/cli-context.ts';
 import { aStatus, putStatus } from '../../../cli/support/status-builder.ts';
 import { aHostsSpec, hostsSeen } from '../../../support/hosts/hosts-world.ts';
-import { obey } from '../../../support/obey.ts';
 import { aService, aTask, SOURCE, START } from '../../../support/planner/builders.ts';
 import { silent } from '../../../support/planner/guard-rows.ts';
+import { runAdvice } from '../../../support/run-advice.ts';
 
 const FACTS = {
   ...{ owner: 'me', term: 1, writer: '0.4', listedAt: START },
@@ -309,9 +309,9 @@ describe('a server that would not return is skipped while the others reboot', ()
     };
     const { steps, holds } = planOf(refused);
     expect([steps, holds]).toMatchObject([['restart w1'], [{ what: 'restart w1', why: restart.failed }]]);
-    const { run, dir } = await createBench();
+    const { run, dir } = await createCliBench();
     await putStatus(dir, aStatus('demo', { provider: 'hosts' }));
-    await obey(holds[0]?.release ?? '', SKEP.abort('demo'), async (line) =>
+    await runAdvice(holds[0]?.release ?? '', SKEP.abort('demo'), async (line) =>
       expect(await run(...line.split(' ').slice(1))).toBe(0),
     );
     const [file = ''] = await readdir(join(dir, '.skep/intents'));

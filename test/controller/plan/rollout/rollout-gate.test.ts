@@ -8,7 +8,7 @@ import {
 } from '../../../../src/controller/plan/rollout/pace.ts';
 import type { Desired } from '../../../../src/model/desired.ts';
 import type { ClusterRecord, Rollout } from '../../../../src/model/record.ts';
-import { aDesired, aRecord, type SpecWish, START } from '../../../support/planner/builders.ts';
+import { aDesired, aRecord, type SpecOptions, START } from '../../../support/planner/builders.ts';
 import { plannersView } from '../../../support/planner/rollout-worlds.ts';
 import { aSituation } from '../../../support/planner/worlds.ts';
 
@@ -25,7 +25,7 @@ interface Case extends Partial<GateInput> {
   readonly record?: ClusterRecord;
   readonly rollout?: Rollout | null;
 }
-const gate = (over: Case, spec: SpecWish['spec'] = {}) => {
+const gate = (over: Case, spec: SpecOptions['spec'] = {}) => {
   const { desired = aDesired({ spec }), record = aRecord(), rollout = since('fresh', 0), ...next } = over;
   const at = plannersView(aSituation({}, {}), { desired, record: { ...record, rollout } });
   return gateOf(at, { ...{ health: CALM, pool: desired.pools[0], isCanary: false, isCanaryNewest: false }, ...next });

@@ -141,11 +141,11 @@ describe('managers', () => {
 
 describe('a node is available', () => {
   const W1 = 'demo-web-0001';
-  const wish = { managers: 3, workers: { web: 1 } } as const;
-  const base = aSituation({ managers: 3, web: 1 }, wish);
+  const overrides = { managers: 3, workers: { web: 1 } } as const;
+  const base = aSituation({ managers: 3, web: 1 }, overrides);
   const drainedManagers = aSituation(
     { managers: 3, web: 1 },
-    { ...wish, spec: { managers: { count: 3, availability: 'Drain' } } },
+    { ...overrides, spec: { managers: { count: 3, availability: 'Drain' } } },
   );
   const available = (at: Situation, id: string): boolean => {
     const node = nodesIn(at).find((n) => n.machine.id === id);

@@ -15,14 +15,14 @@ const BOTH = ['10.88.0.1', '10.88.0.2'];
 const OPEN: PortsView = { at: '127.0.0.1', open: ['80/tcp'], forwardTo: BOTH, closed: [] };
 const web = aService('web', { ports: ['80/tcp'] });
 
-interface Wish {
+interface Overrides {
   readonly ports?: Partial<PortsView>;
   readonly services?: readonly ServiceView[];
   readonly at?: Situation;
   readonly over?: Partial<Observed>;
 }
 
-function look({ ports = {}, services = [web], at = base, over = {} }: Wish): Observed {
+function look({ ports = {}, services = [web], at = base, over = {} }: Overrides): Observed {
   const there = { ...at, swarm: { ...at.swarm, services } };
   const { shared } = anInfrastructure([]);
   const value = anInfrastructure(at.machines, {
@@ -31,15 +31,15 @@ function look({ ports = {}, services = [web], at = base, over = {} }: Wish): Obs
   });
   return seen(there, { infrastructure: { ok: true, value }, ...over });
 }
-const planned = (wish: Wish) => planCluster((wish.at ?? base).declared, look(wish), FACTS);
-const steps = (wish: Wish) => planned(wish).batch.filter(({ kind }) => kind === 'follow-ports');
+const planned = (overrides: Overrides) => planCluster((overrides.at ?? base).declared, look(overrides), FACTS);
+const steps = (overrides: Overrides) => planned(overrides).batch.filter(({ kind }) => kind === 'follow-ports');
 
 describe('forwarded service ports', () => {
   it('are left alone while their targets are correct', () => expect(steps({})).toEqual([]));
 
   const closed = (agoMs: number) => ({ port: '81/tcp', why: 'taken', triedAt: START - agoMs });
   const api = aService('api', { ports: ['81/tcp', '53/udp'] });
-  it.each<[string, Wish, readonly string[]]>([
+  it.each<[string, Overrides, readonly string[]]>([
     ['a service publishes another port', { services: [web, api] }, ['80/tcp', '81/tcp']],
     ['the service of a port is gone', { services: [] }, []],
     ['a node is drained', { at: withMember(base, 'demo-web-0001', { availability: 'drain' }) }, ['80/tcp']],
@@ -50,16 +50,16 @@ describe('forwarded service ports', () => {
       ['80/tcp', '81/tcp'],
     ],
     ['a port that was in use is no longer wanted', { ports: { closed: [closed(0)] } }, ['80/tcp']],
-  ])('are corrected when %s', (_, wish, ports) => {
-    expect(steps(wish)).toMatchObject([{ ports }]);
+  ])('are corrected when %s', (_, overrides, ports) => {
+    expect(steps(overrides)).toMatchObject([{ ports }]);
   });
 
   const silent = { ok: false, problem: { kind: 'no-leader', detail: '' } } as const;
-  it.each<[string, Wish]>([
+  it.each<[string, Overrides]>([
     ['a port was just found to be in use', { services: [web, api], ports: { closed: [closed(59_000)] } }],
     ['the swarm is unreachable', { services: [], over: { swarm: silent } }],
     ['an update of the ports is in progress', { services: [], ports: { underWay: 'the balancer changes' } }],
-  ])('wait while %s', (_, wish) => expect(steps(wish)).toEqual([]));
+  ])('wait while %s', (_, overrides) => expect(steps(overrides)).toEqual([]));
 
   it('are unchanged while no node is ready, because there is no other target', () => {
     const at = withMember(withMember(base, 'demo-web-0001', { state: 'down' }), 'demo-managers-0001', {

@@ -51,7 +51,7 @@ describe('local Auto Scaling', () => {
   let store: Store;
   let groups: Groups;
   /** What runs, by id. */
-  let machines: Map<string, { readonly group: string; readonly launch: string; readonly wish: InstanceSpec }>;
+  let machines: Map<string, { readonly group: string; readonly launch: string; readonly overrides: InstanceSpec }>;
   /** Why the next machines cannot be started or removed. */
   let trouble: string[];
   let resources: Map<string, StackResource>;
@@ -68,7 +68,7 @@ describe('local Auto Scaling', () => {
     async start(id, of, spec) {
       const problem = trouble.shift();
       if (problem) return fail(problem);
-      machines.set(id, { group: of?.group ?? '', launch: of?.launch ?? '', wish: spec });
+      machines.set(id, { group: of?.group ?? '', launch: of?.launch ?? '', overrides: spec });
       return ok(`10.0.0.${machines.size}`);
     },
     async remove(id) {
@@ -223,7 +223,7 @@ describe('local Auto Scaling', () => {
       ['1', 't3.small', `${region}b`],
       ['2', 't3.large', `${region}c`],
     ]);
-    const [spec] = [...machines.values()].map((each) => each.wish).reverse();
+    const [spec] = [...machines.values()].map((each) => each.overrides).reverse();
     expect(spec).toMatchObject({ image: 'ami-1', type: 't3.large', vpc: 'vpc-1', userData: '#!/bin/sh' });
     expect(spec?.tags).toMatchObject({
       ...{ 'aws:autoscaling:groupName': 'web', 'aws:ec2launchtemplate:version': '2' },

@@ -62,7 +62,7 @@ function createWorld() {
     };
     const context = { owner: { account: '1', region: 'r' }, find: () => undefined };
     return {
-      keeper: createGroupReconciler({
+      reconciler: createGroupReconciler({
         collection,
         instances,
         clock,
@@ -92,7 +92,7 @@ const group: Group = { ...createGroup('web', 'k', 0), max: 9, desired: 3, subnet
 
 it('an instance is requested once, whatever happens to its group meanwhile', async () => {
   const world = createWorld();
-  const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
+  const { reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
   reconciler.change('web', (now) => ({ ...now, max: 5 }));
   await reconciler.idle();
@@ -101,7 +101,7 @@ it('an instance is requested once, whatever happens to its group meanwhile', asy
 
 it('a group recovers after the disk was full', async () => {
   const world = createWorld();
-  const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
+  const { reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
   world.fillDisk(true);
   await reconciler.idle();
@@ -116,7 +116,7 @@ it('a group recovers after the disk was full', async () => {
 
 it('instances that stopped with their engine are restarted', async () => {
   const world = createWorld();
-  const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
+  const { reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
   await reconciler.idle();
   await reconciler.observe();
@@ -132,7 +132,7 @@ it('instances that stopped with their engine are restarted', async () => {
 
 it('an instance that was started during an observation is not considered dead', async () => {
   const world = createWorld();
-  const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
+  const { reconciler } = world.begin(Number.POSITIVE_INFINITY);
   reconciler.put(group);
   await reconciler.idle();
   await reconciler.observe();
@@ -151,13 +151,13 @@ it('a scaling group resumes after a crash at any point, and leaks no instance', 
   for (let deadline = 1; ; deadline++) {
     const world = createWorld();
     const first = world.begin(deadline);
-    first.keeper.put(group);
+    first.reconciler.put(group);
     await world.clock.settle();
-    first.keeper.change('web', (now) => ({ ...now, desired: 1 }));
+    first.reconciler.change('web', (now) => ({ ...now, desired: 1 }));
     await world.clock.settle();
     const isOver = first.isOver();
 
-    const { keeper: reconciler } = world.begin(Number.POSITIVE_INFINITY);
+    const { reconciler } = world.begin(Number.POSITIVE_INFINITY);
     await reconciler.observe();
     await reconciler.idle();
     const now = reconciler.get('web');

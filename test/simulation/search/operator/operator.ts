@@ -4,8 +4,8 @@ import type { EventOutcome } from '../../../../src/simulation/machine-failures.t
 import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
 import type { OperatorOptions, ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import { PATHS } from '../../../../src/simulation/simulation.ts';
-import { createHostActs } from '../people/host-acts.ts';
-import { performOnHosts } from '../people/hosts.ts';
+import { createHostActs } from '../operators/host-acts.ts';
+import { performOnHosts } from '../operators/hosts.ts';
 import { createDesk } from './desk.ts';
 import { leaveSwarm, typeInSwarm } from './docker.ts';
 import { type Offer, offeredIn, withOption } from './offers.ts';

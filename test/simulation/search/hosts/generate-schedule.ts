@@ -11,8 +11,8 @@ import {
 } from '../../../../src/simulation/scenario.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import type { Written } from '../draw-spec.ts';
-import { drawServices } from '../draw-story.ts';
 import { edit } from '../drawn-documents.ts';
+import { drawServices } from '../generate-schedule.ts';
 import {
   drawFleet,
   type Fleet,

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import { NODE_FLAGS, NODE_IMAGES, type RealEngine } from '../engine/real-engine.ts';
 
-export interface LocalWish {
+export interface LocalSpecOptions {
   readonly managers?: 1 | 3 | 5;
   readonly workers?: Readonly<Record<string, number | Readonly<Record<string, unknown>>>>;
   readonly spec?: Readonly<Record<string, unknown>>;
@@ -12,8 +12,13 @@ export interface LocalWish {
 const SHORT_HEARTBEAT = { dispatcherHeartbeat: '2s' };
 
 /** A document for a cluster of real nodes on `engine`, in its n-th network. */
-export function localSpec(name: string, engine: RealEngine, subnet: number, wish: LocalWish = {}): string {
-  const { managers = 3, workers = { web: 2 }, spec: { swarm = {}, engine: own = {}, ...spec } = {}, local = {} } = wish;
+export function localSpec(name: string, engine: RealEngine, subnet: number, overrides: LocalSpecOptions = {}): string {
+  const {
+    managers = 3,
+    workers = { web: 2 },
+    spec: { swarm = {}, engine: own = {}, ...spec } = {},
+    local = {},
+  } = overrides;
   return stringify({
     apiVersion: 'skep/v1alpha1',
     kind: 'ClusterSpec',

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { correctionsAfter, correctWithBackoff } from '../../../../src/controller/plan/drift-correction.ts';
-import type { ClusterRecord } from '../../../../src/model/record.ts';
-import { aDesired, aRecord, START } from '../../../support/planner/builders.ts';
-import { plannersView } from '../../../support/planner/rollout-worlds.ts';
-import { aSituation } from '../../../support/planner/worlds.ts';
+import { correctionsAfter, correctWithBackoff } from '../../../src/controller/plan/drift-correction.ts';
+import type { ClusterRecord } from '../../../src/model/record.ts';
+import { aDesired, aRecord, START } from '../../support/planner/builders.ts';
+import { plannersView } from '../../support/planner/rollout-worlds.ts';
+import { aSituation } from '../../support/planner/worlds.ts';
 
 /** Something is put right at once, then after 1 s, 2 s, 4 s …, five minutes at most. */
 

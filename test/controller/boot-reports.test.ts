@@ -3,7 +3,7 @@ import { ok } from '../../src/base/result.ts';
 import type { InfrastructureView } from '../../src/model/observed.ts';
 import type { Faults } from '../../src/providers/simulated/faults.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
-import { createKeeper } from '../support/planner/keeper.ts';
+import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const MINUTE = 60_000;
 const SAID = 'its boot failed at "agent": FAILED';
@@ -29,15 +29,15 @@ it.each([1, 9])(
           ? { kind: 'edit', edit: (seen) => (seen.ok ? ok(booting(seen.value as InfrastructureView)) : seen) }
           : null,
     };
-    const keeper = createKeeper(1, { clock, faults });
-    keeper.declare({ managers: 1, workers: {} });
+    const sim = createSimulatedController(1, { clock, faults });
+    sim.declare({ managers: 1, workers: {} });
     for (;;) {
-      const { nextMs } = await keeper.pass();
-      if (keeper.status().status.because.includes(SAID)) break;
+      const { nextMs } = await sim.pass();
+      if (sim.status().status.because.includes(SAID)) break;
       expect(clock.now()).toBeLessThan(failsAt + MINUTE);
       await clock.step(nextMs ?? MINUTE);
     }
-    expect(keeper.status().status.nodes[0]?.message).toBe(SAID);
+    expect(sim.status().status.nodes[0]?.message).toBe(SAID);
     expect(clock.now() - failsAt).toBeLessThan(5_000);
   },
 );

@@ -13,7 +13,7 @@ import { BUSY } from './busy.ts';
 export const launcher = fileURLToPath(new URL('./launch.mjs', import.meta.url));
 
 /** A place of its own for specs, status and state. */
-export interface Place {
+export interface Workspace {
   readonly specs: string;
   readonly status: string;
   readonly state: string;
@@ -30,7 +30,7 @@ export interface Place {
   remove(): Promise<void>;
 }
 
-export async function createPlace(): Promise<Place> {
+export async function createWorkspace(): Promise<Workspace> {
   const root = mkdtempSync(join(tmpdir(), 'skep-'));
   const [specs, status, state] = [join(root, 'clusters'), join(root, 'status'), join(root, 'state')];
   await mkdir(specs);
@@ -42,7 +42,7 @@ export async function createPlace(): Promise<Place> {
       return null;
     }
   };
-  const until: Place['until'] = async (cluster, what, check, limitMs = 60_000) => {
+  const until: Workspace['until'] = async (cluster, what, check, limitMs = 60_000) => {
     const end = Date.now() + BUSY * limitMs;
     let last: StatusFile | null = null;
     while (Date.now() < end) {
@@ -90,27 +90,27 @@ export interface ControllerProcess {
 
 /** `skep ARGS…` with test times, beside the place's directories. */
 export function startSkep(
-  place: Place,
+  workspace: Workspace,
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>> = {},
 ): ControllerProcess {
-  return startProgram(launcher, place, args, env);
+  return startProgram(launcher, workspace, args, env);
 }
 
 /** Runs `program` (a file for Node) with the path flags that its command takes. */
 export function startProgram(
   program: string,
-  place: Place,
+  workspace: Workspace,
   [command = 'run', ...args]: readonly string[],
   env: Readonly<Record<string, string | undefined>> = {},
   flags: readonly ('specs' | 'status' | 'state')[] = ['specs', 'status', 'state'],
 ): ControllerProcess {
-  const paths = flags.flatMap((flag) => [`--${flag}`, place[flag]]);
+  const paths = flags.flatMap((flag) => [`--${flag}`, workspace[flag]]);
   const child = spawn(process.execPath, [program, command, ...paths, ...args], {
     env: { ...process.env, NO_COLOR: '1', ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  place.host(child);
+  workspace.host(child);
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (chunk) => {
     text += chunk;
@@ -130,11 +130,11 @@ export function startProgram(
 
 /** The controller itself. Deletion waits 1 s for its second listing. */
 export function startController(
-  place: Place,
+  workspace: Workspace,
   dockerHost: string,
   env: Readonly<Record<string, string>> = {},
   more: readonly string[] = [],
 ): ControllerProcess {
   const args = ['run', '--deletion-grace', '1s', '--max-deletions', '10', '--log-level', 'debug', ...more];
-  return startSkep(place, args, { DOCKER_HOST: dockerHost, ...env });
+  return startSkep(workspace, args, { DOCKER_HOST: dockerHost, ...env });
 }

@@ -3,7 +3,7 @@ import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Place } from './controller-process.ts';
+import type { Workspace } from './controller-process.ts';
 
 const run = promisify(execFile);
 const program = fileURLToPath(new URL('../../../bin/skep.js', import.meta.url));
@@ -31,8 +31,8 @@ export interface RunningCommand {
 }
 
 /** `skep` is on its path and knows the place's directories, and `docker` speaks to that engine. */
-export async function openTerminal(place: Place, dockerHost: string): Promise<Terminal> {
-  const { specs, status, state } = place;
+export async function openTerminal(workspace: Workspace, dockerHost: string): Promise<Terminal> {
+  const { specs, status, state } = workspace;
   const skep = join(state, 'skep');
   await mkdir(state, { recursive: true });
   await writeFile(skep, `#!/bin/sh\nexec ${process.execPath} ${program} "$@"\n`);
@@ -48,7 +48,7 @@ export async function openTerminal(place: Place, dockerHost: string): Promise<Te
     type(line).catch(({ stdout }: { readonly stdout: string }) => stdout.replaceAll('\r', ''));
   async function keep(line: string, more: Readonly<Record<string, string>> = {}): Promise<RunningCommand> {
     const child = spawn('sh', ['-c', `exec ${line}`], { env: { ...env, ...more } });
-    place.host(child);
+    workspace.host(child);
     let text = '';
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => {

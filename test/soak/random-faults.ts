@@ -13,7 +13,7 @@ export interface Aftermath {
 const MINUTE = 60_000;
 
 /** What befalls a fleet, from one seed: deaths, drift by hand, changes of its files. Each answers what undoes it, or null. */
-export function createMisfortune(seed: number, worlds: WorldStore, files: Map<string, string>) {
+export function createRandomFaults(seed: number, worlds: WorldStore, files: Map<string, string>) {
   const random = seededRandom(seed);
   const acts = createActions(worlds);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)] as T;

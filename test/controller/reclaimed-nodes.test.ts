@@ -11,14 +11,14 @@ describe('a node that its provider reclaims', () => {
     ['managers', 'terminating'],
     ['managers', 'rebalance'],
   ] as const)('is replaced first, then drained and released: %s, %s', async (pool, cause) => {
-    const keeper = await aCluster();
-    await keeper.acts.deployService(keeper.cluster, { name: 'shop', replicas: 4 });
-    await keeper.keep();
-    const id = await one(keeper, pool);
-    await keeper.acts.announce(keeper.cluster, id, { cause, at: null });
-    const way = (await keeper.keep(2 * MINUTE)).map(({ status }) => status);
-    expect(await namesOf(keeper)).not.toContain(id);
-    await expectWhole(keeper, 3, 2);
+    const sim = await aCluster();
+    await sim.acts.deployService(sim.cluster, { name: 'shop', replicas: 4 });
+    await sim.keep();
+    const id = await one(sim, pool);
+    await sim.acts.announce(sim.cluster, id, { cause, at: null });
+    const way = (await sim.keep(2 * MINUTE)).map(({ status }) => status);
+    expect(await namesOf(sim)).not.toContain(id);
+    await expectWhole(sim, 3, 2);
     // Whoever reads the status learns which node, why, and what it waits for.
     const told = way.flatMap(({ nodes }) => nodes.flatMap((n) => (n.name === id ? (n.message ?? []) : [])));
     expect(told[0]).toMatch(/^its provider (is terminating it|expects to reclaim it soon)$/);
@@ -30,19 +30,19 @@ describe('a node that its provider reclaims', () => {
   it.each(['web', 'managers'])(
     'is drained immediately if it is a spot instance, and is not terminated by skep: %s',
     async (pool) => {
-      const keeper = await aCluster();
-      const id = await one(keeper, pool);
-      const leaving: Leaving = { cause: 'spot', at: keeper.clock.now() + 2 * MINUTE };
-      await keeper.acts.announce(keeper.cluster, id, leaving);
-      await keeper.clock.step(MINUTE);
-      await expect(keeper.keep(30_000)).rejects.toThrow(id);
-      expect(await namesOf(keeper)).toContain(id);
-      expect(keeper.status().status.because).toContain(`${id} is drained, and its provider will reclaim it at`);
-      const about = stepsOf(keeper).filter((step) => step.includes(id) && /^(demote|drain) /.test(step));
+      const sim = await aCluster();
+      const id = await one(sim, pool);
+      const leaving: Leaving = { cause: 'spot', at: sim.clock.now() + 2 * MINUTE };
+      await sim.acts.announce(sim.cluster, id, leaving);
+      await sim.clock.step(MINUTE);
+      await expect(sim.keep(30_000)).rejects.toThrow(id);
+      expect(await namesOf(sim)).toContain(id);
+      expect(sim.status().status.because).toContain(`${id} is drained, and its provider will reclaim it at`);
+      const about = stepsOf(sim).filter((step) => step.includes(id) && /^(demote|drain) /.test(step));
       expect(about).toEqual(pool === 'web' ? [`drain ${id}`] : [`demote ${id}`, `drain ${id}`]);
-      await keeper.keep(3 * MINUTE);
-      expect(await namesOf(keeper)).not.toContain(id);
-      await expectWhole(keeper, 3, 2);
+      await sim.keep(3 * MINUTE);
+      expect(await namesOf(sim)).not.toContain(id);
+      await expectWhole(sim, 3, 2);
     },
   );
 });

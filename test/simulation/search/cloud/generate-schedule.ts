@@ -9,8 +9,8 @@ import {
 import { CLOUD_FAULTS, type EventKind, type Scenario, type TimedEvent } from '../../../../src/simulation/scenario.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import { changeSpec, drawSpec, type Written } from '../draw-spec.ts';
-import { drawServices } from '../draw-story.ts';
 import { edit } from '../drawn-documents.ts';
+import { drawServices } from '../generate-schedule.ts';
 
 /** Draws schedules of clusters on machines of a cloud. They have seeds of their own. */
 
@@ -25,14 +25,14 @@ export function drawCloudStory(seed: number): Scenario {
   const quietAt = between(90_000, pick([2 * MINUTE, 4 * MINUTE, 6 * MINUTE]));
   const zones = pick([[], ['a'], ['a', 'b', 'c']]);
   let spec = drawSpec(dice, 'alpha');
-  const first = JSON.stringify(rented(spec, zones));
+  const first = JSON.stringify(cloudEngine(spec, zones));
   const events: TimedEvent[] = [];
   const happen = (at: number, deed: EventKind): void =>
     void events.push({ at: Math.round(at), what: { cluster: 0, ...deed } });
   for (const service of drawServices(dice)) happen(STANDS_MS, { kind: 'deploy', service });
   for (let n = pick([0, 1, 1, 2]); n > 0; n -= 1) {
     spec = changeSpec(dice, spec);
-    happen(between(STANDS_MS, quietAt), edit(rented(spec, zones)));
+    happen(between(STANDS_MS, quietAt), edit(cloudEngine(spec, zones)));
   }
   if (chance(0.15)) happen(between(STANDS_MS, quietAt), { kind: 'delete-file', undoMs: null });
   if (chance(0.15)) happen(between(STANDS_MS, quietAt), { kind: 'confirm' });
@@ -64,7 +64,7 @@ const drawCloudFault = ({ pick, between, roll }: Dice): Extract<EventKind, { kin
 });
 
 /** The same cluster, on machines of a cloud. */
-const rented = ({ spec, ...document }: Written, zones: readonly string[]): Written => {
+const cloudEngine = ({ spec, ...document }: Written, zones: readonly string[]): Written => {
   const { simulated: _, ...others } = spec;
   return { ...document, spec: { ...others, provider: 'cloud', cloud: { program: 'paper', zones: [...zones] } } };
 };

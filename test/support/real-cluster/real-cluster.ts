@@ -3,18 +3,18 @@ import type { StatusFile } from '../../../src/model/status/status.ts';
 import { expectNoDebris } from '../engine/debris.ts';
 import { containersOf, eventually, membersOf, type SeenMember, seenContainers } from '../engine/docker-oracle.ts';
 import { IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../engine/real-engine.ts';
-import { type ControllerProcess, createPlace, type Place, startController } from './controller-process.ts';
-import { type LocalWish, localSpec } from './local-spec.ts';
+import { type ControllerProcess, createWorkspace, startController, type Workspace } from './controller-process.ts';
+import { type LocalSpecOptions, localSpec } from './local-spec.ts';
 
 /** A real cluster that a controller keeps. Tests break it and ask Docker for the result. */
-export interface KeptCluster {
+export interface RealCluster {
   readonly engine: RealEngine;
-  readonly place: Place;
+  readonly workspace: Workspace;
   readonly name: string;
   controller: ControllerProcess;
   /** Starts a controller after the last one was stopped, with these variables in its environment. */
   restart(env?: Readonly<Record<string, string>>): void;
-  commit(wish: LocalWish): Promise<void>;
+  commit(overrides: LocalSpecOptions): Promise<void>;
   /** Running node containers, sorted; of one pool when it is named. */
   nodes(pool?: string): Promise<readonly string[]>;
   /** The n-th of a pool, in order of name. */
@@ -24,7 +24,7 @@ export interface KeptCluster {
   swarm(...args: string[]): Promise<string>;
   swarmId(): Promise<string>;
   /** Waits until the cluster is Ready with this many nodes, and Docker has no leftovers. `since`: only a later status counts. */
-  whole(nodes: number, since?: string): Promise<StatusFile>;
+  untilReady(nodes: number, since?: string): Promise<StatusFile>;
   until(what: string, check: (file: StatusFile) => boolean, limitMs?: number): Promise<StatusFile>;
   down(): Promise<void>;
 }
@@ -33,16 +33,16 @@ export interface KeptCluster {
 export const SHORT_HEALTH = { unhealthyAfter: '3s', startupTimeout: '60s', maxUnhealthy: '50%' };
 
 /** `images`: what the engine holds; see test/env/engine. */
-export async function keptCluster(
+export async function startRealCluster(
   name: string,
   subnet: number,
-  wish: LocalWish,
+  overrides: LocalSpecOptions,
   images: string = IMAGES,
   how?: Parameters<typeof startEngine>[2],
-): Promise<KeptCluster> {
+): Promise<RealCluster> {
   const engine = await startEngine(`kept-${name}`, ['--images', images], how);
-  const place = await createPlace();
-  let managers = wish.managers ?? 3;
+  const workspace = await createWorkspace();
+  let managers = overrides.managers ?? 3;
   const nodes = async (pool?: string): Promise<readonly string[]> =>
     (await containersOf(engine, name)).filter((id) => pool === undefined || id.startsWith(`${name}-${pool}-`));
   async function answering(): Promise<string> {
@@ -53,12 +53,12 @@ export async function keptCluster(
     }
     throw new Error(`no manager of ${name} answers`);
   }
-  const until: KeptCluster['until'] = (what, check, limitMs = 120_000) => place.until(name, what, check, limitMs);
+  const until: RealCluster['until'] = (what, check, limitMs = 120_000) => workspace.until(name, what, check, limitMs);
   const start = (env: Readonly<Record<string, string>> = {}): ControllerProcess =>
-    startController(place, engine.dockerHost, { SKEP_RESYNC: '5s', ...env });
-  const cluster: KeptCluster = {
+    startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s', ...env });
+  const cluster: RealCluster = {
     engine,
-    place,
+    workspace,
     name,
     controller: start(),
     restart(env) {
@@ -71,7 +71,7 @@ export async function keptCluster(
         local: { preloadImages: [SERVICE_IMAGE], ...next.local },
         spec: { health: SHORT_HEALTH, ...next.spec },
       });
-      return place.commit(`${name}.yaml`, document);
+      return workspace.commit(`${name}.yaml`, document);
     },
     nodes,
     async node(pool, n = 0) {
@@ -83,7 +83,7 @@ export async function keptCluster(
     swarm: async (...args) => engine.inNode(await answering(), ...args),
     swarmId: async () => engine.inNode(await answering(), 'info', '-f', '{{.Swarm.Cluster.ID}}'),
     until,
-    async whole(count, since = '') {
+    async untilReady(count, since = '') {
       const isWhole = (file: StatusFile): boolean => {
         const ready = file.status.conditions.find((c) => c.type === 'Ready');
         return (
@@ -100,11 +100,11 @@ export async function keptCluster(
     async down() {
       await cluster.controller.stop();
       await engine.down();
-      await place.remove();
+      await workspace.remove();
     },
   };
   try {
-    await cluster.commit(wish);
+    await cluster.commit(overrides);
     await until('Ready', (file) => file.status.phase === 'Ready');
   } catch (error) {
     await cluster.down(); // the test did not get the cluster, so it cannot do this
@@ -113,5 +113,5 @@ export async function keptCluster(
   return cluster;
 }
 
-/** For `since` of `whole`, ISO 8601. The swarm notices a fault late, so an earlier Ready must not count. */
+/** For `since` of `untilReady`, ISO 8601. The swarm notices a fault late, so an earlier Ready must not count. */
 export const now = (): string => new Date().toISOString();

@@ -6,12 +6,12 @@ import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
 import { eventually } from '../engine/docker-oracle.ts';
 import { NODE_FLAGS, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { startSkep } from './controller-process.ts';
-import { type KeptCluster, keptCluster } from './kept-cluster.ts';
+import { type RealCluster, startRealCluster } from './real-cluster.ts';
 
 const script = fileURLToPath(new URL('../../env/data-image', import.meta.url));
 
 /** Two workers and a store of restic beside them, between which services move with their data. */
-export interface MovingCluster extends KeptCluster {
+export interface MovingCluster extends RealCluster {
   /** Beside the backups it has what is posted to port 9000, below `/told`. */
   readonly storeAddress: string;
   /** Names another store in the document. */
@@ -30,9 +30,9 @@ export async function movingCluster(
 ): Promise<MovingCluster> {
   // Without it nobody gets into a task whose first process is not root: neither `docker exec` nor a dump.
   const local = Object.keys(databases).length > 0 ? { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] } : {};
-  const wish = { managers: 1, workers: { web: 2 }, local } as const;
-  const c = await keptCluster(name, subnet, wish);
-  const { engine, place } = c;
+  const overrides = { managers: 1, workers: { web: 2 }, local } as const;
+  const c = await startRealCluster(name, subnet, overrides);
+  const { engine, workspace } = c;
   for (const [kind, image] of Object.entries({ restic: RESTIC_IMAGE, ...databases })) {
     const tar = execFileSync(script, [kind], { encoding: 'utf8' }).trim();
     await engine.docker('import', '--change', 'ENTRYPOINT ["/entry"]', tar, image);
@@ -52,13 +52,13 @@ export async function movingCluster(
     '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}',
     'store',
   );
-  const env = join(place.specs, 'backup.env');
+  const env = join(workspace.specs, 'backup.env');
   await mkdir(dirname(env), { recursive: true });
   await writeFile(env, 'RESTIC_PASSWORD=secret\n');
   const preloadImages = [SERVICE_IMAGE, RESTIC_IMAGE, ...Object.values(databases)];
   const storeAt = (to: string) =>
     c.commit({
-      ...wish,
+      ...overrides,
       spec: { backups: { to, env: 'backup.env', image: RESTIC_IMAGE } },
       local: { ...local, preloadImages },
     });
@@ -73,7 +73,7 @@ export async function movingCluster(
     storeAddress: address,
     storeAt,
     move: (service: string, to: string, ...args: readonly string[]) =>
-      startSkep(place, ['move', name, service, to, ...said, ...args], { DOCKER_HOST: engine.dockerHost }),
+      startSkep(workspace, ['move', name, service, to, ...said, ...args], { DOCKER_HOST: engine.dockerHost }),
     nodeOf: (service: string) =>
       c.swarm('service', 'ps', '-f', 'desired-state=running', '--format', '{{.Node}}', service),
   });

@@ -7,14 +7,14 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { createPlace, startProgram } from './controller-process.ts';
+import { createWorkspace, startProgram } from './controller-process.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const PROGRAM = join(ROOT, 'bin/skep.js');
 const FOLDERS = ['staging', 'first', 'rest'] as const;
 const exec = promisify(execFile);
 
-interface Wish {
+interface Overrides {
   readonly dockerHost: string;
   /** The document of the n-th cluster, which has the stack `shop` of `stacks/shop.yaml`. */
   document(name: string, n: number): string;
@@ -34,9 +34,9 @@ export interface Promotion {
  * The job of docs/guides/ci.md as a runner runs it, beside a controller whose checkout follows the branch: three clusters of one
  * fleet.
  */
-export async function createPromotion({ dockerHost, document, service }: Wish): Promise<Promotion> {
-  const place = await createPlace();
-  const at = (...path: string[]) => join(dirname(place.status), ...path);
+export async function createPromotion({ dockerHost, document, service }: Overrides): Promise<Promotion> {
+  const workspace = await createWorkspace();
+  const at = (...path: string[]) => join(dirname(workspace.status), ...path);
   const git = (where: string, ...args: string[]) => exec('git', ['-C', at(where), ...args]);
   const shop = (version: number, fails = false) =>
     stringify({ 'x-version': version, services: { web: service(fails) } });
@@ -63,7 +63,7 @@ export async function createPromotion({ dockerHost, document, service }: Wish): 
   }
   await push('all begin with version 1');
   await exec('git', ['clone', '--quiet', at('origin'), at('checkout')]);
-  const checkout = { ...place, specs: at('checkout/clusters') };
+  const checkout = { ...workspace, specs: at('checkout/clusters') };
   const controller = startProgram(PROGRAM, checkout, ['run'], { DOCKER_HOST: dockerHost, SKEP_WEB: 'off' });
   let isOver = false;
   const follows = (async () => {
@@ -101,7 +101,7 @@ export async function createPromotion({ dockerHost, document, service }: Wish): 
       isOver = true;
       await follows;
       await controller.stop();
-      await place.remove();
+      await workspace.remove();
     },
   };
 }

@@ -10,7 +10,7 @@ import type { Intent } from '../../../src/model/record.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import type { Provider, ServiceData } from '../../../src/providers/provider.ts';
 import { aCluster } from '../../support/planner/healing.ts';
-import { createBench, NOW } from './cli-context.ts';
+import { createCliBench, NOW } from './cli-context.ts';
 import { aNode, aStatus, putController, putStatus } from './status-builder.ts';
 
 export const JAN_2 = Date.UTC(2026, 0, 2, 2);
@@ -61,9 +61,12 @@ interface Scenario {
 }
 
 /** The backup commands for a cluster `demo`, next to a scripted controller that reports on their requests. */
-export async function backupPlace(status: Partial<ClusterStatus> = {}, scenario: Scenario = {}) {
+export async function createBackupCli(status: Partial<ClusterStatus> = {}, scenario: Scenario = {}) {
   const { answer = 'yes', repository = {}, stateAt = () => 'Succeeded', isUpAt = () => true } = scenario;
-  const bench = await createBench({ ask: async () => answer, provider: () => providerWith(repository, scenario.data) });
+  const bench = await createCliBench({
+    ask: async () => answer,
+    provider: () => providerWith(repository, scenario.data),
+  });
   const { dir, clock } = bench;
   const inbox = createInbox(join(dir, '.skep'), { emit: () => {} });
   const intents = async () => (await inbox.list()).map(({ intent }) => intent);

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import type { RealEngine } from '../engine/real-engine.ts';
-import { type Place, startController } from './controller-process.ts';
+import { startController, type Workspace } from './controller-process.ts';
 
 /** Runs controllers that die at the armed points, one after the other, until `done` holds; what was hit leaves `left`. */
 export async function killing(
-  place: Place,
+  workspace: Workspace,
   engine: RealEngine,
   left: Set<string>,
   done: () => Promise<unknown>,
@@ -12,7 +12,11 @@ export async function killing(
   const reached = done().then(() => 'done' as const);
   for (;;) {
     const armed = [...left].map((name) => `${name}@1`).join(',');
-    const controller = startController(place, engine.dockerHost, armed === '' ? {} : { SKEP_TEST_FAILPOINTS: armed });
+    const controller = startController(
+      workspace,
+      engine.dockerHost,
+      armed === '' ? {} : { SKEP_TEST_FAILPOINTS: armed },
+    );
     const end = await Promise.race([controller.ended, reached]).catch(async (error) => {
       await controller.kill();
       throw new Error(`${error}\n${controller.log().slice(-3_000)}`);

@@ -1,4 +1,4 @@
-// The program as users run it, with the test times set in its composition root: `node test/support/kept-cluster/launch.mjs ARGS…`.
+// The program as users run it, with the test times set in its composition root: `node test/support/real-cluster/launch.mjs ARGS…`.
 // SKEP_TEST_FAILPOINTS arms failpoints (`name@n`, see src/base/failpoint.ts): the process kills itself there.
 import { main } from '../../../dist/main.js';
 

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../engine/real-engine.ts';
 import type { SwarmApi } from '../engine/swarm-api.ts';
-import type { KeptCluster } from './kept-cluster.ts';
+import type { RealCluster } from './real-cluster.ts';
 
 /**
  * A client in a container on the cluster's own network. For each request it goes through the list of endpoints, beginning
@@ -68,7 +68,7 @@ const CROWD = 6;
  * calls it; and `crowd`, whose tasks fit anywhere.
  */
 export async function startLoad(
-  c: Pick<KeptCluster, 'engine' | 'name' | 'swarm'>,
+  c: Pick<RealCluster, 'engine' | 'name' | 'swarm'>,
   api: SwarmApi,
   {
     pool,

@@ -1,35 +1,35 @@
 import type { World, WorldMachine, WorldSwarm } from '../../../src/providers/simulated/world.ts';
-import type { Keeper } from './healing.ts';
+import type { SimulatedController } from './healing.ts';
 
 /** The real state of a kept cluster, frame by frame. An observer may have seen less. */
-export type Film = readonly World[];
+export type WorldHistory = readonly World[];
 
 /** Shorter than a simulated raft or service takes to recover by itself (`times.ts`). */
 const FRAME_MS = 500;
 
 /** Keeps a cluster until it rests, or for `limitMs`. Calls `meanwhile` before each pass, e.g. to break something. */
-export async function film(
-  keeper: Keeper,
+export async function recordWorlds(
+  sim: SimulatedController,
   limitMs: number,
   meanwhile: (world: World, frames: number) => Promise<unknown> = async () => {},
-): Promise<Film> {
+): Promise<WorldHistory> {
   const frames: World[] = [];
-  const end = keeper.clock.now() + limitMs;
+  const end = sim.clock.now() + limitMs;
   const shoot = (): World => {
-    const world = keeper.worlds.read(keeper.cluster);
+    const world = sim.worlds.read(sim.cluster);
     if (!world) throw new Error('no world');
     frames.push(world);
     return world;
   };
   for (;;) {
     await meanwhile(shoot(), frames.length);
-    const outcome = await keeper.pass();
+    const outcome = await sim.pass();
     shoot();
     if (outcome.rest && !outcome.failed) return frames;
-    if (keeper.clock.now() > end) return frames;
-    const until = keeper.clock.now() + (outcome.nextMs ?? 1_000);
-    while (keeper.clock.now() < until) {
-      await keeper.clock.step(Math.min(FRAME_MS, until - keeper.clock.now()));
+    if (sim.clock.now() > end) return frames;
+    const until = sim.clock.now() + (outcome.nextMs ?? 1_000);
+    while (sim.clock.now() < until) {
+      await sim.clock.step(Math.min(FRAME_MS, until - sim.clock.now()));
       shoot();
     }
   }

@@ -1,8 +1,8 @@
 import type { ScenarioContext, SimulatedUsers } from '../../../../src/simulation/run-schedule.ts';
 import type { Trace, Violation } from '../../../../src/simulation/trace.ts';
 import { createAccount } from '../cloud/account.ts';
-import { judgeAccount } from '../cloud/judge.ts';
 import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
+import { judgeAccount } from '../cloud/violations.ts';
 import type { Operator } from '../operator/operator.ts';
 import { performOnFiles } from './files.ts';
 import { performOnHosts, standUpHosts } from './hosts.ts';

@@ -1,11 +1,11 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
 import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
-import { drawCloudStory } from '../cloud/draw-story.ts';
+import { drawCloudStory } from '../cloud/generate-schedule.ts';
 import { STANDS_MS } from '../draw-arc.ts';
-import { drawStory } from '../draw-story.ts';
-import { drawHostStory } from '../hosts/draw-story.ts';
-import { drawStackStory } from '../stacks/draw-story.ts';
+import { drawStory } from '../generate-schedule.ts';
+import { drawHostStory } from '../hosts/generate-schedule.ts';
+import { drawStackStory } from '../stacks/generate-schedule.ts';
 
 /**
  * Draws schedules in which somebody does what skep says. They are those of the other searches, with troubles in which a

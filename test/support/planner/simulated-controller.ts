@@ -18,9 +18,9 @@ import type { SimulatedHostsOptions } from '../../../src/providers/simulated/hos
 import { createSimulatedProvider } from '../../../src/providers/simulated/provider.ts';
 import { createWorldStore } from '../../../src/providers/simulated/world-store.ts';
 import { createFakeClock, type FakeClock } from '../fake-clock.ts';
-import { aSpec, SOURCE, type SpecWish } from './builders.ts';
+import { aSpec, SOURCE, type SpecOptions } from './builders.ts';
 
-interface KeeperOptions {
+interface SimulatedControllerOptions {
   /** Each pass also computes the forecast, which people read. That takes most of the time of a test with a rollout. */
   readonly withForecasts?: boolean;
   readonly faults?: Faults;
@@ -31,9 +31,14 @@ interface KeeperOptions {
 }
 
 /** One cluster kept pass by pass in a simulated world and virtual time, without the loop around it. */
-export function createKeeper(
+export function createSimulatedController(
   seed = 1,
-  { withForecasts = false, clock = createFakeClock(), over = (world) => world, ...harm }: KeeperOptions = {},
+  {
+    withForecasts = false,
+    clock = createFakeClock(),
+    over = (world) => world,
+    ...harm
+  }: SimulatedControllerOptions = {},
 ) {
   const random = seededRandom(seed);
   const worlds = createWorldStore({ at: 'memory', clock, random, failpoint: noFailpoint });
@@ -116,7 +121,7 @@ export function createKeeper(
     pass,
     /** How often a forecast was computed. */
     forecasts: () => forecasts,
-    declare(options: SpecWish): Desired {
+    declare(options: SpecOptions): Desired {
       const desired = expand(aSpec({ name: cluster, ...options }), SOURCE);
       declared = { kind: 'document', desired };
       return desired;

@@ -12,7 +12,7 @@ export const MACHINE_IMAGES = ['machine:1', 'machine:2'] as const;
 export const BARE_IMAGE = 'machine:bare';
 
 /** An engine on which the program `docker` makes the machines of one cluster. */
-export interface Rented {
+export interface CloudEngine {
   readonly engine: RealEngine;
   /** A private key that logs in to the machines. */
   readonly key: string;
@@ -22,7 +22,7 @@ export interface Rented {
 }
 
 /** @param hasPackages there is `BARE_IMAGE` too, and apt on the machines offers Docker 28.5.2 */
-export async function rentFrom(name: string, cluster: string, hasPackages = false): Promise<Rented> {
+export async function startCloudEngine(name: string, cluster: string, hasPackages = false): Promise<CloudEngine> {
   const engine = await startEngine(name, ['--images', 'service']);
   const folder = mkdtempSync(join(tmpdir(), 'skep-rented-'));
   makeKey(join(folder, 'key'));

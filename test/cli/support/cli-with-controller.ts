@@ -5,46 +5,50 @@ import { runCli } from '../../../src/cli/run-cli.ts';
 import { createInbox } from '../../../src/controller/store/inbox.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { aCluster, type Keeper, keepFor, namesOf } from '../../support/planner/healing.ts';
-import { type Bench, createBench } from './cli-context.ts';
+import { aCluster, keepFor, namesOf, type SimulatedController } from '../../support/planner/healing.ts';
+import { type CliBench, createCliBench } from './cli-context.ts';
 import { aController, put } from './status-builder.ts';
 
 /** The commands beside a controller that keeps a cluster in a simulated world: what they leave in the inbox, it takes up. */
-export interface Place {
-  readonly keeper: Keeper;
-  readonly bench: Bench;
+export interface Workspace {
+  readonly sim: SimulatedController;
+  readonly bench: CliBench;
   /** Runs a command line, the controller passing meanwhile. */
   run(...argv: readonly string[]): Promise<number>;
   intents(): Promise<readonly string[]>;
 }
 
-interface Wish {
+interface Overrides {
   readonly answer?: string | null;
   readonly provider?: (raw: Provider) => Provider;
   readonly managers?: 1 | 3 | 5;
 }
 
-export async function aPlace({ answer = null, provider = (raw) => raw, managers = 3 }: Wish = {}): Promise<Place> {
-  const keeper = await aCluster({ managers, workers: { web: 1 } });
-  const asked = { ...provider(keeper.provider), close: async () => {} };
-  const bench = await createBench({ provider: async () => asked, ask: async () => answer });
-  const context: CliContext = { ...bench.context, clock: keeper.clock };
+export async function createCliWithController({
+  answer = null,
+  provider = (raw) => raw,
+  managers = 3,
+}: Overrides = {}): Promise<Workspace> {
+  const sim = await aCluster({ managers, workers: { web: 1 } });
+  const asked = { ...provider(sim.provider), close: async () => {} };
+  const bench = await createCliBench({ provider: async () => asked, ask: async () => answer });
+  const context: CliContext = { ...bench.context, clock: sim.clock };
   await mkdir(join(bench.dir, '.skep'));
-  const inbox = createInbox(join(bench.dir, '.skep'), keeper.ports.sink);
-  Object.assign(keeper.ports, { intentDone: inbox.remove });
-  keeper.hooks.beforePass = async () => {
-    keeper.intents.splice(0, keeper.intents.length, ...(await inbox.list()).map(({ intent }) => intent));
+  const inbox = createInbox(join(bench.dir, '.skep'), sim.ports.sink);
+  Object.assign(sim.ports, { intentDone: inbox.remove });
+  sim.hooks.beforePass = async () => {
+    sim.intents.splice(0, sim.intents.length, ...(await inbox.list()).map(({ intent }) => intent));
   };
   const pass = async (): Promise<void> => {
-    await keeper.pass();
+    await sim.pass();
     // In one move, as the controller does it: the command reads meanwhile.
-    await put(bench.dir, 'status/.next', keeper.status());
+    await put(bench.dir, 'status/.next', sim.status());
     await rename(join(bench.dir, 'status/.next'), join(bench.dir, 'status/demo.json'));
-    await put(bench.dir, 'status/.next', aController({ beatAt: new Date(keeper.clock.now()).toISOString() }));
+    await put(bench.dir, 'status/.next', aController({ beatAt: new Date(sim.clock.now()).toISOString() }));
     await rename(join(bench.dir, 'status/.next'), join(bench.dir, 'status/_controller.json'));
   };
   return {
-    keeper,
+    sim,
     bench,
     async run(...argv) {
       let code: number | null = null;
@@ -52,10 +56,10 @@ export async function aPlace({ answer = null, provider = (raw) => raw, managers 
       const running = runCli(argv, context).then((answered) => {
         code = answered;
       });
-      await keeper.clock.settle();
+      await sim.clock.settle();
       while (code === null) {
         await pass();
-        await keeper.clock.step(500);
+        await sim.clock.step(500);
       }
       await running;
       return code;
@@ -65,12 +69,12 @@ export async function aPlace({ answer = null, provider = (raw) => raw, managers 
   };
 }
 
-export async function lose(place: Place, count: number): Promise<readonly MachineId[]> {
-  const { keeper } = place;
-  const managers = await namesOf(keeper, 'managers');
-  for (const id of managers.slice(0, count)) await keeper.acts.removeMachine(keeper.cluster, id);
-  await keepFor(keeper, 60_000);
+export async function lose(workspace: Workspace, count: number): Promise<readonly MachineId[]> {
+  const { sim } = workspace;
+  const managers = await namesOf(sim, 'managers');
+  for (const id of managers.slice(0, count)) await sim.acts.removeMachine(sim.cluster, id);
+  await keepFor(sim, 60_000);
   return managers;
 }
 
-export const said = ({ bench }: Place): string => bench.stdout.text() + bench.stderr.text();
+export const said = ({ bench }: Workspace): string => bench.stdout.text() + bench.stderr.text();
