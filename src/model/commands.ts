@@ -323,6 +323,8 @@ export const AWS_CLI = {
     `aws autoscaling delete-auto-scaling-group --force-delete --auto-scaling-group-name ${group}`,
   resumeLaunches: (group: string) =>
     `aws autoscaling resume-processes --auto-scaling-group-name ${group} --scaling-processes Launch`,
+  exitStandby: (group: string, instance: string) =>
+    `aws autoscaling exit-standby --auto-scaling-group-name ${group} --instance-ids ${instance}`,
   setLaunchTemplate: (group: string, version: string) =>
     `aws autoscaling update-auto-scaling-group --auto-scaling-group-name ${group} --launch-template LaunchTemplateName=${group},Version=${version}`,
   setBoundary: (role: string, boundary: string) =>

@@ -58,6 +58,8 @@ export interface Machine {
   readonly silence?: UnreachableCause;
   /** True if an operator paused the machine's container. */
   readonly isPaused?: true;
+  /** Set if an operator put the machine in Standby, so that nothing replaces it. `release` is the command that ends this. */
+  readonly standby?: { readonly release: string };
   /** Set if the provider is reclaiming the machine, or skep has requested its termination. */
   readonly leaving?: Leaving;
   /** A difference from the spec that is fixed in place, because skep cannot replace the machine. */

@@ -31,6 +31,11 @@ export interface SwarmRef {
   readonly cluster: ClusterName;
   /** The fencing token, sent with every write whose receiver can check it. Omitted by read-only callers. */
   readonly term?: number;
+  /**
+   * Set by a command that must know which nodes respond now. Where nodes report through agents, a caller without a term
+   * otherwise gets their responses to the controller's latest poll.
+   */
+  readonly asksNodes?: true;
   /** The declared spec, if the caller knows it. */
   readonly spec?: ClusterSpec;
   /** The lost managers that the swarm continued without, if any. */

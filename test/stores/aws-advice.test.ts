@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
 import { AWS_CLI } from '../../src/model/commands.ts';
-import type { ClusterName } from '../../src/model/ids.ts';
+import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import { stackRemediation } from '../../src/providers/aws/cloudformation/stack-status.ts';
 import { type Aws, providerOn, refOf, see, settle, startAws } from '../support/aws/aws-provider.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
@@ -57,6 +57,30 @@ it('the advised command lets a pool launch machines again', async () => {
   await runAdvice(bar?.release ?? '', AWS_CLI.setLaunchTemplate(GROUP, '2'), type);
   expect((await see(subject, larger)).shared.stuck).toBeUndefined();
 });
+
+it.each(['--should-decrement-desired-capacity', '--no-should-decrement-desired-capacity'])(
+  'an instance that enters Standby with %s launches nothing more, and the advised command returns it',
+  async (flag) => {
+    const [subject, signal] = [providerOn(aws), new AbortController().signal];
+    const ref = refOf(`standby${flag.length}` as ClusterName);
+    const group = `skep-${ref.cluster}-Pool-web`;
+    const machines = async () => (await settle(subject, ref)).machines;
+    await settle(subject, ref);
+    await subject.infrastructure.resize(ref, { pool: 'web', count: 2, machines: [] }, signal);
+    const id = (await machines())[0]?.id as MachineId;
+    await type(`aws autoscaling enter-standby --auto-scaling-group-name ${group} --instance-ids ${id} ${flag}`);
+
+    const after = await machines();
+    expect(after).toHaveLength(flag.startsWith('--no') ? 3 : 2);
+    expect(await subject.infrastructure.removeMachine(ref, id, signal)).toMatchObject({ problem: { kind: 'refused' } });
+    await obey(
+      after.find((machine) => machine.id === id)?.standby?.release ?? '',
+      AWS_CLI.exitStandby(group, id),
+      type,
+    );
+    expect((await machines()).map(({ id, standby }) => [id, standby])).toEqual(after.map(({ id }) => [id, undefined]));
+  },
+);
 
 it('the advised command adds a permissions boundary to a role that lacks one', async () => {
   const here = await openAwsTerminal(inject('endpoints').MiniStack);

@@ -5,6 +5,7 @@ import { checkSwarm } from '../../doctor/swarm/check-swarm.ts';
 import { withCommandTargets } from '../../doctor/swarm/command-targets.ts';
 import type { SwarmFinding } from '../../doctor/swarm/finding.ts';
 import { readRebuildInputs } from '../../doctor/swarm/rebuild-inputs.ts';
+import { SKEP } from '../../model/commands.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { CheckedServer, SwarmInspection } from '../../model/hosts/check-up.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
@@ -64,16 +65,23 @@ async function collectSwarmInspection(
   provider.registerSpec?.(target);
   const cluster = target.spec.metadata.name as ClusterName;
   const record = await provider.records.read(cluster, signal);
-  const storedRecord = record.ok ? record.value : null;
+  if (!record.ok) return record;
+  const storedRecord = record.value;
   const ref = {
     ...target,
     cluster,
+    asksNodes: true as const,
     swarm: storedRecord?.swarmId ?? null,
     ...(storedRecord && { images: storedRecord.images }),
   };
   const { swarm, infrastructure } = await observe(ref, record, provider, clock, signal);
   if (!swarm.ok) return swarm;
-  if (swarm.value === null) return refused(`${cluster} has no swarm yet`);
+  if (swarm.value === null)
+    return refused(
+      storedRecord?.swarmId
+        ? `no node of ${cluster} responds as a member of its swarm: ${SKEP.explain(cluster)}`
+        : `${cluster} has no swarm yet`,
+    );
   const { members } = swarm.value;
   const self = members.find(({ manager }) => manager?.leader)?.id ?? ('' as NodeId);
   const machines = infrastructure.ok ? infrastructure.value.machines : [];

@@ -51,7 +51,7 @@ export async function withCluster<T>(
   try {
     const cluster = name as ClusterName;
     const observe = async (): Promise<ClusterView> => {
-      const observed = await observeForCommand(cluster, null, provider, context);
+      const observed = await observeForCommand(cluster, null, provider, context, { asksNodes: true });
       return toClusterView(name, observed && withLastKnownState(observed, status));
     };
     const view = await waitForEngines(observe, context);

@@ -26,17 +26,20 @@ export async function observeForCommand(
   document: Pick<ClusterRef, 'spec' | 'path'> | null,
   provider: Provider,
   { clock, signal }: CliContext,
+  options: Pick<ClusterRef, 'asksNodes'> = {},
 ): Promise<Observed | null> {
   const { observe } = await import('../../controller/observe.ts');
   if (document) provider.registerSpec?.(document);
   const record = await provider.records.read(cluster, signal);
+  // A record that cannot be read may well exist.
+  if (!record.ok && !document) return { cluster, now: clock.now(), record, infrastructure: record, swarm: record };
   const stored = record.ok ? record.value : null;
   const specRef = document ?? (stored && { spec: stored.spec, path: stored.source.path });
   const { images = {}, swarmId: swarm = null } = stored ?? {};
   return (
     specRef &&
     observe(
-      { cluster, ...specRef, images, swarm, lost: stored ? lostManagersIn(stored) : [] },
+      { cluster, ...specRef, ...options, images, swarm, lost: stored ? lostManagersIn(stored) : [] },
       record,
       provider,
       clock,

@@ -26,6 +26,8 @@ const SHUTDOWN_GRACE_MS = 4_000;
 const ABANDON_AFTER_MS = 300;
 /** With `--once`: delay before the reconciliation that confirms a settled cluster. */
 const CONFIRM_SETTLED_MS = 250;
+/** Delay before stepping down when the status store fails, so that terms do not follow each other in a busy loop. */
+const PREPARE_RETRY_MS = 1_000;
 const RESYNC_SPREAD = 0.1;
 /**
  * Resyncs are grouped into this many slots per period, one per second by default. Waking up separately for each of
@@ -81,7 +83,7 @@ export async function runTerm(
   const allFinished = new AbortController();
 
   try {
-    await statuses.prepare(leadership.term);
+    if (!(await prepareStatuses())) return null;
     const source = await statuses.readSource();
     cache.load(source?.directory === options.specsDirectory ? source : null, options.isDirectoryNew);
     options.hints((cluster) => {
@@ -100,6 +102,19 @@ export async function runTerm(
   const errors = [...(cache.view()?.fileErrors.values() ?? [])].flat();
   const vanished = cache.view()?.vanished === true;
   return { kind: 'rested', clusters: settledTracker.results(cache.clusters()), complaints: errors, vanished };
+
+  /** A disk or table that fails is no bug in skep. The controller steps down, and tries again in a later term. */
+  async function prepareStatuses(): Promise<boolean> {
+    try {
+      await statuses.prepare(leadership.term);
+      return true;
+    } catch (error) {
+      sink.emit('SKP415', { what: describeError(error) });
+      await sleepUnlessAborted(clock, PREPARE_RETRY_MS, stop.signal);
+      leadership.stepDown('the status store is unavailable');
+      return false;
+    }
+  }
 
   async function runTasks(ledger: DeletionLedger): Promise<void> {
     const reconcileItem = (item: WorkItem<ClusterName>, retryMs: number) => reconcile(ledger, item, retryMs);

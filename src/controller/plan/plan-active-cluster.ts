@@ -235,8 +235,12 @@ export function progressOf(situation: Situation): readonly Wait[] {
       isManagedMember(member, situation.record.spec) &&
       (member.state !== 'down' || holdLabelOf(member) === null),
   );
+  const detachedHint =
+    situation.desired.namedBy === 'provider'
+      ? '. If its instance was detached from its group, attach or terminate it'
+      : '';
   const removalWaits = orphanedMembers.map(({ hostname, state }) => ({
-    what: `${hostname} is removed from the node list: ${memberRemovalReason(situation.record.spec)}, but the swarm still reports it as ${state}`,
+    what: `${hostname} is removed from the node list: ${memberRemovalReason(situation.record.spec)}, but the swarm still reports it as ${state}${detachedHint}`,
     recheckMs: SLOW_RECHECK_MS,
   }));
   return [...waits, ...removalWaits];

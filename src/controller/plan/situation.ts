@@ -11,7 +11,7 @@ import type { ObservedStack } from '../../model/stack.ts';
 import type { Step } from '../../model/step.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { withoutOutdatedVolumes } from './moves/outdated.ts';
-import { membersWithoutMachine, type Node, nodesOf } from './nodes.ts';
+import { holdLabelOf, membersWithoutMachine, type Node, nodesOf } from './nodes.ts';
 
 /** Planner inputs other than the declared and the observed state. */
 export interface PlanFacts {
@@ -203,6 +203,14 @@ export const labelHold = (action: string, hostname: string, labelValue: string):
   why: `the node has the label skep.hold=${labelValue}`,
   release: REMEDIATION_COMMANDS.removeHoldLabel(hostname),
 });
+
+/** The hold on an action such as `replace`, if an operator labelled the node `skep.hold` or put its machine in Standby. */
+export function operatorHold({ machine, member }: Pick<Node, 'machine' | 'member'>, action: string): Hold | null {
+  const what = `${action} ${machine.id}`;
+  const label = holdLabelOf(member);
+  if (label !== null) return labelHold(what, machine.id, label);
+  return machine.standby ? { reason: 'Paused', what, why: 'its instance is in Standby', ...machine.standby } : null;
+}
 
 /** Polling interval for fast-changing state. Hints provide low latency, and polling provides reliability. */
 const RAFT_RECHECK_MS = 150;

@@ -45,6 +45,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...outdatedAgentNotices(observed),
     ...leftoverDiskNotices(observed, desired),
     ...excludedHostNotices(observed),
+    ...standbyNotices(observed),
     ...closedPortNotices(observed, desired),
     ...dataNotices(observed, desired, record),
     ...hostLimitNotices(observed),
@@ -87,6 +88,13 @@ function rootCertificateNotices(observed: Observed): Notice[] {
   return [
     { kind: 'RootCertificate', what: message, cure: withName(REMEDIATION_COMMANDS.rotateRoot(), observed.cluster) },
   ];
+}
+
+function standbyNotices({ infrastructure }: Observed): Notice[] {
+  return (infrastructure.ok ? infrastructure.value.machines : []).flatMap(({ id, standby }): Notice[] => {
+    const what = `${id} is in Standby: it is billed and counts toward its pool, but gets no traffic from the load balancer, and skep neither heals nor replaces it`;
+    return standby ? [{ kind: 'InstanceInStandby', what, cure: standby.release }] : [];
+  });
 }
 
 function autolockNotices(observed: Observed): Notice[] {

@@ -21,6 +21,11 @@ export function warningsOf({ spec }: ClusterSpec): readonly string[] {
           `spec.aws.image.rootDevice: is ${spec.aws?.image?.rootDevice}, but Ubuntu images boot from /dev/sda1: use that device`,
         ]
       : []),
+    ...((spec.stacks ?? []).length > 0 && hasNoSshRoute(spec.aws)
+      ? [
+          'spec.stacks: skep deploys stacks over SSH, but the controller has no route into the VPC of this cluster: set spec.aws.access.ssh.proxyCommand, or run the controller in spec.aws.network.vpcId',
+        ]
+      : []),
     ...(mixesArchitectures(spec)
       ? [
           'spec.aws.image: all machines use this image, but the instance types mix Arm and non-Arm processors: EC2 will reject one of the two',
@@ -28,6 +33,10 @@ export function warningsOf({ spec }: ClusterSpec): readonly string[] {
       : []),
   ];
 }
+
+/** Without a proxy command, ssh connects to a private address, which only a host in the same VPC reaches. */
+const hasNoSshRoute = (aws: ClusterSpec['spec']['aws']): boolean =>
+  aws !== undefined && aws.template === null && aws.network.vpcId === null && aws.access.ssh.proxyCommand === null;
 
 function engineVersionWarnings(version: string | null): readonly string[] {
   const bug = version === null ? null : describeEngineBug(version);

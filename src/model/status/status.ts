@@ -82,6 +82,7 @@ const notice = z.strictObject({
       'RootCertificate',
       'Autolock',
       'NewerImage',
+      'InstanceInStandby',
       'OtherEngine',
       'HarmfulEngine',
       'NetworksLost',

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import { ok } from '../../base/result.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { Infrastructure, Swarm, SwarmRef } from '../provider.ts';
+import type { Infrastructure, Swarm } from '../provider.ts';
 import { createCloudFormation } from './cloudformation/client.ts';
 import { createDynamoDb } from './dynamodb.ts';
 import { createAwsInfrastructure } from './infrastructure.ts';
@@ -43,7 +43,7 @@ export interface Account {
   readonly infrastructure: Omit<Infrastructure, 'hints'>;
   readonly swarm: Swarm;
   /** The swarm as its managers last reported it. */
-  readonly lastView: (ref: SwarmRef, signal: AbortSignal) => ReturnType<AgentPoller['view']>;
+  readonly lastView: AgentPoller['lastView'];
   readonly table: Table;
   readonly sweep: (signal: AbortSignal) => ReturnType<ReturnType<typeof createSweeps>['read']>;
   readonly hints: Infrastructure['hints'];
@@ -126,7 +126,7 @@ export function createAccount(
       },
     },
     swarm: requireAgentReport(swarm),
-    lastView: ({ cluster }, signal) => poller.view({ cluster }, signal),
+    lastView: poller.lastView,
     table,
     sweep,
     hints: (onHint, signal) => {

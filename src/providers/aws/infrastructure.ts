@@ -4,7 +4,8 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Machine, SharedInfrastructure } from '../../model/observed.ts';
 import { type AsyncResult, type Problem, refused } from '../../model/problem.ts';
 import type { ClusterRef, Infrastructure } from '../provider.ts';
-import { resizeGroup } from './autoscaling/resize.ts';
+import { poolLimitsOf } from './autoscaling/capacity.ts';
+import { growGroup } from './autoscaling/resize.ts';
 import { clearMinSize } from './autoscaling/restore.ts';
 import { createBalancer } from './balancer/balancer.ts';
 import { balancerOf, viewPorts } from './balancer/view.ts';
@@ -222,7 +223,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       if (!found.ok) return found;
       const poolGroup = found.value.stacks.flatMap(({ groups }) => groups).find((candidate) => candidate.pool === pool);
       return poolGroup
-        ? resizeGroup(autoscaling, poolGroup.group, count, signal)
+        ? growGroup(autoscaling, poolGroup.group, { machines: count, limits: poolLimitsOf(ref.spec, pool) }, signal)
         : refused(`pool ${pool} has no Auto Scaling group yet`);
     },
 
@@ -262,6 +263,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
 
     startMachine: async (_, machine) =>
       refused(`${machine}: instances in an Auto Scaling group are replaced, not started`),
+    mayStop: async () => refused(NO_SWARM_BACKUP),
     stopMachine: async (_, machine, setsAside) =>
       refused(
         setsAside
@@ -279,6 +281,9 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
 }
 
 const NO_DISK = "skep cannot read an instance's disk";
+
+const NO_SWARM_BACKUP =
+  'swarm backups are not supported on AWS, because instances in an Auto Scaling group are replaced, not stopped: keep your stacks in files, and back up service data with spec.backups';
 
 const firstFailed = (results: readonly Result<void, Problem>[]): Result<void, Problem> =>
   results.find((result) => !result.ok) ?? ok(undefined);

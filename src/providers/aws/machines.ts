@@ -1,6 +1,7 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { Clock } from '../../base/clock.ts';
 import type { Result } from '../../base/result.ts';
+import { AWS_CLI } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
@@ -27,27 +28,25 @@ interface InstanceContext {
   /** ms since the epoch */
   readonly createdAt: number;
   readonly now: number;
-  /** The caller is read-only, so a stale report is better than none. */
-  readonly isReadOnly: boolean;
   /** The group is terminating the instance. */
   readonly isTerminating: boolean;
   /** The failure reported by the boot script, if any. */
   readonly failure: BootFailure | null;
 }
 
-/** Returns the report if it is fresh. A stale report is returned only to a read-only caller (`isReadOnly`). */
-export const usableReportOf = (observed: SeenReport | null, isReadOnly = false): Report | null =>
-  observed !== null && (observed.isFresh || isReadOnly) ? observed.report : null;
+/** Returns the report if it is fresh. A stale one may be from an instance that no longer exists. */
+export const usableReportOf = (observed: SeenReport | null): Report | null =>
+  observed?.isFresh ? observed.report : null;
 
 /** Combines an instance with what its agent reports. */
 export function viewMachine(
   { id, zone, version, isInService, isHealthy }: GroupInstance,
   stack: Stack,
   observed: SeenReport | null,
-  { pool, createdAt, now, isReadOnly, isTerminating, failure }: InstanceContext,
+  { pool, createdAt, now, isTerminating, failure }: InstanceContext,
 ): Machine {
   const report = observed?.report ?? null;
-  const usableReport = usableReportOf(observed, isReadOnly);
+  const usableReport = usableReportOf(observed);
   const engine = usableReport?.engine ?? null;
   const leaving = isTerminating ? TERMINATING : (usableReport?.leaving ?? null);
   const localData = report === null ? null : report.things;
@@ -136,12 +135,13 @@ export function createMachinesObserver({ autoscaling, poller, bootFailures, cloc
           const isTerminating = group.terminating.includes(instance);
           const times = { createdAt: createdAt(instance.id), now: clock.now() };
           const failure = failed.get(instance.id) ?? null;
-          const context = { pool, ...times, isReadOnly: ref.term === undefined, isTerminating, failure };
+          const context = { pool, ...times, isTerminating, failure };
           const machine = viewMachine(instance, stack, report, context);
           // skep cannot know a custom template's launch settings, so its machines are never outdated. They may have no
           // agent, so a missing report is not a failure.
           const overrides = bound && { hash: bound.machineHash, ...(report === null && { state: 'unknown' as const }) };
-          machines.push({ ...machine, ...overrides });
+          const standby = instance.isStandby && { standby: { release: AWS_CLI.exitStandby(group.name, instance.id) } };
+          machines.push({ ...machine, ...overrides, ...standby });
         }
       }
       return machines.sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -43,6 +43,8 @@ export function toProblem(error: unknown, resource: string): Problem {
     case 'ResourceContentionFault':
     case 'ScalingActivityInProgressFault':
       return { kind: 'conflict', what: resource };
+    case 'TimeoutError':
+      return { kind: 'unreachable', what: resource, detail: 'the request to AWS timed out' };
     case 'ParameterNotFound':
     case 'ParameterVersionNotFound':
       return { kind: 'refused', field: null, detail: `${resource} does not exist` };

@@ -1,7 +1,7 @@
 import { type AutoScalingClient, CompleteLifecycleActionCommand } from '@aws-sdk/client-auto-scaling';
 import { ok, type Result } from '../../base/result.ts';
 import type { MachineId } from '../../model/ids.ts';
-import type { Problem } from '../../model/problem.ts';
+import { type Problem, refused } from '../../model/problem.ts';
 import type { ClusterRef, Swarm } from '../provider.ts';
 import type { Group } from './autoscaling/groups.ts';
 import { resizeGroup, terminateInstance } from './autoscaling/resize.ts';
@@ -29,6 +29,9 @@ export async function removeInstance(
   const isMachine = ({ id }: { readonly id: string }): boolean => id === machine;
   const activeGroup = groups.find(({ instances }) => instances.some(isMachine));
   const terminatingGroup = groups.find(({ terminating }) => terminating.some(isMachine));
+  // The instance may have entered Standby after the removal was planned.
+  if (!ref.isGoing && activeGroup?.instances.find(isMachine)?.isStandby)
+    return refused(`${machine} is in Standby, so skep does not terminate it`);
   const last = await poller.last(ref.cluster, machine, signal);
   if (!last.ok) return last;
   const { report, isBehind, isUnresponsive } = last.value;

@@ -48,6 +48,7 @@ const PROBLEM_NOTICES: Readonly<Record<string, string>> = {
 
 const ADVICE_TITLES: Readonly<Record<string, string>> = {
   Autolock: 'Autolock is enabled',
+  InstanceInStandby: 'An instance is in Standby',
   NewerImage: 'A newer node image is available',
   OtherEngine: 'Docker version differs from the spec',
   HarmfulEngine: 'Docker version has a known bug',

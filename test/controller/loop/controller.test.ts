@@ -20,6 +20,18 @@ describe('runController', () => {
     expect(await run.finish()).toEqual({ kind: 'stopped' });
   });
 
+  it('reports a status store that fails at the start of a term as such, and leads again later', async () => {
+    const world = createLoopWorld();
+    world.files.set('a.yaml', specText('a'));
+    world.failedPrepares = 1;
+    const run = world.start(async () => RESTS);
+    await world.clock.step(20_000);
+    expect(world.sink.codes()).toContain('SKP415');
+    expect(world.sink.codes()).not.toContain('SKP412');
+    expect(world.times('a')).toHaveLength(1);
+    await run.finish();
+  });
+
   it('keeps reconciling a cluster that has no spec and an unreadable record', async () => {
     const world = createLoopWorld();
     const unreadable = ['ghost' as ClusterName];

@@ -1,11 +1,16 @@
 import type { Activity, AutoScalingClient, AutoScalingGroup, SuspendedProcess } from '@aws-sdk/client-auto-scaling';
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { describe, expect, it } from 'vitest';
-import { listGroups } from '../../../src/providers/aws/autoscaling/groups.ts';
+import type { ClusterName } from '../../../src/model/ids.ts';
+import { poolLimitsOf } from '../../../src/providers/aws/autoscaling/capacity.ts';
+import { type Group, listGroups } from '../../../src/providers/aws/autoscaling/groups.ts';
 import { processDifferences, SUSPENDED } from '../../../src/providers/aws/autoscaling/processes.ts';
-import { resizeGroup } from '../../../src/providers/aws/autoscaling/resize.ts';
+import { growGroup, resizeGroup, terminateInstance } from '../../../src/providers/aws/autoscaling/resize.ts';
+import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import { correctGroup } from '../../../src/providers/aws/stacks/pool-groups.ts';
 import type { StackPlan } from '../../../src/providers/aws/stacks/stack-plan.ts';
 import { viewStacks } from '../../../src/providers/aws/stacks/view.ts';
+import { refOf } from '../../support/aws/aws-provider.ts';
 
 const { signal } = new AbortController();
 const NAME = 'skep-one-Pool-web';
@@ -112,5 +117,65 @@ describe('suspended launches', () => {
   it('are not reported while no machine is pending, if an operator suspended them', async () => {
     const { groupOf } = scaling({ ...suspended(), DesiredCapacity: 0 });
     expect((await view(await groupOf())).stuck).toBeUndefined();
+  });
+});
+
+describe('the capacity of a pool of two', () => {
+  const { spec } = refOf('one' as ClusterName);
+
+  /** Runs `act` on a group with instances in these states, and returns its result and the writes to the capacity. */
+  async function writesOf<T>(
+    DesiredCapacity: number,
+    states: string,
+    act: (client: AutoScalingClient, group: Group) => Promise<T>,
+  ) {
+    const Instances = states.split(' ').map((LifecycleState, i) => ({ InstanceId: `i-${i}`, LifecycleState }));
+    const group = await scaling({ DesiredCapacity, Instances }).groupOf();
+    const writes: unknown[] = [];
+    const send = async ({ input }: { readonly input: Record<string, unknown> }) =>
+      writes.push(...[input.DesiredCapacity ?? input.ShouldDecrementDesiredCapacity ?? []].flat());
+    return { result: await act({ send } as unknown as AutoScalingClient, group), writes };
+  }
+
+  it.each([
+    [1, 'InService Standby', []],
+    [2, 'InService InService EnteringStandby', []],
+    [1, 'InService Quarantined', []],
+    [0, 'InService Standby', [1]],
+    [2, 'InService InService InService InService InService', [3]],
+  ])('at %i with instances that are %s is corrected by the writes %j', async (desired, states, expected) => {
+    const stack = { parameters: {}, outputs: {} } as Stack;
+    const { writes } = await writesOf(desired, states, (client, group) =>
+      correctGroup(
+        client,
+        { pool: 'web', group, bound: null, lostTargets: [] },
+        { stack, spec, hasAgent: true },
+        signal,
+      ),
+    );
+    expect(writes).toEqual(expected);
+  });
+
+  it.each([
+    [3, [2], true],
+    [40, [4], false],
+  ])(
+    'grows to %i machines by %j, without the one in Standby and within the limit',
+    async (machines, expected, isOk) => {
+      const { writes, result } = await writesOf(1, 'InService Standby', (client, group) =>
+        growGroup(client, group, { machines, limits: poolLimitsOf(spec, 'web') }, signal),
+      );
+      expect([writes, result.ok]).toEqual([expected, isOk]);
+    },
+  );
+
+  it.each([
+    ['i-0', true],
+    ['i-2', false],
+  ])('is decremented when %s is terminated: %s', async (id, isDecremented) => {
+    const { writes } = await writesOf(2, 'InService InService Standby', (client, group) =>
+      terminateInstance(client, group, id, signal),
+    );
+    expect(writes).toEqual([isDecremented]);
   });
 });

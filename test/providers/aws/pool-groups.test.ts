@@ -1,11 +1,14 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import { describe, expect, it } from 'vitest';
+import type { ClusterName } from '../../../src/model/ids.ts';
 import { SUSPENDED } from '../../../src/providers/aws/autoscaling/processes.ts';
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { correctGroup, groupDifferences, type PoolGroup } from '../../../src/providers/aws/stacks/pool-groups.ts';
+import { refOf } from '../../support/aws/aws-provider.ts';
 
 const { signal } = new AbortController();
 const stack = {} as Stack;
+const { spec } = refOf('edge' as ClusterName);
 
 /** A pool of two whose parameter says so, and whose group is to have another number of machines. */
 const web = (desired: number): PoolGroup => ({
@@ -22,12 +25,14 @@ const web = (desired: number): PoolGroup => ({
   } as never,
 });
 const differences = (group: PoolGroup, hasAgent: boolean, isAtRest = true) =>
-  groupDifferences(group, { stack, hasAgent }, isAtRest);
+  groupDifferences(group, { stack, spec, hasAgent }, isAtRest);
 
 async function mended(group: PoolGroup, hasAgent: boolean): Promise<readonly unknown[]> {
   const asked: unknown[] = [];
   const send = async ({ input }: { readonly input: unknown }) => void asked.push(input);
-  expect(await correctGroup({ send } as unknown as AutoScalingClient, group, { stack, hasAgent }, signal)).toEqual({
+  expect(
+    await correctGroup({ send } as unknown as AutoScalingClient, group, { stack, spec, hasAgent }, signal),
+  ).toEqual({
     ok: true,
   });
   return asked;

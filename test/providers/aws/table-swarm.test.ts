@@ -210,10 +210,35 @@ describe('the table-backed swarm provider', () => {
       expect((await look()).tookMs).toBeGreaterThanOrEqual(responseTimeoutMs);
     });
 
-    it('are not started without holding the leader lease, so no report is fresh', async () => {
-      await report(ONE, 7);
-      const seen = must(await open().looks.reports(ref(), [ONE], signal));
-      expect(seen).toMatchObject([{ isFresh: false }]);
+    it('are not started by a read-only caller, which trusts only responses to the latest poll', async () => {
+      await report(TWO, 0);
+      const by = { look: 0, through: TWO, ring: null, parts: 'p0', now: clock.now() };
+      must(await writeView(table, CLUSTER, null, by, ok(aSwarm()), signal));
+      must(await startAgentPoll(table, CLUSTER, 4, signal));
+      await report(ONE, 1);
+      const { looks, swarm } = open();
+      expect(must(await looks.reports(ref(), [ONE, TWO], signal))).toMatchObject([
+        { isFresh: true },
+        { isFresh: false },
+      ]);
+      expect(kindOf(await swarm.observe(ref(), [machine], signal))).toBe('unreachable');
+      expect(must(await looks.lastView(ref(), signal)).id).toBe(aSwarm().id);
+      expect(must(await readAgentPoll(table, CLUSTER, signal))).toEqual({ look: 1, term: 4 });
+    });
+
+    it('are started by a command under the stored term, so that a node that died since the last poll is not fresh', async () => {
+      must(await startAgentPoll(table, CLUSTER, 4, signal, 3));
+      await report(ONE, 1);
+      await report(TWO, 1);
+      const asked = open().looks.reports({ ...ref(), asksNodes: true }, [ONE, TWO], signal);
+      await clock.sleep(1_000);
+      await report(ONE, 2);
+      expect(must(await asked)).toMatchObject([{ isFresh: true }, { isFresh: false }]);
+      expect(must(await readAgentPoll(table, CLUSTER, signal))).toEqual({ look: 2, term: 4, managers: 3 });
+    });
+
+    it('are not started by a command for a cluster that has none, so that a deleted cluster leaves no items', async () => {
+      must(await open().looks.reports({ ...ref(), asksNodes: true }, [ONE], signal));
       expect(must(await readAgentPoll(table, CLUSTER, signal))).toBeNull();
     });
 

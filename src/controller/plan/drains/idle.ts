@@ -90,6 +90,7 @@ function reasonCannotRemove(
   remaining: RemainingNodes,
 ) {
   if (holdLabelOf(member) !== null) return `${machine.id} has the label skep.hold`;
+  if (machine.standby) return `${machine.id} is in Standby`;
   const dataHold = pool.localData === 'Protect' ? localDataHold({ machine, member }, swarm, 'remove') : null;
   if (dataHold)
     return `${machine.id} is retained, because ${dataHold.why} (to discard the data: ${REMEDIATION_COMMANDS.discardNodeData(member.hostname)})`;

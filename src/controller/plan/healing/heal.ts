@@ -10,8 +10,8 @@ import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { localDataHold } from '../drains/local-data.ts';
 import { type LeavingNode, terminatingNodesIn } from '../leavers.ts';
-import { holdLabelOf, type Node } from '../nodes.ts';
-import { labelHold, type Situation } from '../situation.ts';
+import type { Node } from '../nodes.ts';
+import { operatorHold, type Situation } from '../situation.ts';
 import { type CheckedNode, circuitBreakerReason } from './circuit-breaker.ts';
 import { failedStartups, nextHealthMarkers, unhealthySince } from './health-notes.ts';
 import { holdWithoutStandby, recoveryRemedy } from './standbys.ts';
@@ -115,7 +115,7 @@ export function triage(situation: Situation): Triage {
       unhealthyNodes.push({ node, pool, symptom, since: unhealthySince(node.machine, record.health, now) });
     return { node, isUnhealthy: symptom !== null };
   });
-  const onHold = unhealthyNodes.filter((p) => holdLabelOf(p.node.member) !== null);
+  const onHold = unhealthyNodes.filter((p) => operatorHold(p.node, 'heal') !== null);
   const healable = unhealthyNodes.filter((p) => !onHold.includes(p));
   const startable = healable.filter((p) => mayStart(p, situation) && !terminating.includes(p.node));
   const due = healable.filter((p) => situation.mayShrink && !startable.includes(p) && isDue(p, situation));
@@ -134,7 +134,7 @@ export function triage(situation: Situation): Triage {
     toReplace: replaceable
       .filter((p) => !breakerReset.includes(p))
       .map(({ node, symptom }) => ({ node, why: symptom.what, intent: 'replace', replaced: true })),
-    holds: [...decisions.flatMap((j) => j.hold ?? []), ...onHold.map(healingLabelHold)],
+    holds: [...decisions.flatMap((j) => j.hold ?? []), ...onHold.flatMap((p) => operatorHold(p.node, 'heal') ?? [])],
     waits: holdWithoutStandby(
       healable
         .filter((p) => !startable.includes(p) && (!due.includes(p) || breakerReset.includes(p)))
@@ -223,9 +223,6 @@ function wasCircuitOpen(
   );
   return pool.count - healthy.length > pool.health.maxUnhealthy;
 }
-
-const healingLabelHold = ({ node: { machine, member } }: UnhealthyNode): Hold =>
-  labelHold(`heal ${machine.id}`, machine.id, holdLabelOf(member) ?? '');
 
 /**
  * The wait that precedes any action on an unhealthy node.

@@ -20,6 +20,7 @@ import {
   EMPTY_PARTIAL_PLAN,
   type LiveSituation,
   labelHold,
+  operatorHold,
   type PartialPlan,
   type Situation,
   SLOW_RECHECK_MS,
@@ -143,11 +144,10 @@ function planDemotion(
   // After a leader change, the swarm does not yet know which members are up.
   if (swarm.members.some((m) => m.state === 'unknown' && !isJoining(m))) return { steps: [], holds };
   for (const { machine, member } of due) {
-    const holdLabel = holdLabelOf(member);
     // A manually promoted worker is only demoted, not drained, so drain checks do not apply.
     const safetyHold = () =>
       machine.pool === MANAGERS ? drainSafetyHold({ machine, member, swarm, pool, intent: 'replace' }) : null;
-    const hold = holdLabel === null ? safetyHold() : labelHold(`demote ${machine.id}`, machine.id, holdLabel);
+    const hold = operatorHold({ machine, member }, 'demote') ?? safetyHold();
     if (hold) holds.push(hold);
     else {
       const why = `managers: ${pool.count} declared, ${raft.n} present`;

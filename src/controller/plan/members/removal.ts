@@ -25,7 +25,7 @@ import {
 import { planRestart } from '../rollout/restarts.ts';
 import { planInPlaceUpgrade } from '../rollout/upgrade-in-place.ts';
 import { setNode } from '../set-node.ts';
-import { type LiveSituation, labelHold, type PartialPlan } from '../situation.ts';
+import { type LiveSituation, operatorHold, type PartialPlan } from '../situation.ts';
 import { isRoleOnlyManager, removeRoleOnlyManager } from './managers.ts';
 
 /** Polling interval while waiting to start a drain, which takes seconds. */
@@ -117,8 +117,8 @@ function planLeaving(
   // A manager that was removed from Raft while partitioned does not know it. For a listed member, the swarm's view is
   // more recent.
   if (member === null && machine.engine?.isManager) return managerHold(machine.id, desired);
-  const holdLabel = holdLabelOf(member);
-  if (holdLabel !== null) return labelHold(`remove ${machine.id}`, machine.id, holdLabel);
+  const hold = operatorHold(node, 'remove');
+  if (hold) return hold;
   if (isStuck) return dataHold ?? removeRoleOnlyManager(member);
   if (replaced && member?.state === 'down') return remove(why);
   if (replaced && machine.state === 'stopped' && member !== null)

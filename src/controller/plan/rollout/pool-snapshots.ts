@@ -7,8 +7,8 @@ import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
 import { findIdleNodes, type IdleNodes } from '../drains/idle.ts';
 import { sortByRemovalOrder } from '../leavers.ts';
-import { holdLabelOf, isAvailable, isLeaving, type Node } from '../nodes.ts';
-import { type LiveSituation, labelHold } from '../situation.ts';
+import { isAvailable, isLeaving, type Node } from '../nodes.ts';
+import { type LiveSituation, operatorHold } from '../situation.ts';
 
 /** The rollout's view of one declared pool. Excludes nodes that healing is replacing. */
 export interface PoolSnapshot {
@@ -92,17 +92,19 @@ function excessOf(
 
 function isHeld(node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
   const { machine, member } = node;
-  if (member === null || isLeaving(node)) return false;
-  return holdLabelOf(member) !== null || drainSafetyHold({ machine, member, swarm, pool, intent: 'remove' }) !== null;
+  if (member === null || isLeaving(node)) return machine.standby !== undefined;
+  return (
+    operatorHold(node, 'remove') !== null ||
+    drainSafetyHold({ machine, member, swarm, pool, intent: 'remove' }) !== null
+  );
 }
 
 const maxConcurrentReplacements = ({ rollout }: DesiredPool): number => rollout.maxSurge + rollout.maxUnavailable;
 
 /** Returns the hold that prevents replacing a node regardless of the rollout's state, or null. */
 function nodeReplacementHold({ machine, member }: Node, pool: DesiredPool, swarm: SwarmView): Hold | null {
-  const holdLabel = holdLabelOf(member);
-  if (holdLabel !== null) return labelHold(`replace ${machine.id}`, machine.id, holdLabel);
-  if (member === null) return null;
+  const hold = operatorHold({ machine, member }, 'replace');
+  if (hold !== null || member === null) return hold;
   // With surge, the new node provides capacity for the tasks.
   const projectedSwarm = pool.rollout.maxSurge > 0 ? withSurgeNode(member, swarm) : swarm;
   return drainSafetyHold({ machine, member, swarm: projectedSwarm, pool, intent: 'replace' });

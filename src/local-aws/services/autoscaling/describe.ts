@@ -19,7 +19,7 @@ export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
   TargetGroupARNs: group.balancers.targetGroups,
   HealthCheckType: group.healthCheck.type,
   HealthCheckGracePeriod: group.healthCheck.graceS,
-  Instances: group.members.filter(isNotTerminated).map((member) => ({
+  Instances: group.members.filter(isListed).map((member) => ({
     ...describeMember(group, member),
     HealthStatus: member.isHealthy ? 'Healthy' : 'Unhealthy',
   })),
@@ -39,7 +39,8 @@ export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
   NewInstancesProtectedFromScaleIn: group.protectsNew,
 });
 
-export const isNotTerminated = ({ goneAt }: Member): boolean => goneAt === null;
+/** Whether Auto Scaling lists an instance in its group. */
+export const isListed = ({ goneAt, state }: Member): boolean => goneAt === null && state !== 'Detached';
 
 /** The instance fields shared by DescribeAutoScalingGroups and DescribeAutoScalingInstances. */
 export const describeMember = (group: Group, member: Member): OutputMap => ({

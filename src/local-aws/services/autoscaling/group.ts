@@ -74,6 +74,8 @@ type State =
   | 'Pending:Wait'
   | 'InService'
   | 'Standby'
+  /** The instance runs on, but Auto Scaling no longer lists it. It is terminated with the group. */
+  | 'Detached'
   | 'Terminating'
   | 'Terminating:Wait'
   | 'Terminating:Proceed'

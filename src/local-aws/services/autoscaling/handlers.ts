@@ -128,9 +128,11 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
       // whatever completes them.
       reconciler.change(ref, (current) => {
         const names = current.hooks.map(({ name }) => name);
-        const standbyIds = current.members.filter(({ state }) => state === 'Standby').map(({ id }) => id);
+        const idle = current.members
+          .filter(({ state }) => state === 'Standby' || state === 'Detached')
+          .map(({ id }) => id);
         return {
-          ...withTerminating(withoutHooks(current, names, clock.now()), standbyIds, clock.now()),
+          ...withTerminating(withoutHooks(current, names, clock.now()), idle, clock.now()),
           ...SCALED_TO_ZERO,
         };
       });

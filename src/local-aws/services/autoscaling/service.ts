@@ -7,10 +7,10 @@ import {
   describeGroup,
   describeHook,
   describeMember,
-  isNotTerminated,
+  isListed,
   terminationActivity,
 } from './describe.ts';
-import { type Group, type Member, withMembers } from './group.ts';
+import { countsTowardCapacity, type Group, type Member, withMembers } from './group.ts';
 import { withHeartbeat, withLifecycleResult, withoutHooks, withTerminating } from './lifecycle.ts';
 import type { GroupReconciler } from './reconciler.ts';
 import { hookOf, stringListIn, withHook, withSettings } from './settings.ts';
@@ -36,7 +36,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
   function memberIn(input: JsonMap, caller: Caller): readonly [Group, Member] {
     const id = textAt(input, 'InstanceId');
     for (const group of reconcilerOf(caller).list()) {
-      const member = group.members.find((candidate) => candidate.id === id && isNotTerminated(candidate));
+      const member = group.members.find((candidate) => candidate.id === id && isListed(candidate));
       if (member) return [group, member];
     }
     throw validationError(`Instance Id not found - No managed instance found for instance ID: ${id}`);
@@ -61,19 +61,18 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
   const changeMembers = (input: JsonMap, caller: Caller, next: (member: Member) => Member): Record<string, never> => {
     const ids = stringListIn(ownProperty(input, 'InstanceIds')) ?? [];
     return change(input, caller, (group) => {
-      const unknownId = ids.find((id) => !group.members.some((member) => member.id === id && isNotTerminated(member)));
+      const unknownId = ids.find((id) => !group.members.some((member) => member.id === id && isListed(member)));
       if (unknownId)
         throw validationError(`The instance ${unknownId} is not part of Auto Scaling group ${group.name}.`);
       return withMembers(group, (member) => (ids.includes(member.id) ? next(member) : member));
     });
   };
 
-  /** Moves instances into or out of standby. Standby instances are neither health-checked nor replaced. */
-  function changeStandbyState(
-    input: JsonMap,
-    caller: Caller,
-    [from, to]: readonly ['InService' | 'Standby', 'InService' | 'Standby'],
-  ) {
+  /**
+   * Takes instances out of service or returns them, which raises the desired capacity. Only an instance that was
+   * detached from a group can be attached to it.
+   */
+  function changeState(input: JsonMap, caller: Caller, [from, to]: readonly [Member['state'], Member['state']]) {
     const ids = stringListIn(ownProperty(input, 'InstanceIds')) ?? [];
     const shouldDecrement = textAt(input, 'ShouldDecrementDesiredCapacity') === 'true';
     const capacityDelta = to === 'InService' ? ids.length : shouldDecrement ? -ids.length : 0;
@@ -126,7 +125,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
       const ids = stringListIn(ownProperty(input, 'InstanceIds')) ?? [];
       const matches = reconcilerOf(caller)
         .list()
-        .flatMap((group) => group.members.filter(isNotTerminated).map((member) => ({ group, member })))
+        .flatMap((group) => group.members.filter(isListed).map((member) => ({ group, member })))
         .filter(({ member }) => ids.length === 0 || ids.includes(member.id));
       const { page, NextToken } = pageIn(input, 50, matches, ({ member }) => member.id);
       const AutoScalingInstances = page.map(({ group, member }) => ({
@@ -180,9 +179,11 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
       changeTargets(input, caller, (current, requested) => current.filter((arn) => !requested.includes(arn))),
 
     TerminateInstanceInAutoScalingGroup(input, caller) {
-      const [{ name, min, desired }, { id, endingAt }] = memberIn(input, caller);
-      // A repeated request must not decrement the desired capacity again.
-      const shouldDecrement = textAt(input, 'ShouldDecrementDesiredCapacity') === 'true' && endingAt === null;
+      const [{ name, min, desired }, member] = memberIn(input, caller);
+      const { id } = member;
+      // The capacity includes neither an instance in Standby nor one that is already terminating.
+      const shouldDecrement =
+        textAt(input, 'ShouldDecrementDesiredCapacity') === 'true' && countsTowardCapacity(member);
       if (shouldDecrement && desired <= min)
         throw validationError(
           `Currently, desiredSize equals minSize (${min}). Terminating instance without replacement will violate group's min size constraint. Either set shouldDecrementDesiredCapacity flag to false or lower group's min size.`,
@@ -205,8 +206,10 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
       }));
     },
 
-    EnterStandby: (input, caller) => changeStandbyState(input, caller, ['InService', 'Standby']),
-    ExitStandby: (input, caller) => changeStandbyState(input, caller, ['Standby', 'InService']),
+    EnterStandby: (input, caller) => changeState(input, caller, ['InService', 'Standby']),
+    ExitStandby: (input, caller) => changeState(input, caller, ['Standby', 'InService']),
+    DetachInstances: (input, caller) => changeState(input, caller, ['InService', 'Detached']),
+    AttachInstances: (input, caller) => changeState(input, caller, ['Detached', 'InService']),
 
     DescribeLifecycleHooks(input, caller) {
       const names = stringListIn(ownProperty(input, 'LifecycleHookNames')) ?? [];

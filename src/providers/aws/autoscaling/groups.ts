@@ -30,7 +30,7 @@ export interface Group {
   readonly settings: GroupSettings;
   /** ARNs of the attached load balancer target groups. */
   readonly targetGroups: readonly string[];
-  /** Instances that are not terminating or detaching. */
+  /** Instances that are not terminating or detaching, including those in Standby. */
   readonly instances: readonly GroupInstance[];
   /** Terminating instances that the lifecycle hook still holds. They no longer count toward `desired`. */
   readonly terminating: readonly GroupInstance[];
@@ -45,11 +45,15 @@ export interface GroupInstance {
   readonly isInService: boolean;
   /** False if the instance fails its health check. skep's groups do not replace such instances automatically. */
   readonly isHealthy: boolean;
+  /** True if an operator put the instance in Standby. It keeps running, and does not count toward `desired`. */
+  readonly isStandby?: true;
 }
 
 /** Maximum names per DescribeAutoScalingGroups call (API reference: 50, or 100 with MaxRecords). */
 const NAMES_PER_CALL = 100;
 const LEAVING = /^(Terminat|Detach)/;
+/** Any state that is neither one of these nor `LEAVING` is treated as Standby, which launches nothing. */
+const COUNTED = /^(Pending|InService)/;
 /** States in which the instance is still in its swarm. In `Terminating:Proceed` the hook has released it. */
 const HELD = /^Terminating(:Wait)?$/;
 
@@ -104,9 +108,9 @@ const instancesIn = ({ Instances = [] }: AutoScalingGroup, predicate: (state: st
     const { InstanceId: id, AvailabilityZone: zone = '', LaunchTemplate, LifecycleState: state = '' } = instance;
     if (!id || !predicate(state)) return [];
     const isHealthy = instance.HealthStatus !== 'Unhealthy';
-    return [
-      { id, zone, version: LaunchTemplate?.Version ?? null, isInService: !state.startsWith('Pending'), isHealthy },
-    ];
+    const standby = COUNTED.test(state) || LEAVING.test(state) ? {} : { isStandby: true as const };
+    const version = LaunchTemplate?.Version ?? null;
+    return [{ id, zone, version, isInService: !state.startsWith('Pending'), isHealthy, ...standby }];
   });
 
 const settingsOf = (group: AutoScalingGroup): GroupSettings => ({

@@ -3,6 +3,7 @@ import { ok } from '../../../base/result.ts';
 import { AWS_CLI } from '../../../model/commands.ts';
 import type { AsyncResult } from '../../../model/problem.ts';
 import { callAws } from '../problems.ts';
+import { countedInstances } from './capacity.ts';
 import type { Group } from './groups.ts';
 
 /**
@@ -53,8 +54,10 @@ export async function resumeProcesses(client: AutoScalingClient, group: Group, s
 }
 
 /** Whether the group is below capacity because an operator suspended Launch. skep does not override that. */
-export const isPaused = ({ suspended, autoSuspended, instances, desired }: Group): boolean =>
-  instances.length < desired && suspended.includes('Launch') && !autoSuspended.includes('Launch');
+export const isPaused = (group: Group): boolean =>
+  countedInstances(group) < group.desired &&
+  group.suspended.includes('Launch') &&
+  !group.autoSuspended.includes('Launch');
 
 export const PAUSED = 'the Launch process of its Auto Scaling group was suspended manually';
 export const resumeLaunchesCommand = ({ name }: Group): string => AWS_CLI.resumeLaunches(name);

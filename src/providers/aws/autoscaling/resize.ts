@@ -6,8 +6,9 @@ import {
   TerminateInstanceInAutoScalingGroupCommand,
 } from '@aws-sdk/client-auto-scaling';
 import { fail, ok } from '../../../base/result.ts';
-import type { AsyncResult } from '../../../model/problem.ts';
+import { type AsyncResult, refused } from '../../../model/problem.ts';
 import { callAws } from '../problems.ts';
+import { capacityFor, countedInstances, type PoolLimits } from './capacity.ts';
 import type { Group } from './groups.ts';
 import { resumeProcesses, suspendProcesses } from './processes.ts';
 
@@ -23,7 +24,7 @@ export async function resizeGroup(
 ): AsyncResult {
   const suspended = await suspendProcesses(client, group, signal);
   if (!suspended.ok) return suspended;
-  const resumed = count > group.instances.length ? await resumeProcesses(client, group, signal) : ok(undefined);
+  const resumed = count > countedInstances(group) ? await resumeProcesses(client, group, signal) : ok(undefined);
   if (!resumed.ok) return resumed;
   const AutoScalingGroupName = group.name;
   // The capacity is already set, so check for a failed launch.
@@ -34,9 +35,24 @@ export async function resizeGroup(
   });
 }
 
+/** Grows a group until it has `machines` instances. Launches what the limit allows, and then refuses the rest. */
+export async function growGroup(
+  client: AutoScalingClient,
+  group: Group,
+  { machines, limits }: { readonly machines: number; readonly limits: PoolLimits },
+  signal: AbortSignal,
+): AsyncResult {
+  const allowed = Math.min(machines, limits.withReplacements);
+  const resized = await resizeGroup(client, group, capacityFor(group, allowed), signal);
+  if (!resized.ok || allowed === machines) return resized;
+  return refused(
+    `${group.name} needs ${machines} instances, but the spec allows ${allowed}, including surge and replacements: skep launches more once replaced nodes are removed`,
+  );
+}
+
 /**
- * Terminates a drained instance. Also decrements the desired capacity unless it is already below the instance count,
- * because Auto Scaling refuses to go below the minimum size. Succeeds if the instance is already gone.
+ * Terminates a drained instance. Also decrements the desired capacity, unless that does not include the instance or is
+ * already below the instance count. Succeeds if the instance is already gone.
  */
 export function terminateInstance(
   client: AutoScalingClient,
@@ -45,10 +61,11 @@ export function terminateInstance(
   signal: AbortSignal,
 ): AsyncResult {
   return callAws(InstanceId, signal, async () => {
-    if (!group?.instances.some(({ id }) => id === InstanceId)) return;
+    const instance = group?.instances.find(({ id }) => id === InstanceId);
+    if (!group || !instance) return;
     const command = new TerminateInstanceInAutoScalingGroupCommand({
       InstanceId,
-      ShouldDecrementDesiredCapacity: group.desired >= group.instances.length,
+      ShouldDecrementDesiredCapacity: !instance.isStandby && group.desired >= countedInstances(group),
     });
     await client.send(command, { abortSignal: signal });
   });
@@ -63,12 +80,9 @@ const LAUNCH_BATCH_WINDOW_MS = 60_000;
  * Fails with Auto Scaling's message if the latest launch failed, e.g. because a zone lacks the instance type. A retry
  * may already be running.
  */
-async function checkLastLaunch(
-  client: AutoScalingClient,
-  { name, instances, desired }: Group,
-  signal: AbortSignal,
-): AsyncResult {
-  if (instances.length >= desired) return ok(undefined);
+async function checkLastLaunch(client: AutoScalingClient, group: Group, signal: AbortSignal): AsyncResult {
+  const { name, desired } = group;
+  if (countedInstances(group) >= desired) return ok(undefined);
   const command = new DescribeScalingActivitiesCommand({ AutoScalingGroupName: name, MaxRecords: MAX_ACTIVITIES });
   const response = await callAws(`the group ${name}`, signal, () => client.send(command, { abortSignal: signal }));
   if (!response.ok) return response;

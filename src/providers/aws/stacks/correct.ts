@@ -62,7 +62,7 @@ export async function correctStack(
     if (!result.ok) return result;
   }
   for (const group of groups) {
-    const result = await correctGroup(autoscaling, group, { stack, hasAgent }, signal);
+    const result = await correctGroup(autoscaling, group, { stack, spec, hasAgent }, signal);
     if (!result.ok) return result;
   }
   return ok(undefined);

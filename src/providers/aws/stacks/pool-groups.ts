@@ -1,6 +1,8 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { Result } from '../../../base/result.ts';
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { Problem } from '../../../model/problem.ts';
+import { capacityFor, countedInstances, poolLimitsOf } from '../autoscaling/capacity.ts';
 import type { Group } from '../autoscaling/groups.ts';
 import {
   autoSuspensionDifferences,
@@ -26,23 +28,26 @@ export interface PoolGroup {
 /** The stack that contains a group. */
 interface StackContext {
   readonly stack: Stack;
+  readonly spec: ClusterSpec;
   /** Agents can drain the stack's machines. */
   readonly hasAgent: boolean;
 }
 
 /**
  * The group's desired capacity for now; the planner may resize it later. With agents, skep drains surplus machines one
- * at a time, so Auto Scaling must not terminate any. Without agents, the declared count applies.
+ * at a time, so Auto Scaling must not terminate any. Without agents, the declared count applies. The capacity is
+ * never raised above the spec's limit, whatever the number of instances.
  */
-function sizeOf({ group, bound }: PoolGroup, { hasAgent }: StackContext): number {
-  if (bound === null) return Math.max(group.desired, group.instances.length);
-  return hasAgent ? group.desired : bound.count;
+function sizeOf({ pool, group, bound }: PoolGroup, { spec, hasAgent }: StackContext): number {
+  if (bound !== null) return hasAgent ? group.desired : capacityFor(group, bound.count);
+  const machines = Math.min(group.instances.length, poolLimitsOf(spec, pool).withSurge);
+  return Math.max(group.desired, capacityFor(group, machines));
 }
 
 /** @param isStable false while CloudFormation is updating the stack and its groups */
 export function groupDifferences(poolGroup: PoolGroup, context: StackContext, isStable: boolean): readonly string[] {
   const { group, bound, lostTargets } = poolGroup;
-  const { name, desired, instances } = group;
+  const { name, desired } = group;
   const size = sizeOf(poolGroup, context);
   if (bound === null)
     return [
@@ -52,7 +57,7 @@ export function groupDifferences(poolGroup: PoolGroup, context: StackContext, is
       ...processDifferences(group),
       ...(desired === size
         ? []
-        : [`${name}: its desired capacity is ${desired}, but its instance count is ${instances.length}`]),
+        : [`${name}: its desired capacity is ${desired}, but its instance count is ${countedInstances(group)}`]),
       ...(isStable ? settingDifferences(group, context.stack) : []),
     ];
   return [

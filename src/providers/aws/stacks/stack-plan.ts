@@ -54,7 +54,7 @@ export function planStack(
     ...(stack.isProtected === isProtectionWanted
       ? []
       : [withName(`termination protection is ${stack.isProtected ? 'on' : 'off'}`)]),
-    ...groups.flatMap((group) => groupDifferences(group, plan, plan.action === 'change')),
+    ...groups.flatMap((group) => groupDifferences(group, { stack, spec, hasAgent }, plan.action === 'change')),
   ];
   return { ...plan, changes, differences };
 }

@@ -38,7 +38,7 @@ export interface AgentPoller {
   /**
    * Starts a poll and returns when every machine that has ever reported responds, or on timeout. Unresponsive machines
    * get a shorter timeout. Results are in the order of `machines`, with null for a machine that has never reported.
-   * Without a term, no poll starts and no report is fresh.
+   * A caller without a term gets the responses to the latest poll, unless it sets `asksNodes`.
    */
   reports(
     ref: SwarmRef,
@@ -47,20 +47,37 @@ export interface AgentPoller {
   ): AsyncResult<readonly (SeenReport | null)[]>;
   /** Returns a machine's last report and how far it lags behind the polls. */
   last(cluster: ClusterName, machine: MachineId, signal: AbortSignal): AsyncResult<LastReport>;
-  /**
-   * Returns the view for the poll that `reports` started. Each further call starts a new poll. Without a term, returns
-   * the last view.
-   */
+  /** Returns the view for the poll that `reports` started. Each further call starts a new poll. */
   view(ref: SwarmRef, signal: AbortSignal): AsyncResult<SwarmView>;
+  /** Returns the last view, however old. It says where the nodes were, and not that they still respond. */
+  lastView(ref: SwarmRef, signal: AbortSignal): AsyncResult<SwarmView>;
 }
 
 export function createAgentPoller(options: TableSwarmOptions): AgentPoller {
   const { table, arnOf, times } = options;
   /** Polls that `reports` started and `view` has not consumed yet. */
-  const pendingPolls = new Map<ClusterName, number>();
+  const pendingPolls = new Map<string, number>();
+  /** A read-only observation in the controller's process must not consume the controller's poll. */
+  const keyOf = ({ cluster, term }: SwarmRef): string => (term === undefined ? `${cluster} read-only` : cluster);
 
-  async function startPoll({ cluster, term, spec }: SwarmRef, signal: AbortSignal): AsyncResult<number | null> {
-    if (term === undefined) return ok(null);
+  /**
+   * A command polls under the stored term, which neither fences nor replaces the controller. If its credentials may only
+   * read, or another poll came first, the latest poll serves.
+   */
+  async function pollForCommand({ cluster, asksNodes }: SwarmRef, signal: AbortSignal): AsyncResult<number> {
+    const latest = await readAgentPoll(table, cluster, signal);
+    if (!latest.ok) return latest;
+    if (latest.value === null || !asksNodes) return ok(latest.value?.look ?? 0);
+    const { look, term, managers } = latest.value;
+    const started = await startAgentPoll(table, cluster, term, signal, managers);
+    if (started.ok) return ok(started.value.look);
+    if (started.problem.kind === 'conflict') return ok(look + 1);
+    return started.problem.kind === 'refused' ? ok(look) : started;
+  }
+
+  async function startPoll(ref: SwarmRef, signal: AbortSignal): AsyncResult<number> {
+    const { cluster, term, spec } = ref;
+    if (term === undefined) return pollForCommand(ref, signal);
     const started = await startAgentPoll(table, cluster, term, signal, spec?.spec.managers.count);
     if (started.ok) return ok(started.value.look);
     if (started.problem.kind !== 'conflict') return started;
@@ -77,17 +94,17 @@ export function createAgentPoller(options: TableSwarmOptions): AgentPoller {
       const started = await startPoll(ref, signal);
       if (!started.ok) return started;
       const pollId = started.value;
-      if (pollId !== null) pendingPolls.set(cluster, pollId);
+      pendingPolls.set(keyOf(ref), pollId);
       const arns = machines.map((id) => arnOf(cluster, id));
       const startedAt = options.clock.monotonic();
       const isAwaited = (report: Report): boolean => {
-        const behind = (pollId ?? 0) - report.look;
+        const behind = pollId - report.look;
         return behind > MAX_MISSED_POLLS ? options.clock.monotonic() - startedAt < UNRESPONSIVE_TIMEOUT_MS : behind > 0;
       };
       let last: readonly Result<Report | null, Problem>[] = [];
       const outcome = await poll(
         options,
-        pollId === null ? 0 : times.responseTimeoutMs,
+        times.responseTimeoutMs,
         async () => {
           const result = await readReports(table, cluster, arns, signal);
           if (!result.ok) return result;
@@ -113,17 +130,21 @@ export function createAgentPoller(options: TableSwarmOptions): AgentPoller {
 
     async view(ref, signal) {
       const { cluster } = ref;
-      const pending = pendingPolls.get(cluster);
-      pendingPolls.delete(cluster);
+      const pending = pendingPolls.get(keyOf(ref));
+      pendingPolls.delete(keyOf(ref));
       const started = pending === undefined ? await startPoll(ref, signal) : ok(pending);
-      if (!started.ok) return started;
-      const pollId = started.value ?? 0;
-      const response = await poll(options, times.responseTimeoutMs, () => viewOf(cluster, pollId, signal), signal);
-      return (
-        response ?? fail({ kind: 'unreachable', what: `the swarm of ${cluster}`, detail: 'no manager is reporting' })
-      );
+      return started.ok ? awaitView(cluster, started.value, signal) : started;
     },
+
+    lastView: ({ cluster }, signal) => awaitView(cluster, 0, signal),
   };
+
+  async function awaitView(cluster: ClusterName, pollId: number, signal: AbortSignal): AsyncResult<SwarmView> {
+    const response = await poll(options, times.responseTimeoutMs, () => viewOf(cluster, pollId, signal), signal);
+    return (
+      response ?? fail({ kind: 'unreachable', what: `the swarm of ${cluster}`, detail: 'no manager is reporting' })
+    );
+  }
 
   /** Null if the managers have not responded yet, or replaced the view during the read. */
   async function viewOf(cluster: ClusterName, pollId: number, signal: AbortSignal) {
@@ -137,7 +158,7 @@ export function createAgentPoller(options: TableSwarmOptions): AgentPoller {
 
 const isReportedConflict = ({ problem }: ViewHead): boolean => problem?.kind === 'conflict';
 
-const toSeenReport = (report: Report, pollId: number | null): SeenReport => ({
+const toSeenReport = (report: Report, pollId: number): SeenReport => ({
   report,
-  isFresh: pollId !== null && report.look >= pollId,
+  isFresh: report.look >= pollId,
 });

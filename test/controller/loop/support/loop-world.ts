@@ -67,12 +67,26 @@ export function createLoopWorld(clock: FakeClock = createFakeClock(), lease: Mem
   const statuses = new Map<string, StatusFile>();
   const passes: { key: string; at: number; context: ReconcileContext }[] = [];
   const sink = collectEvents();
-  const world = { clock, lease, files, records, intents, written, statuses, passes, sink, isVanished: false };
+  const world = {
+    clock,
+    lease,
+    files,
+    records,
+    intents,
+    written,
+    statuses,
+    passes,
+    sink,
+    isVanished: false,
+    failedPrepares: 0,
+  };
   let hint = (): void => {};
   let providerHint = (_: ClusterName): void => {};
 
   const store: StatusStore = {
-    prepare: async () => {},
+    async prepare() {
+      if (world.failedPrepares-- > 0) throw new Error('the request to AWS timed out');
+    },
     read: async (cluster) => statuses.get(cluster) ?? null,
     write: async (cluster, status) => Boolean(statuses.set(cluster, status)),
     onChange: () => () => {},

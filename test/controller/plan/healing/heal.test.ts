@@ -86,6 +86,13 @@ describe('a node that is down', () => {
     expect(plan.holds[0]?.why).toMatch(/skep\.hold=mine$/);
   });
 
+  it('is left alone while its instance is in Standby, and the hold has the command that ends that', () => {
+    const machines = sick.machines.map((m) => (m.id === W1 ? { ...m, standby: { release: 'exit-standby' } } : m));
+    const plan = planned(noted({ ...sick, machines }, note('bad', W1, 9 * MINUTE)));
+    expect([plan.batch, plan.waits]).toEqual([[], []]);
+    expect(plan.holds).toMatchObject([{ reason: 'Paused', what: `heal ${W1}`, release: 'exit-standby' }]);
+  });
+
   it('is retained for its local data, unless its pool discards local data', () => {
     const late = (at: Situation, localData: readonly string[]): Situation => ({
       ...noted(withMember(at, W1, DOWN), note('bad', W1, 9 * MINUTE)),
