@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { tablePage } from './providers/aws/table-page.ts';
 import { commandsReference } from './support/docs/commands-page.ts';
 import { labelsPage } from './support/docs/labels-page.ts';
+import { problemsPage } from './support/docs/problems-page.ts';
 import { eventsReference, specReference, stackStates } from './support/docs/reference.ts';
 import { upgradePage, upgradePlan } from './support/docs/upgrade-page.ts';
 
@@ -11,6 +12,7 @@ it.each([
   ['docs/reference/spec.md', specReference],
   ['docs/reference/commands.md', commandsReference],
   ['docs/reference/labels.md', labelsPage],
+  ['docs/reference/problems.md', problemsPage],
   ['docs/reference/events.md', eventsReference],
   ['docs/reference/aws-reference.md', awsPage],
   ['docs/guides/rollouts.md', rolloutsPage],

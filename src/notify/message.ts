@@ -1,8 +1,9 @@
 import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
+import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
+import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
 import { isReleased } from '../model/status/summary.ts';
-import { AWAITING_CONFIRMATION, DEFAULT_ALERT_DELAY_MS } from '../model/status/troubles.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
 import { type AlertChanges, isDeletion, type TrackedAlert } from './troubles.ts';

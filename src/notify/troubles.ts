@@ -1,7 +1,8 @@
 import { fromIsoTime } from '../model/iso-time.ts';
+import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
 import type { IndexFile, SentAlert } from '../model/status/fleet-status.ts';
 import { DOCUMENT_MISSING } from '../model/status/pending-deletion.ts';
-import { alertDelayMs, DEFAULT_ALERT_DELAY_MS } from '../model/status/troubles.ts';
+import { troubleDelayMs } from '../model/status/troubles.ts';
 
 /** The alert state of one cluster problem, for one receiver. */
 export interface TrackedAlert extends Omit<SentAlert, 'toldAt'> {
@@ -78,7 +79,7 @@ export function withSentAlert(
  */
 export function alertChangesOf(alerts: readonly TrackedAlert[], { now, monotonic }: Moment): AlertChanges | null {
   const firing = alerts.filter(({ reason, stands, since, toldAt }) => {
-    const hasLasted = monotonic - since >= alertDelayMs(reason);
+    const hasLasted = monotonic - since >= troubleDelayMs(reason);
     return stands && hasLasted && (toldAt === null || now - toldAt >= REPEAT_INTERVAL_MS);
   });
   const open = alerts.filter((alert) => !isAlertResolved(alert, monotonic));

@@ -1,4 +1,5 @@
-import { HEALTH_SEVERITY, type HealthReason, headlineProblemOf } from '../model/status/health.ts';
+import { catalogRowOf, type ProblemReason } from '../model/problems/catalog.ts';
+import { headlineProblemOf } from '../model/status/health.ts';
 import type { ClusterStatus, Phase } from '../model/status/status.ts';
 import { isReleased } from '../model/status/summary.ts';
 import type { Tone } from './paint.ts';
@@ -18,12 +19,12 @@ const SEVERITY_STYLE = {
   error: { sign: '✗', tone: 'bad' },
   warning: { sign: '!', tone: 'warn' },
   progress: { sign: '◐', tone: 'busy' },
+  advice: { sign: '·', tone: 'dim' },
 } as const;
 
-export function headlineFor(phase: Phase, reason?: HealthReason): Headline {
+export function headlineFor(phase: Phase, reason?: ProblemReason): Headline {
   if (reason === undefined) return { code: phase, label: phase, ...styleOfPhase(phase) };
-  // The index of a newer version may contain reasons that this version does not know.
-  const style = SEVERITY_STYLE[HEALTH_SEVERITY[reason] ?? 'warning'];
+  const style = SEVERITY_STYLE[catalogRowOf(reason).severity];
   const label = reason.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
   return phase === 'Ready'
     ? { code: reason, label, ...style }

@@ -1,5 +1,5 @@
+import { PROBLEM_REASONS } from '../model/problems/catalog.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
-import { HEALTH_REASONS } from '../model/status/health.ts';
 import { PHASES, type Phase } from '../model/status/status.ts';
 import { type Headline, headlineFor } from '../report/headline.ts';
 import { bySeverity, plural } from '../report/words.ts';
@@ -8,7 +8,7 @@ import { badgeOfRow, QUORUM_LOST } from './badge.ts';
 type Row = IndexFile['clusters'][number];
 
 /** A cluster with ready nodes and a problem is counted under that problem, not under Ready. */
-export const STATES = ['QuorumLost', ...HEALTH_REASONS, ...PHASES] as const;
+export const STATES = [...new Set(['QuorumLost', ...PROBLEM_REASONS, ...PHASES] as const)];
 export type State = (typeof STATES)[number];
 
 export function stateOf(row: Row): State {

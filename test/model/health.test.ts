@@ -3,10 +3,10 @@ import { countNodes } from '../../src/controller/status/nodes-status.ts';
 import { headlineProblemOf } from '../../src/model/status/health.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import type { ServiceView, TaskView } from '../../src/model/swarm/swarm-view.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
 import { aMember, anInfrastructure, aService, aSwarm, aTask } from '../support/planner/builders.ts';
 
-const reasonOf = (fields: Partial<ClusterStatus>) =>
-  headlineProblemOf({ phase: 'Ready', servicesBelowStrength: [], drift: [], ...fields })?.reason;
+const reasonOf = (fields: Partial<ClusterStatus>) => headlineProblemOf(aStatus('demo', fields).status)?.reason;
 
 describe('the headline', () => {
   it('shows a service that has left its volume', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../src/model/ids.ts';
 import { type ClusterStatus, PHASES } from '../../src/model/status/status.ts';
-import { alertDelayMs, alertsOf } from '../../src/model/status/troubles.ts';
+import { troubleDelayMs, troublesOf } from '../../src/model/status/troubles.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
@@ -12,20 +12,20 @@ const hold = (reason: ClusterStatus['holds'][number]['reason'], what = 'it') => 
   since: '2026-01-01T00:00:00Z',
   release: 'that',
 });
-const reasonsOf = (status: ClusterStatus) => alertsOf(status).map(({ reason }) => reason);
+const reasonsOf = (status: ClusterStatus) => troublesOf(status).map(({ reason }) => reason);
 const troubles = (overrides: Partial<ClusterStatus>) => reasonsOf(aStatus('demo', overrides).status);
 
 describe('troublesOf', () => {
   it('lists each hold reason once, and a degraded cluster', () => {
     const holds = [hold('Braked', 'a'), hold('Braked', 'b'), hold('QuorumLost')];
-    expect(troubles({ phase: 'Held', holds })).toEqual(['Braked', 'QuorumLost']);
+    expect(troubles({ phase: 'Held', holds })).toEqual(['QuorumLost', 'Braked']);
     expect(troubles({ phase: 'Degraded', holds: [hold('Braked')] })).toEqual(['Braked', 'Degraded']);
   });
 
   it('reports unencrypted traffic without delay, even during a rollout', () => {
     const fault = { nodes: ['w1'], service: null, what: 'cleartext', answer: 'restart', since: '2026-01-01T00:00:00Z' };
     const unreached = (['NameLost', 'TrafficUnencrypted'] as const).map((kind) => ({ ...fault, kind }));
-    expect(troubles({ phase: 'Updating', unreached }).map((reason) => [reason, alertDelayMs(reason)])).toEqual([
+    expect(troubles({ phase: 'Updating', unreached }).map((reason) => [reason, troubleDelayMs(reason)])).toEqual([
       ['TrafficUnencrypted', 0],
     ]);
   });
@@ -54,7 +54,7 @@ describe('troublesOf', () => {
       state,
       since: '2026-01-01T00:00:00Z',
     }));
-    expect(alertsOf(aStatus('demo', { phase: 'Held', holds: [hold('Braked')], stacks }).status)).toEqual([
+    expect(troublesOf(aStatus('demo', { phase: 'Held', holds: [hold('Braked')], stacks }).status)).toEqual([
       { reason: 'Braked', because: 'held: it, because so; to resolve: that' },
       { reason: 'StacksNotReady', because: 'stack web: docker refused it' },
     ]);

@@ -12,7 +12,7 @@ import type { StatusStore } from '../../src/controller/store/status-files.ts';
 import type { FleetName } from '../../src/model/fleet-name.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { IndexFile, SentAlertsFile } from '../../src/model/status/fleet-status.ts';
-import { alertsOf } from '../../src/model/status/troubles.ts';
+import { troublesOf } from '../../src/model/status/troubles.ts';
 import { notify } from '../../src/notify/notify.ts';
 import { RECEIVER_KINDS } from '../../src/notify/receivers.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
@@ -177,7 +177,7 @@ describe('notifications', () => {
       since: '',
     };
     const { status } = aStatus('shop', { phase: 'Held', holds: [{ ...hold, release: 'restore the cluster spec' }] });
-    fleet.rows = [{ ...FINE, phase: 'Held', troubles: [...alertsOf(status)] }];
+    fleet.rows = [{ ...FINE, phase: 'Held', troubles: [...troublesOf(status)] }];
     expect(await fleet.lead(10 * MINUTE)).toEqual(['shop waits for confirmation']);
     expect(String(got.at(-1)?.body.text).split('\n')[1]).toBe(
       'shop: its spec was removed, and skep retains the cluster until an operator decides, because its deletionPolicy is Confirm. What you can do: restore the cluster spec',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { IndexFile } from '../../src/model/status/fleet-status.ts';
-import { alertsOf } from '../../src/model/status/troubles.ts';
+import { troublesOf } from '../../src/model/status/troubles.ts';
 import { alertChangesOf, type TrackedAlert, updateAlerts } from '../../src/notify/troubles.ts';
 import { aCluster, one, type SimulatedController } from '../support/planner/healing.ts';
 
@@ -16,7 +16,7 @@ async function toldOf(sim: SimulatedController, ms: number): Promise<readonly st
     await sim.pass();
     const { status } = sim.status();
     const [now, monotonic] = [sim.clock.now(), sim.clock.monotonic()];
-    const row = { name: 'demo', phase: status.phase, troubles: alertsOf(status) } as IndexFile['clusters'][number];
+    const row = { name: 'demo', phase: status.phase, troubles: troublesOf(status) } as IndexFile['clusters'][number];
     troubles = updateAlerts(troubles, [row], monotonic);
     for (const { reason } of alertChangesOf(troubles, { now, monotonic })?.firing ?? []) told.add(reason);
     if (status.phase === 'Ready') break;

@@ -1,6 +1,6 @@
 import { crashLoopsOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import { alertDelayMs, alertsOf } from '../../model/status/troubles.ts';
+import { troubleDelayMs, troublesOf } from '../../model/status/troubles.ts';
 import { evaluateWait, failed, type WaitResult, type WaitTarget, waiting } from './evaluate-wait.ts';
 
 /** Tracks how long a cluster has been healthy. Times are in ms on the monotonic clock. */
@@ -32,7 +32,7 @@ export function evaluateStability(
   target: WaitTarget,
   wellForMs: number,
 ): { readonly stability: StabilityState; readonly result: WaitResult } {
-  const problems = file ? alertsOf(withoutSimulatedFlag(file)) : [];
+  const problems = file ? troublesOf(withoutSimulatedFlag(file)) : [];
   const result = evaluateCurrentHealth(file, hasController, target);
   const isHealthy = result.kind === 'done' && problems.length === 0;
   const stability: StabilityState = {
@@ -53,7 +53,7 @@ export function evaluateStability(
   const [problem] = problems;
   if (!problem) return withStability(result);
   const lastedMs = monotonic - (stability.unhealthySince ?? monotonic);
-  const wouldAlert = problems.some(({ reason }) => lastedMs >= alertDelayMs(reason));
+  const wouldAlert = problems.some(({ reason }) => lastedMs >= troubleDelayMs(reason));
   return withStability(previous.wasHealthy && wouldAlert ? failed(problem.because) : waiting(problem.because));
 }
 
@@ -68,7 +68,7 @@ function evaluateCurrentHealth(file: StatusFile | null, hasController: boolean, 
 }
 
 /** Drops the `simulated` flag, so that waiting for a simulated cluster also reports problems of its stacks. */
-function withoutSimulatedFlag({ status }: StatusFile): Parameters<typeof alertsOf>[0] {
+function withoutSimulatedFlag({ status }: StatusFile): Parameters<typeof troublesOf>[0] {
   const { simulated: _, ...real } = status;
   return real;
 }

@@ -80,12 +80,14 @@ function nodeStatus(node: Node, { record, looked, runs, signs, network }: NodeSt
   const { machine, member, pool } = node;
   const skipped = [...(network?.skipped?.[machine.id] ?? []), ...(machine.skippedChecks ?? [])];
   const conditions = signs.get(machine.id) ?? [];
+  const state = stateOf(node, looked);
   return {
     name: machine.id,
     pool: machine.pool,
     zone: machine.zone,
     role: machine.pool === MANAGERS ? 'manager' : 'worker',
-    state: stateOf(node, looked),
+    state,
+    ...(state === 'unknown' && member?.state === 'down' && { down: true as const }),
     address: machine.address,
     engine: machine.engine?.version || member?.engineVersion || null,
     outdated: pool !== null && isOutdated(machine, pool, record),

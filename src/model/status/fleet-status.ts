@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
-import { HEALTH_REASONS } from './health.ts';
+import { PROBLEM_REASONS } from '../problems/catalog.ts';
 import { PHASES } from './status.ts';
 import { time } from './time.ts';
 
@@ -28,7 +28,7 @@ export const indexFileSchema = z.strictObject({
         released: z.literal(true).optional().describe("As in the cluster's status"),
         problem: z
           .strictObject({
-            reason: z.enum(HEALTH_REASONS).describe('See docs/reference/status.md'),
+            reason: z.enum(PROBLEM_REASONS).describe('See docs/reference/problems.md'),
             message: z.string().describe('What is affected, and why'),
           })
           .optional()

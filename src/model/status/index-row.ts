@@ -3,7 +3,7 @@ import type { IndexFile } from './fleet-status.ts';
 import { headlineProblemOf } from './health.ts';
 import type { StatusFile } from './status.ts';
 import { isReleased, summaryOf } from './summary.ts';
-import { alertsOf } from './troubles.ts';
+import { troublesOf } from './troubles.ts';
 
 /** The entry of a cluster in `index.json`. */
 export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFile['clusters'][number] {
@@ -32,10 +32,10 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
     because: summaryOf(status),
     ...(status.summary !== undefined && { summary: status.summary }),
     ...(isReleased(status) && { released: true as const }),
-    ...(problem && { problem }),
+    ...(problem && { problem: { reason: problem.reason, message: problem.message } }),
     outdated: status.pools.reduce((sum, pool) => sum + pool.outdated, 0),
     margin: status.managers?.margin ?? null,
-    troubles: [...alertsOf(status)],
+    troubles: [...troublesOf(status)],
     ...(signs.length > 0 ? { signs } : {}),
     ...(networkFaults.length > 0 ? { networkFaults } : {}),
     ...(failingPorts.length > 0 ? { failingPorts } : {}),

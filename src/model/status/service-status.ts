@@ -20,6 +20,13 @@ export const serviceStatusSchema = z.strictObject({
     .optional()
     .describe("The state of Docker's last update; if absent: finished"),
   cause: causeSchema.optional().describe('Why its tasks fail or cannot be scheduled; if absent: none is known'),
+  downSince: time(
+    'Since when no task has run during an update; if absent: a task runs, or there is no update',
+  ).optional(),
+  downtime: z
+    .enum(['planned', 'overdue'])
+    .optional()
+    .describe('planned: skep stopped tasks for maintenance. overdue: `downSince` is older than the alert delay'),
 });
 export type ServiceStatus = z.output<typeof serviceStatusSchema>;
 

@@ -1,7 +1,10 @@
 import { z } from 'zod';
 import { FORMER_HOLD_REASONS, HOLD_REASONS, HOLD_RELEASE_INTENTS } from '../hold.ts';
+import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
-import { NETWORK_FAULTS, NETWORK_NOTICES } from '../network.ts';
+import { NETWORK_FAULTS } from '../network.ts';
+import { NOTICE_KINDS } from '../problems/catalog.ts';
+import { subjectSchema } from '../problems/subject.ts';
 import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
@@ -76,46 +79,9 @@ const drift = z.strictObject({
 });
 
 const notice = z.strictObject({
-  kind: z
-    .enum([
-      'NoMargin',
-      'RootCertificate',
-      'Autolock',
-      'NewerImage',
-      'InstanceInStandby',
-      'OtherEngine',
-      'HarmfulEngine',
-      'NetworksLost',
-      'MachineHashUnknown',
-      'OlderAgent',
-      'LeftDisk',
-      'NoHome',
-      'VolumeLeft',
-      'HostAside',
-      'PortClosed',
-      'DiskLow',
-      'InotifyLow',
-      'JobMissed',
-      'NotBackedUp',
-      'BackupOld',
-      'BackupShrank',
-      'RestoreOld',
-      'BackupWarning',
-      'DataNodeLost',
-      'RebootsByItself',
-      'EngineMayRestart',
-      'RebootNeeded',
-      'UpdatesWait',
-      'HostSick',
-      'AddressesLow',
-      ...NETWORK_NOTICES,
-      'CheckSkipped',
-      'NoLeader',
-      'StandbyUnavailable',
-      'NoHeartbeat',
-      'ControllerTask',
-    ])
-    .describe('The type of potential problem'),
+  kind: z.enum(NOTICE_KINDS).describe('The type of potential problem: see docs/reference/problems.md'),
+  subject: subjectSchema.optional().describe('What it is about; if absent: the cluster, or several subjects'),
+  condition: z.enum(HOST_CONDITIONS).optional().describe('For HostSick: the host condition'),
   what: z.string().describe('What was observed'),
   cure: z.string().describe('How to prevent the problem'),
 });

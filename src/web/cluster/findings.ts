@@ -1,4 +1,5 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import { catalogRowOf } from '../../model/problems/catalog.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -26,50 +27,6 @@ export interface AdviceGroup {
   readonly title: string;
   readonly items: readonly { readonly text: string; readonly fix?: string }[];
 }
-
-/** Notices of something that is already wrong, or is about to be. All other kinds are advice. */
-const PROBLEM_NOTICES: Readonly<Record<string, string>> = {
-  NoMargin: 'No manager fault tolerance',
-  RootCertificate: 'Root certificate expires',
-  NetworksLost: 'Overlay networks disconnected',
-  VolumeLeft: 'Volume left behind',
-  PortClosed: 'Published port unreachable',
-  PacketsTooLarge: 'MTU mismatch',
-  DiskLow: 'Disk nearly full',
-  HostSick: 'Unhealthy host',
-  DataNodeLost: 'Data node lost',
-  JobMissed: 'Missed job',
-  BackupOld: 'Backup overdue',
-  BackupShrank: 'Backup shrank',
-  RestoreOld: 'Restore tests fail',
-  NoLeader: 'No leading controller',
-  StandbyUnavailable: 'Standby controller unavailable',
-};
-
-const ADVICE_TITLES: Readonly<Record<string, string>> = {
-  Autolock: 'Autolock is enabled',
-  InstanceInStandby: 'An instance is in Standby',
-  NewerImage: 'A newer node image is available',
-  OtherEngine: 'Docker version differs from the spec',
-  HarmfulEngine: 'Docker version has a known bug',
-  MachineHashUnknown: 'Machines that rollouts skip',
-  OlderAgent: 'Outdated agents',
-  LeftDisk: 'Leftover disks',
-  NoHome: 'Services not pinned to their data',
-  HostAside: 'Excluded hosts',
-  InotifyLow: 'Low inotify limits',
-  NotBackedUp: 'Volumes without backups',
-  BackupWarning: 'Backup warnings',
-  RebootsByItself: 'Servers reboot automatically',
-  EngineMayRestart: 'Automatic updates may restart Docker',
-  RebootNeeded: 'Reboot required',
-  UpdatesWait: 'Pending updates',
-  AddressesLow: 'Few free network addresses',
-  PortFiltered: 'Published ports that a firewall blocks',
-  PortNotListening: 'Published ports without a listener',
-  CheckSkipped: 'Checks that cannot run',
-  NoHeartbeat: 'No heartbeat monitor',
-};
 
 /** Worst first. Holds are excluded, because they have their own cards. */
 export function problemsOf(status: ClusterStatus, rows: readonly ServiceRow[]): readonly Problem[] {
@@ -166,8 +123,8 @@ function dataProblems({ backups = [], jobs = [] }: ClusterStatus, unhealthy: rea
 
 const noticeProblems = ({ notices = [] }: ClusterStatus): Problem[] =>
   notices.flatMap(({ kind, what, cure }) => {
-    const subject = PROBLEM_NOTICES[kind];
-    return subject
+    const { title: subject, severity } = catalogRowOf(kind);
+    return severity !== 'advice'
       ? [{ state: { sign: '!', tone: 'warn', label: 'Warning' }, subject, cause: what, nextStep: cure }]
       : [];
   });
@@ -193,10 +150,10 @@ function clusterProblems(status: ClusterStatus): Problem[] {
 
 /** One group per kind. */
 export function adviceOf({ notices = [], warnings, strangers, stacks = [] }: ClusterStatus): readonly AdviceGroup[] {
-  const standing = notices.filter(({ kind }) => !(kind in PROBLEM_NOTICES));
+  const standing = notices.filter(({ kind }) => catalogRowOf(kind).severity === 'advice');
   const groups = [
     ...[...groupedBy(standing, ({ kind }) => kind)].map(([kind, group]) => ({
-      title: ADVICE_TITLES[kind] ?? toWords(kind),
+      title: catalogRowOf(kind).title,
       items: group.map(({ what, cure }) => ({ text: what, fix: cure })),
     })),
     { title: 'Discouraged spec settings', items: warnings.map((text) => ({ text })) },
