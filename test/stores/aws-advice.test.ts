@@ -73,7 +73,7 @@ it.each(['--should-decrement-desired-capacity', '--no-should-decrement-desired-c
     const after = await machines();
     expect(after).toHaveLength(flag.startsWith('--no') ? 3 : 2);
     expect(await subject.infrastructure.removeMachine(ref, id, signal)).toMatchObject({ problem: { kind: 'refused' } });
-    await obey(
+    await runAdvice(
       after.find((machine) => machine.id === id)?.standby?.release ?? '',
       AWS_CLI.exitStandby(group, id),
       type,
