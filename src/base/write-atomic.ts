@@ -1,29 +1,44 @@
-import { chmod, open, readdir, rename, rm } from 'node:fs/promises';
+import { chmod, chown, link, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 let counter = 0;
 
+interface WriteOptions {
+  /** The file's owner. It has an effect only for root, who alone can change one. */
+  readonly owner?: { readonly uid: number; readonly gid: number };
+  /** Rejects with EEXIST instead of replacing a file. */
+  readonly mustBeNew?: boolean;
+}
+
 /**
- * Replaces `path` atomically. The content is synced before it becomes visible, and the mode does not depend on the
- * umask. The temporary file is a dotfile in the same directory, because rename is atomic only within a file system.
+ * Writes `path` atomically. The content is synced before it becomes visible, and the mode does not depend on the umask.
+ * The temporary file is in the same directory, because rename is atomic only within a file system. Its name starts with
+ * a dot, so that the controller does not read it as a spec.
  */
-export async function writeAtomic(path: string, text: string, mode = 0o644): Promise<void> {
+export async function writeAtomic(
+  path: string,
+  content: string | Uint8Array,
+  mode = 0o644,
+  { owner, mustBeNew = false }: WriteOptions = {},
+): Promise<void> {
   counter += 1;
   const temporary = join(dirname(path), `.${basename(path)}.${process.pid}.${counter}.tmp`);
   try {
     const file = await open(temporary, 'wx', mode);
     try {
-      await file.writeFile(text);
+      await file.writeFile(content);
       await file.sync();
     } finally {
       await file.close();
     }
+    if (owner && process.getuid?.() === 0) await chown(temporary, owner.uid, owner.gid);
     await chmod(temporary, mode);
-    await rename(temporary, path);
+    await (mustBeNew ? link : rename)(temporary, path);
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;
   }
+  if (mustBeNew) await rm(temporary, { force: true });
 }
 
 /** Removes temporary files left by a killed writer. Only the directory's single writer may call this. */

@@ -1,6 +1,7 @@
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { writeAtomic } from '../../base/write-atomic.ts';
 import { type SshMachine, type SshMachines, sshMachinesSchema } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { RecordCopy } from './copies.ts';
@@ -32,9 +33,7 @@ export function createDirectoryStore(directory: string): TextStore {
       }),
     async write(cluster, text) {
       await mkdir(directory, { recursive: true });
-      const temporary = `${pathOf(cluster)}.${process.pid}.tmp`;
-      await writeFile(temporary, text, { mode: 0o600 });
-      await rename(temporary, pathOf(cluster));
+      await writeAtomic(pathOf(cluster), text, 0o600);
     },
     remove: (cluster) => rm(pathOf(cluster), { force: true }),
     locationOf: pathOf,
