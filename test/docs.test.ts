@@ -199,6 +199,6 @@ async function helpOf(command: readonly string[]): Promise<string> {
     closed: new AbortController().signal,
   };
   const context = { stdout: out, stderr: out, env: {}, cwd: '/', version: '0.0.0' } as unknown as CliContext;
-  expect(await runCli([...command, '--help'], context)).toBe(0);
+  expect(await runCli(command.length === 0 ? ['help', '--all'] : [...command, '--help'], context)).toBe(0);
   return said.join('');
 }

@@ -32,7 +32,7 @@ export async function overview(context: CliContext): Promise<readonly string[]> 
       ? noClustersHint(specs)
       : summarizeClusters({ ...fleet, clusters: existing }, { declared, unreconciled }, context);
   return drawTree(
-    alignCommands([...branches, suggestion('skep help', 'all commands')]),
+    alignCommands([...branches, suggestion('skep help', 'common commands')]),
     widthOf(context.stdout, context.env),
     paintFor(context.stdout, context.env),
   );

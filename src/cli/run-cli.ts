@@ -47,7 +47,7 @@ import { addValidate } from './commands/validate.ts';
 import { addWait } from './commands/wait.ts';
 import { addWeb } from './commands/web.ts';
 import type { CliContext } from './context.ts';
-import { fullHelp, groupedHelp } from './help.ts';
+import { allCommandsHelp, commonHelp } from './help.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
 import { routeCommand, withFleetStatuses } from './remote/route-command.ts';
 import { separateCommand } from './separate-command.ts';
@@ -122,8 +122,8 @@ export async function runCli(argv: readonly string[], context: CliContext): Prom
         return EXIT.success;
       });
     }
-    if (argv.length === 1 && argv[0] === 'help') {
-      print(context, groupedHelp(program));
+    if (argv.length === 2 && ['help', '--help', '-h'].includes(argv[0] ?? '') && argv[1] === '--all') {
+      print(context, allCommandsHelp(program));
       return EXIT.success;
     }
     if (argv[0] === '__complete') {
@@ -145,5 +145,5 @@ export function buildProgram(context: CliContext, action: CommandSetup['action']
   for (const command of program.commands.flatMap((parent) => [parent, ...parent.commands]))
     command.addHelpText('after', `\n${exitCodeHelp(command.name())}`);
   // Set last, because commands inherit the settings that exist when they are added.
-  return program.configureHelp({ formatHelp: fullHelp });
+  return program.configureHelp({ formatHelp: commonHelp });
 }

@@ -23,7 +23,7 @@ describe('skep without a command, on a terminal', () => {
       "No clusters in /home/ada/clusters yet.
       skep doctor root@SERVER  checks an existing swarm without changing it
       skep run --demo          creates a demo cluster
-      skep help                all commands
+      skep help                common commands
       "
     `);
   });
@@ -41,7 +41,7 @@ describe('skep without a command, on a terminal', () => {
       ✓ mail  Ready  3 of 3 nodes ready  local
       ◌ declared, but not reconciled yet: new
       skep explain shop  shows the cause and what to do
-      skep help          all commands
+      skep help          common commands
       "
     `);
   });
@@ -56,7 +56,7 @@ describe('skep without a command, on a terminal', () => {
       ✓ mail  Ready  3 of 3 nodes ready  local
       skep run     starts managing them
       skep status  shows its nodes
-      skep help    all commands
+      skep help    common commands
       "
     `);
   });
@@ -73,7 +73,7 @@ describe('skep without a command, on a terminal', () => {
       "‖ prod  Paused  3 of 3 nodes ready  local
       └─ paused by ada: moving disks
       skep resume prod  resumes changes
-      skep help         all commands
+      skep help         common commands
       "
     `);
   });
@@ -86,7 +86,7 @@ describe('skep without a command, on a terminal', () => {
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
       "✓ prod  Ready  3 of 3 nodes ready  local
       └─ last known state: no spec declares this cluster now
-      skep help  all commands
+      skep help  common commands
       "
     `);
   });
@@ -118,72 +118,8 @@ describe('skep without a command, on a terminal', () => {
       "! prod  Held  3 of 3 nodes ready  local
       └─ All services are running. Nothing can be changed until one manager is back.
       skep explain prod  shows the cause and what to do
-      skep help          all commands
+      skep help          common commands
       "
     `);
-  });
-});
-
-describe('skep help', () => {
-  it('groups the common commands, and lists all others by name', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('help')).toBe(0);
-    expect(bench.stdout.text()).toMatchInlineSnapshot(`
-      "Declarative controller for Docker Swarm clusters. Usage: skep COMMAND
-
-      Manage:
-        run             reconcile all declared clusters with their specs
-        adopt           start managing an existing swarm
-        install         run skep on the swarm's managers, or upgrade it there
-        push            send changed files to the managers
-        release         stop managing a swarm and leave it running
-
-      Inspect:
-        status          show cluster status, problems first
-        ps              list services, or a service's tasks
-        explain         explain the state of a cluster, or why a service fails
-        events          list events
-        web             open the web UI of an installed skep
-        plan            preview changes
-        docker          run docker on any reachable manager
-        exec            run a command in a task on any node
-        logs            print the logs of a service's tasks
-        forward         forward a local port to a task
-
-      Change:
-        up              declare a cluster of a given size
-        scale           change the number of nodes in a pool
-        rm              delete a cluster
-        set-image       set a service's image in its compose or env file
-        restart         restart a service's tasks
-        reboot          drain and reboot servers one at a time
-
-      Control:
-        confirm         approve a held change
-        pause           temporarily stop changes to a cluster
-        resume          unpause a cluster
-        retry           retry failed steps immediately
-
-      Troubleshooting and recovery:
-        doctor          diagnose problems on this host or on servers
-        backup          back up a swarm's keys and state, or a service's data
-        backups         list the backups of services
-        restore         restore a service's database or files from a backup
-        replaced        list or remove data left behind by restores and moves
-        recover         recover a swarm that lost manager quorum
-
-      For pipelines, scripts and advanced use:
-        validate schema simulate crash wait ls create uninstall trust update abort
-        rollout rebalance connect move cloudformation provider agent completion
-        installed
-
-      Run skep help COMMAND for one command, or skep --help for all.
-      "
-    `);
-    const all = await createCliBench();
-    await all.run('--help');
-    const names = [...all.stdout.text().matchAll(/^ {2}([a-z]+)\b/gm)].map(([, name]) => name);
-    expect(names.length).toBeGreaterThan(30);
-    for (const name of names) expect(bench.stdout.text()).toMatch(new RegExp(`\\b${name}\\b`));
   });
 });

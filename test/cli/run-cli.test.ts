@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CliContext } from '../../src/cli/context.ts';
-import { runCli } from '../../src/cli/run-cli.ts';
+import { buildProgram, runCli } from '../../src/cli/run-cli.ts';
 import { createCliBench } from './support/cli-context.ts';
 import { aStatus, putController, putStatus } from './support/status-builder.ts';
 
@@ -32,22 +32,28 @@ const COMMANDS = [
   'provider',
 ];
 
-describe('the command line', () => {
-  it('lists every command and the exit codes in --help', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('--help')).toBe(0);
-    for (const command of COMMANDS) expect(bench.stdout.text()).toMatch(new RegExp(`^  ${command}\\b`, 'm'));
-    expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input.');
-    expect(bench.stderr.text()).toBe('');
-  });
+const commandsIn = (help: string): string[] => [...help.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, name = '']) => name);
 
-  it('groups the commands in --help as skep help does', async () => {
-    const [short, full] = [await createCliBench(), await createCliBench()];
-    await short.run('help');
-    await full.run('--help');
-    const groups = (text: string) => /\nManage:\n.*advanced use:\n/s.exec(text)?.[0];
-    expect(groups(short.stdout.text())).toMatch(/Inspect:\n {2}status /);
-    expect(groups(full.stdout.text())).toBe(groups(short.stdout.text()));
+describe('the command line', () => {
+  it.each(['--help', 'help'])(
+    'shows the common commands and the exit codes on one screen for skep %s',
+    async (flag) => {
+      const bench = await createCliBench();
+      expect(await bench.run(flag)).toBe(0);
+      const lines = bench.stdout.text().trimEnd().split('\n');
+      expect(lines.length).toBeLessThanOrEqual(36);
+      expect(lines.filter((line) => line.length > 80)).toEqual([]);
+      expect(commandsIn(bench.stdout.text())).toEqual(expect.arrayContaining(['create', 'push', 'status', 'restore']));
+      expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input.');
+      expect(bench.stderr.text()).toBe('');
+    },
+  );
+
+  it('lists every command exactly once in skep help --all', async () => {
+    const bench = await createCliBench();
+    expect(await bench.run('help', '--all')).toBe(0);
+    const registered = buildProgram(bench.context, () => async () => {}).commands.map((command) => command.name());
+    expect(commandsIn(bench.stdout.text()).sort()).toEqual(registered.sort());
   });
 
   it.each(COMMANDS)('%s has a description in its own --help', async (command) => {

@@ -52,11 +52,11 @@ describe.each(readdirSync(HERE).filter((name) => name.endsWith('.json')))('the A
 });
 
 async function surface(): Promise<Surface> {
-  const names = [...(await helpOf([])).matchAll(/^ {2}([a-z]+)(?=[ |])/gm)].map((m) => m[1] ?? '');
+  const names = [...(await outputOf('help', '--all')).matchAll(/^ {2}([a-z][a-z-]*)(?=[ |])/gm)].map((m) => m[1] ?? '');
   const commands = names
     .filter((name) => name !== 'help')
     .map(async (name) => {
-      const help = await helpOf([name]);
+      const help = await outputOf(name, '--help');
       const [usage = ''] = help.split('\n');
       const args = [...usage.matchAll(/<[^>]+>|\[[^\]]+\]/g)].map((m) => m[0]).filter((arg) => arg !== '[options]');
       const flags = [...help.matchAll(/^ {2}(-[^ ].*?)(?: {2}|$)/gm)].flatMap(
@@ -104,10 +104,10 @@ function fieldsOf(schema: unknown, path: string): readonly string[] {
   ];
 }
 
-async function helpOf(command: readonly string[]): Promise<string> {
+async function outputOf(...args: readonly string[]): Promise<string> {
   const said: string[] = [];
   const out = { write: (more: string) => void said.push(more), isTTY: false, columns: () => 400, rows: () => 50 };
   const context = { stdout: out, stderr: out, env: {}, cwd: '/', version: '0.0.0' } as unknown as CliContext;
-  expect(await runCli([...command, '--help'], context)).toBe(0);
+  expect(await runCli(args, context)).toBe(0);
   return said.join('');
 }

@@ -9,12 +9,12 @@ export function labelsPage(): string {
   const labels = Object.entries(LABEL_TABLE);
   const rows = labels.flatMap(([name, label]) => {
     if (label.setBy !== 'user') return [];
-    const places = Object.entries(label.on).map(([workspace, values]) => `${workspace}: ${describeValues(values)}`);
+    const places = Object.entries(label.on).map(([place, values]) => `${place}: ${describeValues(values)}`);
     return `| ${code(name)} | ${places.join('<br>')} | ${label.purpose} |`;
   });
-  const reserved = (['service', 'config or secret', 'node', 'infrastructure'] as const).map((workspace) => {
-    const names = labels.filter(([, label]) => label.setBy === 'skep' && label.on.includes(workspace));
-    return `| ${workspace} | ${names.map(([name]) => code(name)).join(', ')} |`;
+  const reserved = (['service', 'config or secret', 'node', 'infrastructure'] as const).map((place) => {
+    const names = labels.filter(([, label]) => label.setBy === 'skep' && label.on.includes(place));
+    return `| ${place} | ${names.map(([name]) => code(name)).join(', ')} |`;
   });
   return `# Labels
 
