@@ -115,11 +115,11 @@ describe(`${NODES} real nodes and two controllers of different terms that appoin
 
   it.each(Array.from({ length: ROUNDS }, (_, round) => [round, PLACES[round % PLACES.length] ?? '']))(
     'round %i: create one swarm, with founders that crash at %s',
-    async (round, workspace) => {
+    async (round, failpoint) => {
       const name = `fr${round}`;
       const ref = await makeNodes(name, round);
       // Every other time the machine goes with its agent, as long as it had not published.
-      const isGone = round % 2 === 1 && workspace !== 'publish-swarm:after';
+      const isGone = round % 2 === 1 && failpoint !== 'publish-swarm:after';
       const gone: string[] = [];
       const onKilled = async (machine: string): Promise<void> => {
         if (!isGone) return;
@@ -127,7 +127,7 @@ describe(`${NODES} real nodes and two controllers of different terms that appoin
         await engine.docker('rm', '-f', '-v', machine);
       };
       const there = await nodesOf(name);
-      const failpoints = { [there.at(0) ?? '']: workspace, [there.at(-1) ?? '']: workspace };
+      const failpoints = { [there.at(0) ?? '']: failpoint, [there.at(-1) ?? '']: failpoint };
       const at = { table: made.name, dynamodb: publications.url, failpoints, onKilled };
       const instances = await followInstances(engine, name, at);
       const count = (code: string): number => instances.log().split(`"code":"${code}"`).length - 1;
@@ -161,7 +161,7 @@ describe(`${NODES} real nodes and two controllers of different terms that appoin
         expect(instances.killed().length).toBeGreaterThan(0);
         expect(nodes).toHaveLength(NODES - gone.length);
         expect(gone.length > 0).toBe(isGone);
-        const dead = `${instances.killed().length} founders died at ${workspace}, ${gone.length} with their machines`;
+        const dead = `${instances.killed().length} founders died at ${failpoint}, ${gone.length} with their machines`;
         const lost = `${count('SKP604')} swarms that nobody published were left`;
         console.info(`round ${round}: ${nodes.length} nodes, ${dead}; one swarm published, ${lost}, ${figures}`);
       } finally {

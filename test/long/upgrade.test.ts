@@ -38,8 +38,8 @@ const WITHOUT_BETWEEN = ['drain', 'write-status'];
 /** The failpoints of each roll: a few, after which a standby takes over; then all of them, in a roll for each of the three places. */
 const ROLLS: readonly (readonly string[])[] = [
   THREE,
-  ...['before', 'during', 'after'].map((workspace) =>
-    EFFECTS.filter((e) => workspace !== 'during' || !WITHOUT_BETWEEN.includes(e)).map((e) => `${e}:${workspace}`),
+  ...['before', 'during', 'after'].map((moment) =>
+    EFFECTS.filter((e) => moment !== 'during' || !WITHOUT_BETWEEN.includes(e)).map((e) => `${e}:${moment}`),
   ),
 ];
 

@@ -162,7 +162,7 @@ describe('two controllers on two hosts', { timeout: 120_000 + ROUNDS * 4 * TAKEO
     expect([...new Set(toDocker)].filter((what) => !page.includes(`| \`${what}\` |`))).toEqual([]);
     const toTable = both.ledger.writes.filter((write) => !isToDocker(write));
     const kinds = [...new Set(toTable.map(({ what }) => what))].sort();
-    expect(kinds).toEqual(['PutItem history', 'PutItem lease', 'PutItem status']);
+    expect(kinds).toEqual(['PutItem history', 'PutItem lease', 'PutItem status', 'PutItem used-files']);
     // The SDK sends again what was not answered: the same event, under the same key.
     const tellers = new Map(both.ledger.writes.filter(isHistory).map(({ subject, by }) => [subject, by]));
     expect(both.ledger.writes.filter((w) => isHistory(w) && tellers.get(w.subject) !== w.by)).toEqual([]);

@@ -1,0 +1,46 @@
+# Runs every suite of test/env/long-tests.json once a week, each on a runner of its own. It has never been run on GitHub.
+name: long
+
+on:
+  schedule:
+    - cron: '17 2 * * 6'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-latest
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+      - uses: actions/checkout@v6
+      - id: list
+        run: echo "suites=$(jq -c keys test/env/long-tests.json)" >>"$GITHUB_OUTPUT"
+
+  suite:
+    needs: list
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.list.outputs.suites) }}
+    # The suites need Debian's packages, root and nested engines. The engines keep their data in /tmp, which must not be an overlay file system.
+    container:
+      image: node:24-bookworm
+      options: --privileged --cgroupns host --init
+      volumes:
+        - /tmp
+    env:
+      SUITE: ${{ matrix.suite }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # upgrade tests build earlier releases
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2 # for MySQL
+      - run: test/env/setup
+      - run: npm ci
+      - run: npm run test:long -- "$SUITE"
