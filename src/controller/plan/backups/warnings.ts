@@ -28,7 +28,7 @@ export function warningsOf(
     PartialBackup: caveat && `the backup of ${name} is partial: ${caveat}`,
     LegacyPassword:
       usedLegacyPassword &&
-      'the repository does not open with RESTIC_PASSWORD as written, only as skep 0.6 interpolated it. See docs/guides/backups.md#repository-password',
+      'the repository does not open with RESTIC_PASSWORD as written, only as skep 0.6 interpolated it. See docs/guides/upgrading.md#backups',
     PruneFailed:
       unremoved &&
       `old backups of ${name} could not be removed: ${unremoved}. For an append-only repository, set spec.backups.keep: All`,
