@@ -6,7 +6,10 @@ RUN command -v dockerd >/dev/null \
   || { apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
       awscli ca-certificates curl dbus docker-cli docker.io e2fsprogs gnupg hostname iproute2 iptables jq procps python3 sudo systemd systemd-sysv xfsprogs \
+      amazon-ecr-credential-helper git openssh-server \
     && rm -rf /var/lib/apt/lists/* \
+    # boot.sh starts sshd on instances that have a key pair.
+    && systemctl disable ssh \
     # Where Docker's own packages have it, and units of user data look for it.
     && ln -s /usr/sbin/dockerd /usr/bin/dockerd; }
 # Masked is what would touch the kernel of the machine, or has nothing to do in a container. The two files say that nothing was updated since.

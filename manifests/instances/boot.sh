@@ -3,6 +3,18 @@
 cloud=/var/lib/cloud/instance
 log=/var/log/cloud-init-output.log
 
+# As on Debian's AMIs, the key pair logs in as admin, who may use sudo.
+start_sshd() {
+  command -v sshd || return
+  id admin || useradd -m -s /bin/bash -p '*' admin
+  install -d -m 700 -o admin ~admin/.ssh
+  install -m 600 -o admin /opt/skep/authorized_keys ~admin/.ssh
+  echo 'admin ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/admin
+  # systemd-user-sessions, which would remove this file, is masked.
+  rm -f /run/nologin
+  systemctl enable --now ssh
+}
+
 boot() {
   mkdir $cloud/begun || exit
   if command -v systemctl; then
@@ -14,6 +26,7 @@ boot() {
   done
   # EC2 images have a default user. Create the ones that the user data mentions.
   for user in $(cat /opt/skep/users.txt); do id "$user" || useradd -m -s /bin/bash "$user"; done
+  [ ! -e /opt/skep/authorized_keys ] || start_sshd
   # BASH_ENV applies only to bash. The script records which command failed.
   BASH_ENV=/opt/skep/failed-command.sh $cloud/user-data.txt >>$log 2>&1
   code=$?

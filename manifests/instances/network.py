@@ -13,6 +13,8 @@ HERE = "169.254.169.254"
 PORT = 1338
 # AWS clients retry after a 503.
 PATIENCE_S = 30
+# Downloads are relayed in ranges of this size, so that other calls need not wait for a large one.
+RANGE = 1024 * 1024
 
 signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
 address = socket.gethostbyname(socket.gethostname())
@@ -96,9 +98,9 @@ class Answer(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
-    def say(self, status, body=b"", headers={"content-type": "text/plain"}):
+    def say(self, status, body=b"", headers={"content-type": "text/plain"}, size=None):
         self.send_response_only(status)
-        for name, value in {**headers, "content-length": str(len(body))}.items():
+        for name, value in {**headers, "content-length": str(size or len(body))}.items():
             self.send_header(name, value)
         self.end_headers()
         if self.command != "HEAD":
@@ -111,13 +113,32 @@ class Answer(http.server.BaseHTTPRequestHandler):
             keep([urllib.parse.unquote(path)], body.decode()) if path else give_up(body.decode())
             self.say(200)
         elif not re.fullmatch(r"latest|\d{4}-\d\d-\d\d", top):
-            self.say(*ask(self.command, self.path, dict(self.headers), body))
+            if self.command == "GET" and "Range" not in self.headers:
+                self.download()
+            else:
+                self.say(*ask(self.command, self.path, dict(self.headers), body))
         elif path == "api/token":
             self.grant()
         else:
             self.describe(path.rstrip("/"))
 
     do_DELETE = do_GET = do_HEAD = do_POST = do_PUT = answer
+
+    def download(self):
+        def part(start):
+            return ask("GET", self.path, {**self.headers, "Range": f"bytes={start}-{start + RANGE - 1}"}, b"")
+
+        status, body, headers = part(0)
+        if status != 206:
+            return self.say(status, body, headers)
+        size = int(headers.pop("content-range").split("/")[1])
+        self.say(200, body, headers, size)
+        for start in range(RANGE, size, RANGE):
+            status, body, later = part(start)
+            if status != 206 or later["etag"] != headers["etag"]:
+                self.close_connection = True
+                return
+            self.wfile.write(body)
 
     def grant(self):
         seconds = self.headers.get("X-aws-ec2-metadata-token-ttl-seconds", "")

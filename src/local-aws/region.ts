@@ -20,8 +20,11 @@ import { openStacks } from './services/cloudformation/stacks.ts';
 import { tableHandlers } from './services/dynamodb/handler.ts';
 import { createTableService } from './services/dynamodb/service.ts';
 import { createTableStore } from './services/dynamodb/table-store.ts';
+import { GUEST_ENDPOINT } from './services/ec2/guest-files.ts';
 import { instanceHandlers } from './services/ec2/instance-handler.ts';
 import { createInstances } from './services/ec2/instances.ts';
+import { keyPairHandlers, publicKeyOf } from './services/ec2/key-pairs.ts';
+import { regionOf } from './services/ec2/metadata.ts';
 import { networkHandlers } from './services/ec2/networks.ts';
 import { REDISCOVERY_TIMEOUT_MS } from './services/ec2/restart-after-reboot.ts';
 import { signalAddressesOf } from './services/ec2/signals.ts';
@@ -75,6 +78,8 @@ export function openRegion(options: RegionOptions): Region {
     closed: closing.signal,
     imageOf: (image, resource) => taggedImage(image, tagsOf(resource)) ?? options.imageOf(image),
     answer: (request) => guestApp.fetch(request),
+    publicKeyOf: (spec) => publicKeyOf(store, { account: spec.account, region: regionOf(spec) }, spec.keyName ?? ''),
+    withLocalUrls: (userData) => objects.withUrlsAt(GUEST_ENDPOINT, userData),
   });
   /** The tags of the stack that contains the resource with this key or `Ref`. */
   const tagsOf = (resource: string): Readonly<Record<string, string>> =>
@@ -119,6 +124,7 @@ export function openRegion(options: RegionOptions): Region {
     ...balancers.handlers,
     ...tableHandlers(tables, clock),
     ...parameterHandlers(store, clock),
+    ...keyPairHandlers(store, clock),
     ...customHandlers({
       store,
       clock,

@@ -11,6 +11,8 @@ export interface Collection<T> {
   remove(id: string): void;
   /** Sorted by ID. */
   list(): readonly T[];
+  /** The IDs that start with `prefix`, sorted. */
+  ids(prefix: string): readonly string[];
   clear(): void;
 }
 
@@ -56,6 +58,9 @@ export function openStore(path: string): Store | null {
   const remove = db.prepare(`DELETE FROM documents WHERE ${COLLECTION_FILTER} AND id = ?`);
   const clear = db.prepare(`DELETE FROM documents WHERE ${COLLECTION_FILTER}`);
   const list = db.prepare(`SELECT document FROM documents WHERE ${COLLECTION_FILTER} ORDER BY id`).pluck();
+  const ids = db
+    .prepare(`SELECT id FROM documents WHERE ${COLLECTION_FILTER} AND instr(id, ?) = 1 ORDER BY id`)
+    .pluck();
   const owners = db.prepare('SELECT DISTINCT account, region FROM documents WHERE kind = ?');
   return {
     collection<T>(kind: string, { account, region }: Caller): Collection<T> {
@@ -67,6 +72,7 @@ export function openStore(path: string): Store | null {
         },
         put: (id, document) => void put.run(...scope, id, JSON.stringify(document)),
         remove: (id) => void remove.run(...scope, id),
+        ids: (prefix) => ids.all(...scope, prefix) as string[],
         clear: () => void clear.run(...scope),
         list: () => (list.all(...scope) as string[]).map((json) => JSON.parse(json)),
       };

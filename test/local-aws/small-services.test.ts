@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,12 +18,13 @@ import {
   DeleteObjectCommand,
   GetObjectCommand,
   HeadObjectCommand,
+  ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
 import { DeleteParameterCommand, GetParameterCommand, PutParameterCommand, SSMClient } from '@aws-sdk/client-ssm';
 import { fromTemporaryCredentials } from '@aws-sdk/credential-providers';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startRegion } from '../support/aws/region.ts';
 import type { StandIn } from '../support/aws/stand-ins.ts';
 
@@ -66,6 +69,46 @@ describe('a region', () => {
     await s3.send(new DeleteObjectCommand(at));
     await expect(s3.send(new GetObjectCommand(at))).rejects.toMatchObject({ name: 'NoSuchKey' });
     await expect(summary(`https://s3.amazonaws.com/templates/${path}`)).rejects.toThrow('No template was found');
+  });
+
+  it('lists a bucket, checks the conditions of writes, and serves ranges of a large object', async () => {
+    const s3 = new S3Client(by('ann'));
+    const at = { Bucket: 'large', Key: 'releases/1.tgz' };
+    const Body = randomBytes(2_500_000);
+    const put = (more: object) => s3.send(new PutObjectCommand({ ...at, Body, Metadata: { sum: 'abc' }, ...more }));
+    const { ETag } = await put({ IfNoneMatch: '*' });
+    for (const condition of [{ IfNoneMatch: '*' }, { IfMatch: '"other"' }])
+      await expect(put(condition)).rejects.toMatchObject({ name: 'PreconditionFailed' });
+    await put({ IfMatch: ETag });
+    const get = async (more: object) => {
+      const { Body } = await s3.send(new GetObjectCommand({ ...at, ...more }));
+      return Buffer.from((await Body?.transformToByteArray()) ?? []);
+    };
+    expect((await get({})).equals(Body)).toBe(true);
+    expect((await get({ Range: 'bytes=1000000-9000000' })).equals(Body.subarray(1_000_000))).toBe(true);
+    await expect(get({ IfNoneMatch: ETag })).rejects.toMatchObject({ $metadata: { httpStatusCode: 304 } });
+    expect(await s3.send(new HeadObjectCommand(at))).toMatchObject({ Metadata: { sum: 'abc' } });
+    await put({ Bucket: 'larger', Body: 'x' });
+    const { Contents } = await s3.send(new ListObjectsV2Command({ Bucket: 'large' }));
+    expect(Contents).toMatchObject([{ Key: at.Key, Size: Body.length }]);
+  });
+
+  it('stores the private key of a key pair in SSM, in a format that OpenSSH reads, until its stack is deleted', async () => {
+    const [stacks, ssm] = [new CloudFormationClient(by('ann')), new SSMClient(by('ann'))];
+    const TemplateBody = `
+Resources: {Key: {Type: "AWS::EC2::KeyPair", Properties: {KeyName: ops}}}
+Outputs: {Id: {Value: !GetAtt Key.KeyPairId}}`;
+    await stacks.send(new CreateStackCommand({ StackName: 'keys', TemplateBody }));
+    const id = async () =>
+      (await stacks.send(new DescribeStacksCommand({ StackName: 'keys' }))).Stacks?.[0]?.Outputs?.[0]?.OutputValue;
+    await expect.poll(id).toBeDefined();
+    const get = new GetParameterCommand({ Name: `/ec2/keypair/${await id()}`, WithDecryption: true });
+    const directory = mkdtempSync(join(tmpdir(), 'skep-key-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    writeFileSync(join(directory, 'key'), `${(await ssm.send(get)).Parameter?.Value}\n`, { mode: 0o600 });
+    expect(String(execFileSync('ssh-keygen', ['-y', '-f', join(directory, 'key')]))).toMatch(/^ssh-ed25519 AAAA/);
+    await stacks.send(new DeleteStackCommand({ StackName: 'keys' }));
+    await expect.poll(() => ssm.send(get).catch(({ name }) => name)).toBe('ParameterNotFound');
   });
 
   it('stores SSM parameters, and resolves each public image parameter', async () => {

@@ -55,6 +55,7 @@ function mortalStore(documents: Documents, writes: number): { readonly store: St
           live();
           documents.delete(prefix + id);
         },
+        ids: (start) => keys().flatMap((key) => (key.startsWith(prefix + start) ? key.slice(prefix.length) : [])),
         list: () => keys().map(read),
         clear() {
           live();

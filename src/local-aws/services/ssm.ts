@@ -37,17 +37,18 @@ const putParameterInput = z.strictObject({
  */
 const PUBLIC_PARAMETER_PREFIX = '/aws/service/';
 
-const collectionIn = (store: Store, caller: Caller): Collection<Parameter> => store.collection('parameter', caller);
+export const parametersIn = (store: Store, caller: Caller): Collection<Parameter> =>
+  store.collection('parameter', caller);
 
 /** The parameter values that templates can reference. Public parameters name images and are left unresolved. */
 export const storedParameters = (store: Store, caller: Caller): Pick<ReadonlyMap<string, string>, 'get'> => ({
-  get: (name) => collectionIn(store, caller).get(name)?.Value,
+  get: (name) => parametersIn(store, caller).get(name)?.Value,
 });
 
 /** Resource handlers for `AWS::SSM::Parameter`. */
 export function parameterHandlers(store: Store, clock: Clock): ResourceHandlers {
   const put: ResourceHandler['create'] = async ({ returnValues, definition: { properties } }, _signal, context) => {
-    const parameters = collectionIn(store, context);
+    const parameters = parametersIn(store, context);
     const Version = (parameters.get(returnValues.ref)?.Version ?? 0) + 1;
     const [Type, Value] = [textAt(properties, 'Type') || 'String', textAt(properties, 'Value')];
     parameters.put(returnValues.ref, { Type, Value, Version, at: clock.now() });
@@ -58,7 +59,7 @@ export function parameterHandlers(store: Store, clock: Clock): ResourceHandlers 
       create: put,
       update: put,
       async delete({ returnValues }, _signal, context) {
-        collectionIn(store, context).remove(returnValues.ref);
+        parametersIn(store, context).remove(returnValues.ref);
         return ok({});
       },
     },
@@ -67,7 +68,7 @@ export function parameterHandlers(store: Store, clock: Clock): ResourceHandlers 
 
 /** The Parameter Store subset of AWS Systems Manager. */
 export function createParameterService(store: Store, clock: Clock): Service {
-  const collectionOf = (caller: Caller): Collection<Parameter> => collectionIn(store, caller);
+  const collectionOf = (caller: Caller): Collection<Parameter> => parametersIn(store, caller);
 
   function find(Name: string, caller: Caller): OutputMap | null {
     const publicParameter = { Type: 'String', Value: `ami-${sha256(Name).slice(0, 17)}`, Version: 1, at: 0 };

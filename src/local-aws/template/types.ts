@@ -54,6 +54,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withCreateOnlyProperties({
   'AutoScaling::ScalingPolicy': withArn('PolicyName', 'autoscaling:scalingPolicy:', { attributes: refAs('Arn') }),
   'AutoScaling::ScheduledAction': withName('ScheduledActionName'),
   'EC2::KeyPair': withName('KeyName', {
+    emulation: 'made',
     attributes: ({ key }) => ({ KeyPairId: `key-${key.slice(0, 17)}`, KeyFingerprint: key.slice(0, 32) }),
   }),
 

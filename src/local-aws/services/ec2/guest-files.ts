@@ -42,15 +42,23 @@ export const environmentOf = (region: string): readonly string[] => [
   `AWS_DEFAULT_REGION=${region}`,
 ];
 
+/** Where processes on an instance reach the emulated AWS API. */
+export const GUEST_ENDPOINT = 'http://169.254.169.254';
+
 /** The default users of Amazon Linux, Ubuntu and CentOS. */
 const IMAGE_USERS = /\b(ec2-user|ubuntu|centos)\b/g;
 
-/** The files to copy into an instance, by path. */
+/**
+ * The files to copy into an instance, by path.
+ * @param publicKey of the instance's key pair
+ */
 export const guestFiles = (
   { userData, disks, volumes }: InstanceSpec,
   region: string,
+  publicKey: string | null = null,
 ): Readonly<Record<string, string>> => ({
   ...GUEST_SCRIPTS,
+  ...(publicKey !== null && { '/opt/skep/authorized_keys': `${publicKey}\n` }),
   [`${DISKS_DIRECTORY}.txt`]: Object.entries(disks)
     .map(([deviceSuffix, gib]) => `${deviceSuffix} ${gib}\n`)
     .join(''),

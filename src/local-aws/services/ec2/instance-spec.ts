@@ -24,6 +24,7 @@ export interface InstanceSpec {
   readonly disks: Disks;
   /** The device name suffixes of the volumes that are attached at launch. */
   readonly volumes: readonly string[];
+  readonly keyName?: string;
 }
 
 /** Looks up a resource in any stack by its `Ref`. */
@@ -56,6 +57,7 @@ export function specOf(
     tags: Object.fromEntries(tagsIn(merged).map((tag) => [textAt(tag, 'Key'), textAt(tag, 'Value')])),
     disks: disksIn(listAt(merged, 'BlockDeviceMappings')),
     volumes: listAt(merged, 'Volumes').flatMap((volume) => deviceSuffixOf(textAt(volume, 'Device')) ?? []),
+    ...(textAt(merged, 'KeyName') && { keyName: textAt(merged, 'KeyName') }),
   };
 }
 

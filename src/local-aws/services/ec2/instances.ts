@@ -40,6 +40,10 @@ export interface InstancesOptions extends Pick<GuestListener, 'answer'> {
   /** Prints a line for the user about a slow operation or a background failure. */
   notify(text: string): void;
   readonly closed: AbortSignal;
+  /** The public key of an instance's key pair, or null. */
+  publicKeyOf?(spec: InstanceSpec): string | null;
+  /** Points the S3 URLs in user data at the emulator. */
+  withLocalUrls?(userData: string): string;
 }
 
 /** An instance of an Auto Scaling group. */
@@ -212,7 +216,9 @@ export function createInstances(options: InstancesOptions): Instances {
     };
     const create = (config: Body): Promise<void> => {
       const body = instanceBody(id, spec, command, { Image, Labels, hostConfig: config });
-      return ensureContainerExists(engine, id, body, signal, guestFiles(spec, regionOf(spec)));
+      const userData = options.withLocalUrls?.(spec.userData) ?? spec.userData;
+      const files = guestFiles({ ...spec, userData }, regionOf(spec), options.publicKeyOf?.(spec));
+      return ensureContainerExists(engine, id, body, signal, files);
     };
     await (spec.vpc ? withAddress(spec.vpc, createNetworkContainer, signal) : createNetworkContainer());
     const address = startNetwork(id, signal);

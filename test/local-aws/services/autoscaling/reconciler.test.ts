@@ -38,6 +38,7 @@ function createWorld() {
         if (isAlive()) documents.set(id, JSON.stringify(group));
       },
       remove: (id) => void (isAlive() && documents.delete(id)),
+      ids: () => [],
       list: () => [...documents.values()].map((text) => JSON.parse(text)),
       clear: () => documents.clear(),
     };
