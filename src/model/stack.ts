@@ -41,8 +41,10 @@ export interface DesiredService {
   readonly isLive: boolean;
   /** As written in the files. */
   readonly image?: string;
-  /** Omitted for long-running services. */
+  /** Omitted unless the service is a scheduled job. */
   readonly job?: Pick<Schedule, 'text' | 'isCronjobs'>;
+  /** True: it runs to completion once per version. */
+  readonly isOneShot?: true;
   /** Omitted if the service has no data, or its data may be discarded. */
   readonly data?: DeclaredData;
   /** Omitted if nothing is known about the service's files. */

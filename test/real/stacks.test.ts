@@ -328,7 +328,7 @@ describe('a stack', () => {
       await until('Healthy');
       await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']), api: how() } });
       expect((await until('Failed')).because).toMatch(
-        /^the update of shop_web stopped: .*the other service runs the new/,
+        /^the update of shop_web stopped: .*; a new commit or skep retry/,
       );
       await deployed({ services: { web: how(), api: how() } });
     });

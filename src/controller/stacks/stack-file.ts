@@ -1,9 +1,10 @@
 import { canonicalJson, sha256 } from '../../model/hash.ts';
+import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { scheduleOf } from '../../model/jobs/schedule.ts';
 import type { DeclaredStack, DesiredService, LiveSettings } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { parseConfigOutput } from './config-output.ts';
-import { scheduledJobDeploy } from './scheduled-job.ts';
+import { jobDeploy } from './job-deploy.ts';
 import { type ComposeVolume, dataOf } from './service-data.ts';
 import { contentOf, fieldsOf, type WrittenService } from './written-fields.ts';
 
@@ -151,6 +152,7 @@ export function desiredFrom(stack: string, file: StackFile, written?: RawService
       ...{ name: `${stack}_${key}`, hash, ports: portsOf(service), isLive: isLive(service) },
       ...(image && { image }),
       ...(job && { job: { text: job.text, isCronjobs: job.isCronjobs } }),
+      ...(isOneShot(service.deploy ?? {}) && { isOneShot: true }),
       ...(data && { data }),
       ...(written && { fields: { ...fieldsOf(written[key] ?? []), ...fields } }),
       ...(renamed.length > 0 && { renamed }),
@@ -207,7 +209,7 @@ export function fileToDeploy(
   const services = mapValues(Object.fromEntries(selected), (service, key) => {
     const name = `${stack}_${key}`;
     const { replicas, constraints = [], labels = {} } = liveSettings[name] ?? {};
-    const deploy = scheduledJobDeploy(service.deploy ?? {});
+    const deploy = jobDeploy(service.deploy ?? {});
     const image = images[name];
     const placement = { ...deploy.placement, constraints: [...(deploy.placement?.constraints ?? []), ...constraints] };
     const { hash, fields } = desired.services.find((candidate) => candidate.name === name) ?? {};

@@ -70,6 +70,7 @@ export const LABEL_TABLE: Readonly<
   ),
   [LABEL.probe]: user({ service: ['off'] }, "Disables the probes of the service's published ports"),
   [LABEL.replicas]: user({ service: ['live'] }, 'Leaves the replica count to an autoscaler or another tool'),
+  [LABEL.oneShot]: user({ service: ['true'] }, 'Treats the service as a job that must complete, such as a migration'),
   [LABEL.schedule]: user({ service: SCHEDULE }, 'Runs the service as a scheduled job'),
   [LABEL.overlap]: user(
     { service: ['skip', 'replace'] },

@@ -79,6 +79,8 @@ export const LABEL = {
   image: 'skep.image',
   /** `live`: an autoscaler sets the replica count, so skep preserves it. */
   replicas: 'skep.replicas',
+  /** `true` on a service: it runs to completion once per version, like a Docker job. */
+  oneShot: 'skep.one-shot',
   /** On a service: when it runs, as a cron expression. */
   schedule: 'skep.schedule',
   /** `skip` or `replace`: what happens when a run is due while the previous one is still running. */

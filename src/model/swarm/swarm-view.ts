@@ -96,7 +96,7 @@ export interface ServiceView {
   /** The observed version index, sent with every write. */
   readonly version: number;
   readonly name: string;
-  /** A scheduled service counts as a job, whatever its mode in Docker. */
+  /** A scheduled or one-shot service counts as a job, whatever its mode in Docker. */
   readonly mode: 'replicated' | 'global' | 'replicated-job' | 'global-job';
   /** Without the digest. Omitted if unknown, and by older agents. */
   readonly image?: string;
@@ -195,6 +195,18 @@ export interface StackFacts {
   readonly givenUp?: number;
   /** Omitted if the service is not scheduled, or no task was created since its last update. */
   readonly run?: RunFacts;
+  /** Omitted unless the service is a one-shot job, and by older agents. */
+  readonly job?: JobFacts;
+}
+
+/** The result of the current version of a one-shot job. */
+export interface JobFacts {
+  /** `running` includes pending tasks, and failed ones that Docker will retry. */
+  readonly state: 'running' | 'complete' | 'failed';
+  /** Why the last attempt failed. Omitted if none did, or the job has completed. */
+  readonly why?: string;
+  /** True: it is not a Docker job, so an update without changes does not run it again. */
+  readonly isService?: true;
 }
 
 /** The state of the tasks of a job's last run. Only the newest task of each replica counts. */

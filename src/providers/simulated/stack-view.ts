@@ -1,12 +1,14 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
+import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
 import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { RunFacts, StackFacts } from '../../model/swarm/swarm-view.ts';
+import type { JobFacts, RunFacts, StackFacts } from '../../model/swarm/swarm-view.ts';
+import { isGlobal, isJob } from './scheduler.ts';
 import { MONITOR_MS } from './times.ts';
-import { NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
+import { matchesServiceSpec, NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
 
 /** The deployment state of a stack's service, as a real swarm reports it. */
@@ -14,12 +16,13 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
   const tasks = swarm.tasks.filter((task) => task.service === service.id);
   const started = tasks.flatMap(({ state, startedAt }) => (state === 'running' && startedAt !== null ? startedAt : []));
   const run = isScheduled(service.labels) ? runFactsOf(service, tasks) : null;
+  const job = isOneShot(service) ? jobFactsOf(service, tasks) : null;
   const isFailing =
     (service.broken === true && (run === null || run.why !== undefined)) ||
     service.paused === true ||
     service.stack?.rolledBack !== undefined;
   const isOfCurrentSpec = service.broken === true;
-  const completed = service.mode.endsWith('job') ? 0 : tasks.filter(({ state }) => state === 'complete').length;
+  const completed = job || isJob(service) ? 0 : tasks.filter(({ state }) => state === 'complete').length;
   const isAbandoned = (slot: readonly WorldTask[]): boolean =>
     !slot.some((task) => task.desired !== 'shutdown' || task.state === 'complete') && slot.at(-1)?.state === 'failed';
   const abandoned = [...groupedBy(tasks, ({ slot }) => slot).values()].filter(isAbandoned).length;
@@ -27,7 +30,7 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
     specHash: specHashOf(service, program),
     monitorMs: MONITOR_MS,
     startedAt: started.length > 0 ? Math.max(...started) : null,
-    ...(service.paused && { stopped: 'paused' }),
+    ...(service.paused && !job && { stopped: 'paused' }),
     ...(service.stack?.rolledBack && { stopped: 'rolled back' }),
     ...(isFailing && {
       error: {
@@ -39,7 +42,26 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
     ...(completed > 0 && { done: completed }),
     ...(abandoned > 0 && { givenUp: abandoned }),
     ...(run && { run }),
+    ...(job && { job }),
   };
+}
+
+function jobFactsOf(service: WorldService, tasks: readonly WorldTask[]): JobFacts {
+  const kind = isJob(service) ? {} : ({ isService: true } as const);
+  const current = tasks.filter((task) => matchesServiceSpec(task, service));
+  const newest = [...new Map(current.map((task) => [task.slot, task])).values()];
+  const unfinished = newest.filter(({ state }) => state !== 'complete');
+  const required = isGlobal(service) ? Math.max(1, newest.length) : (service.replicas ?? 1);
+  if (newest.length - unfinished.length >= required) return { state: 'complete', ...kind };
+  // A task with a broken spec stays `starting`, and stands for all of Docker's attempts.
+  const hasCrashed = ({ broken, state, changesAt }: WorldTask): boolean =>
+    broken === true && state === 'starting' && changesAt === null;
+  const isLimited = service.restart === 'none' || service.restartMaxAttempts > 0;
+  const isAbandoned = (task: WorldTask): boolean => task.desired === 'shutdown' || (isLimited && hasCrashed(task));
+  const why = unfinished.some(hasCrashed) ? (service.stack?.failure ?? NON_ZERO_EXIT) : undefined;
+  if (unfinished.length > 0 && unfinished.every(isAbandoned))
+    return { state: 'failed', why: why ?? 'its task was stopped', ...kind };
+  return { state: 'running', ...(why && { why }), ...kind };
 }
 
 function runFactsOf({ forceUpdate, jobMs, stack }: WorldService, tasks: readonly WorldTask[]): RunFacts | null {

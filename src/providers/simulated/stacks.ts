@@ -1,6 +1,7 @@
 import { ok, type Result } from '../../base/result.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
+import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { pinOf, withoutPin, withPin } from '../../model/policy/pin.ts';
 import type { Problem } from '../../model/problem.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
@@ -79,7 +80,7 @@ function upsertService(world: World, swarm: WorldSwarm, request: StackService, i
       program,
       ...(isActive && { activeSince: existing?.stack?.activeSince ?? world.at }),
       ...(failure !== null && { failure }),
-      ...(request.restart === 'none' && !isJob(request) && { endsAfterMs: TASK_RUN_TIME_MS }),
+      ...((request.restart === 'none' || isOneShot(request)) && !isJob(request) && { endsAfterMs: TASK_RUN_TIME_MS }),
     },
   });
   if (!existing) {
@@ -91,6 +92,8 @@ function upsertService(world: World, swarm: WorldSwarm, request: StackService, i
     if (service.stack && rollsBack) service.stack.before = structuredClone({ ...existing, stack });
     delete existing.broken;
     Object.assign(existing, service);
+    // Every update of a Docker job runs it again.
+    if (isJob(request) && isOneShot(request)) swarm.tasks = swarm.tasks.filter((task) => task.service !== existing.id);
   }
   startServiceUpdate(swarm, existing ?? service);
 }

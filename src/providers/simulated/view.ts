@@ -1,4 +1,5 @@
 import type { NodeId } from '../../model/ids.ts';
+import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import type { EngineView, Machine, SharedInfrastructure } from '../../model/observed.ts';
 import type { ConstrainedNode } from '../../model/swarm/constraints.ts';
@@ -142,7 +143,8 @@ function viewManager(swarm: WorldSwarm, node: NodeId): Member['manager'] {
 export function viewService(swarm: WorldSwarm, service: WorldService): ServiceView {
   const { jobMs: _, broken: _b, paused: _p, ingressPorts, stack, update, ...fields } = service;
   const deployment = stack ? viewStackFacts(swarm, service, stack.program) : undefined;
-  const mode = isScheduled(service.labels) ? JOB_MODE_OF[service.mode] : service.mode;
+  const mode =
+    isScheduled(service.labels) || hasOneShotLabel(service.labels) ? JOB_MODE_OF[service.mode] : service.mode;
   const updating = update !== null;
   const failure = failureOf(swarm, service, mode, () => swarm.members.map((member) => viewMember(swarm, member)));
   return {
@@ -156,7 +158,7 @@ export function viewService(swarm: WorldSwarm, service: WorldService): ServiceVi
   };
 }
 
-/** As with real engines, a scheduled service is reported as a job. */
+/** As with real engines, a scheduled or one-shot service is reported as a job. */
 const JOB_MODE_OF = {
   replicated: 'replicated-job',
   'replicated-job': 'replicated-job',

@@ -127,6 +127,8 @@ export interface ApiService {
     readonly Ports?: readonly ApiPort[] | null;
     readonly VirtualIPs?: readonly { readonly NetworkID: string; readonly Addr?: string }[] | null;
   };
+  /** Every update of a Docker job increments the iteration, and runs the job again. Docker omits an index of 0. */
+  readonly JobStatus?: { readonly JobIteration?: { readonly Index?: number } } | null;
   readonly UpdateStatus?: { readonly State?: string; readonly Message?: string } | null;
 }
 
@@ -136,6 +138,7 @@ export interface ApiTask {
   readonly NodeID?: string;
   /** The replica number. Undefined for global services. */
   readonly Slot?: number;
+  readonly JobIteration?: { readonly Index?: number } | null;
   readonly CreatedAt: string;
   /** The service's task spec when the task was created. */
   readonly Spec?: ApiTaskSpec;

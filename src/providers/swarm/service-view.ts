@@ -1,4 +1,5 @@
 import { timeZoneError } from '../../model/cluster-spec/time-zone.ts';
+import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
 import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-data-item.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
@@ -63,7 +64,7 @@ function timeZoneOf(env: readonly string[], mounts: readonly ApiMount[]): Pick<S
 }
 
 function modeOf({ Mode, Labels }: ApiServiceSpec): ServiceView['mode'] {
-  const isJob = Mode.GlobalJob || Mode.ReplicatedJob || isScheduled(Labels ?? {});
+  const isJob = Mode.GlobalJob || Mode.ReplicatedJob || isScheduled(Labels ?? {}) || hasOneShotLabel(Labels ?? {});
   if (Mode.Global || Mode.GlobalJob) return isJob ? 'global-job' : 'global';
   return isJob ? 'replicated-job' : 'replicated';
 }

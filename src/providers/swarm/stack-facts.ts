@@ -1,6 +1,7 @@
 import { oneLine } from '../../docker/problems.ts';
 import { redactTaskError } from '../../docker/redact-values.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
+import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
 import { withoutStopFirst } from '../../model/policy/stop-first.ts';
@@ -9,8 +10,9 @@ import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { digestOf, specFieldsOf } from '../../model/swarm/spec-fields.ts';
 import type { StackFacts } from '../../model/swarm/swarm-view.ts';
-import type { ApiService, ApiServiceSpec, ApiTask, ApiTaskSpec } from './api.ts';
+import type { ApiService, ApiServiceSpec, ApiTask } from './api.ts';
 import type { ExitHealthByTask } from './exit-health.ts';
+import { comparableTaskSpec, jobFactsOf } from './job-facts.ts';
 import { hasHealthCheck, isLongRunning, restartConditionOf } from './long-running.ts';
 import { runFactsOf } from './run-facts.ts';
 
@@ -24,10 +26,14 @@ export const monitorMsOf = ({ UpdateConfig }: ApiServiceSpec): number =>
 
 /** Returns the IDs of the services whose exited tasks are needed to explain why they differ from their spec. */
 export function degradedServiceIds(services: readonly ApiService[], tasks: readonly ApiTask[]): readonly string[] {
-  const isUnderReplicated = ({ ID, Spec }: ApiService): boolean => {
+  const isUnderReplicated = (service: ApiService): boolean => {
+    const { ID, Spec } = service;
     const serviceTasks = tasks.filter(({ ServiceID }) => ServiceID === ID);
     const { Mode } = Spec;
     if (isScheduled(Spec.Labels ?? {})) return true;
+    // A global job may have completed on some nodes, and failed on others.
+    if (isJob(Spec) && isStackService(service))
+      return Boolean(Mode.GlobalJob) || jobFactsOf(service, serviceTasks)?.state !== 'complete';
     if (isJob(Spec)) return serviceTasks.some(({ Status }) => Status.State !== 'complete');
     // If a task may exit permanently, no desired task remains to show that it is missing.
     if (Mode.Global && (mayExitPermanently(Spec) || serviceTasks.length === 0)) return true;
@@ -40,7 +46,7 @@ export function degradedServiceIds(services: readonly ApiService[], tasks: reado
 
 export const isStackService = ({ Spec }: ApiService): boolean => Spec.Labels?.[STACK_LABEL] !== undefined;
 const isJob = ({ Mode, Labels }: ApiServiceSpec): boolean =>
-  Boolean(Mode.ReplicatedJob ?? Mode.GlobalJob) || isScheduled(Labels ?? {});
+  Boolean(Mode.ReplicatedJob ?? Mode.GlobalJob) || isScheduled(Labels ?? {}) || hasOneShotLabel(Labels ?? {});
 const runningOf = (service: string, tasks: readonly ApiTask[]): readonly ApiTask[] =>
   tasks.filter(({ ServiceID, Status }) => ServiceID === service && Status.State === 'running');
 
@@ -73,9 +79,10 @@ export function stackFactsOf(
 ): StackFacts | null {
   if (!isStackService(service)) return null;
   const started = runningOf(service.ID, tasks).map(({ Status }) => Date.parse(Status.Timestamp));
-  const haltState = haltedUpdateOf(service);
   const exitedTasks = exited.filter(({ ServiceID }) => ServiceID === service.ID);
   const serviceTasks = [...tasks.filter(({ ServiceID }) => ServiceID === service.ID), ...exitedTasks];
+  const haltState = isPausedByCompletion(serviceTasks, service, health) ? null : haltedUpdateOf(service);
+  const job = jobFactsOf(service, serviceTasks);
   const error = lastError(serviceTasks, exitedTasks, service, health);
   const { done, givenUp } = countExitedReplicas(serviceTasks, service, schedulableNodes, health);
   const run = runFactsOf(service, serviceTasks);
@@ -95,7 +102,27 @@ export function stackFactsOf(
     ...(done > 0 && { done }),
     ...(givenUp > 0 && { givenUp }),
     ...(run && { run }),
+    ...(job && { job }),
   };
+}
+
+/**
+ * Docker pauses an update whose new task exits within the monitor period, even with code 0. That is no failure if every
+ * replica of the new version has completed.
+ */
+function isPausedByCompletion(
+  serviceTasks: readonly ApiTask[],
+  { Spec, UpdateStatus }: ApiService,
+  health: ExitHealthByTask | null,
+): boolean {
+  if (UpdateStatus?.State !== 'paused') return false;
+  const replicas = Spec.Mode.Replicated?.Replicas ?? Number.POSITIVE_INFINITY;
+  const newest = [...newestOf(serviceTasks).values()].filter(({ Slot = 0 }) => Slot <= replicas);
+  const hasCompleted = (task: ApiTask): boolean =>
+    task.Status.State === 'complete' &&
+    !isLongRunning(task, Spec, health) &&
+    comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate);
+  return newest.length > 0 && newest.every(hasCompleted);
 }
 
 /**
@@ -184,18 +211,11 @@ export const tasksWithUnknownHealth = (
   });
 
 /**
- * A comparable form of a task spec, without the placement and the force-update counter. `Runtime` is dropped because
- * Docker sets it on services but not on their tasks.
- */
-export const comparableTaskSpec = (spec: ApiTaskSpec | undefined): string =>
-  canonicalJson({ ...spec, Placement: undefined, ForceUpdate: undefined, Runtime: undefined });
-
-/**
- * Whether an update was paused or rolled back. Scheduled jobs are exempt: each run is an update, which Docker pauses if
- * the process exits immediately.
+ * Whether an update was paused or rolled back. Jobs are exempt: each run is an update, which Docker pauses if the
+ * process exits immediately.
  */
 function haltedUpdateOf({ UpdateStatus, Spec }: ApiService): StackFacts['stopped'] | null {
-  if (isScheduled(Spec.Labels ?? {})) return null;
+  if (isJob(Spec)) return null;
   const { State = '' } = UpdateStatus ?? {};
   if (State === 'paused') return 'paused';
   return State.startsWith('rollback') ? 'rolled back' : null;

@@ -2,7 +2,8 @@ import { oneLine } from '../../docker/problems.ts';
 import { redactTaskError } from '../../docker/redact-values.ts';
 import type { TaskDetail, UpdateState } from '../../model/service/inspection.ts';
 import type { ApiNode, ApiService, ApiTask } from './api.ts';
-import { comparableTaskSpec, UNHEALTHY } from './stack-facts.ts';
+import { comparableTaskSpec } from './job-facts.ts';
+import { UNHEALTHY } from './stack-facts.ts';
 
 /** Converts the tasks of one service for display and diagnosis. Pure. */
 export function parseTaskDetails(

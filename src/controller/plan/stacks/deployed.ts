@@ -2,24 +2,16 @@ import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { StackRecord } from '../../../model/stack.ts';
-import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isJob } from '../drains/placement.ts';
 import { recheckAfter } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
 import { evaluateDrift } from './drift.ts';
-import {
-  explainTaskError,
-  firstHealthProblem,
-  firstJobProblem,
-  isUnderReplicated,
-  mayLackLogin,
-  needsForceUpdate,
-  taskCountsOf,
-} from './health.ts';
+import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, taskCountsOf } from './health.ts';
 import { servicesAwaitingPin } from './homes.ts';
+import { firstFailedJob, firstRunningJob } from './one-shot.ts';
 import { withUnpinning } from './pins.ts';
+import { evaluateStoppedUpdates, retryHint, rollbackReasonsOf } from './stopped-updates.ts';
 import {
   isRetryRequested,
   remainingBackoffMs,
@@ -78,12 +70,16 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const stoppedUpdatePlan = evaluateStoppedUpdates(stack, longRunning, stackRecord);
   if (stoppedUpdatePlan !== null) return stoppedUpdatePlan;
   const driftPlan = evaluateDrift(stack, stackRecord);
+  const failedJob = firstFailedJob(longRunning, declared);
+  if (failedJob !== null && !driftPlan?.steps) return { ...driftPlan, state: 'Failed', because: failedJob };
   if (driftPlan !== null) return driftPlan;
   const pinPlan = pinToFirstNode(stack, declaredServices, stackRecord);
   if (pinPlan !== null) return pinPlan;
   const taskCounts = taskCountsOf(longRunning, situation.swarm);
   const elapsedMs = situation.now - Math.max(stackRecord.at, lastRestoredAt(stack));
-  const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack);
+  // A global job runs again on every new node, which does not affect a finished deployment.
+  const runningJob = stackRecord.isClean ? null : firstRunningJob(longRunning, declared, situation.swarm);
+  const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack) ?? runningJob;
   if (healthProblem !== null) {
     const recheckMs = recheckAfter(elapsedMs);
     const remediation = longRunning.some(({ deployment }) => deployment?.givenUp)
@@ -121,66 +117,6 @@ const awaitingRemoval = (services: readonly string[], problem?: string): StackPl
   problem === undefined
     ? { state: 'Deploying', because: `removing ${services.join(', ')}, which the compose files no longer declare` }
     : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
-
-/**
- * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Persisted on the
- * record, because Docker forgets a rollback on any later update, even scaling.
- */
-function rollbackReasonsOf(
-  { desired, liveServices }: StackSituation,
-  stackRecord: StackRecord,
-): Readonly<Record<string, string>> {
-  const entries = desired.services.flatMap(({ name, hash }) => {
-    const { labels = {}, deployment } = liveServices.find((service) => service.name === name) ?? {};
-    const isAsDeclared =
-      labels[LABEL.deployed] === hash &&
-      deployment?.specHash === stackRecord.services[name] &&
-      !stackRecord.mismatches?.[name];
-    // A requested rollback is drift, unless it ends a deployment whose tasks failed: that one would fail again.
-    const isDrift = deployment?.isManualRollback && (stackRecord.isClean || deployment.error === undefined);
-    const currentReason = deployment?.stopped === 'rolled back' && !isDrift ? (deployment.error?.why ?? '') : undefined;
-    const recordedReason = stackRecord.rolledBack?.[name];
-    const reason = (recordedReason || currentReason) ?? recordedReason;
-    return reason === undefined || isAsDeclared ? [] : [[name, reason] as const];
-  });
-  return Object.fromEntries(entries);
-}
-
-/** Reports a paused update or a rollback. Null if there is neither. */
-function evaluateStoppedUpdates(
-  { declared, desired, situation }: StackSituation,
-  longRunning: readonly ServiceView[],
-  stackRecord: StackRecord,
-): StackPlan | null {
-  const { rolledBack = {} } = stackRecord;
-  const [firstRollback] = Object.entries(rolledBack);
-  // A failed manual update is ordinary drift.
-  const isCorrected = ({ name, labels, deployment }: ServiceView): boolean =>
-    declared.drift === 'Correct' &&
-    deployment?.specHash !== stackRecord.services[name] &&
-    desired.services.some((service) => service.name === name && service.hash === labels[LABEL.deployed]);
-  const paused = longRunning.find((service) => service.deployment?.stopped === 'paused' && !isCorrected(service));
-  const [name, taskError] = paused
-    ? [paused.name, paused.deployment?.error?.why ?? 'its tasks failed']
-    : (firstRollback ?? []);
-  if (name === undefined || taskError === undefined) return null;
-  const updatedCount = longRunning.filter((service) => service !== paused && !(service.name in rolledBack)).length;
-  const othersSuffix =
-    updatedCount > 0
-      ? `; the other ${updatedCount === 1 ? 'service runs' : `${updatedCount} services run`} the new version`
-      : '';
-  const summary = paused ? `the update of ${name} stopped` : `${name} was rolled back`;
-  // With start-first, Docker stops no old task before a new one is healthy.
-  const stillRunningSuffix =
-    paused && !isJob(paused) && !isUnderReplicated(paused, situation.swarm) ? '; all its tasks are still running' : '';
-  const reason = `${summary}${taskError && `: ${explainTaskError(taskError, declared)}`}${stillRunningSuffix}${othersSuffix}; ${retryHint(declared)}`;
-  return { state: paused ? 'Failed' : 'RolledBack', because: reason };
-}
-
-function retryHint({ images }: StackSituation['declared']): string {
-  const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
-  return `${newImageHint}a new commit or ${SKEP.retry('NAME')} retries the deployment`;
-}
 
 /** Pins services with `skep.data: home` to the node where they first started. Null if there is nothing to pin now. */
 function pinToFirstNode(

@@ -14,9 +14,16 @@ import type { LiveSituation } from '../situation.ts';
 import { baselineAfter, baselineDuring, imagesToRestore, inheritedDrift, inheritedDriftHold } from './baseline.ts';
 import { advisedLabels } from './comparison.ts';
 import { dataStrandedBy } from './data-left.ts';
-import { changedServices, describeChangedServices, takeoverRestartsOf, undeclaredServicesOf } from './differences.ts';
+import {
+  changedServices,
+  describeChangedServices,
+  servicesOf,
+  takeoverRestartsOf,
+  undeclaredServicesOf,
+} from './differences.ts';
 import { isUnderReplicated, needsForceUpdate } from './health.ts';
 import { pinnedNodesOf } from './homes.ts';
+import { hasJobFailed, isJobRunning } from './one-shot.ts';
 import { displacementHold, isScaleUpOnly, obstacleHold, pinsOf } from './pins.ts';
 import {
   backoffKeyOf,
@@ -47,7 +54,7 @@ export function evaluatePendingDeployment(
   const mismatched = Object.keys(stackRecord?.mismatches ?? {});
   const retriedServices =
     stackRecord !== undefined && isRetryRequested(stackRecord, situation)
-      ? [...unhealthyServices(liveServices, situation), ...mismatched]
+      ? [...servicesToRetry(liveServices, situation), ...mismatched]
       : [];
   // Another controller may have deployed a different version since, in which case the record has that hash.
   const isDone =
@@ -79,7 +86,11 @@ export function evaluatePendingDeployment(
   if (doing?.kind === 'deploy' && doing.hash === desired.hash)
     return { state: 'Deploying', because: 'Docker is updating the services', recheckMs: STACK_RECHECK_MS };
   const pendingDependencies = declared.after.filter(
-    (name) => !isSettled(earlierStacks.find((other) => other.name === name)),
+    (name) =>
+      !isSettled(
+        earlierStacks.find((other) => other.name === name),
+        situation,
+      ),
   );
   if (pendingDependencies.length > 0)
     return {
@@ -114,27 +125,34 @@ export function evaluatePendingDeployment(
   return { ...deploy(stack, names, reason, stackRecord), isAgain: failure !== null };
 }
 
-const isSettled = (state: StackState | undefined): boolean =>
-  state !== undefined && ['Healthy', 'Degraded', 'Drifted'].includes(state.state);
+/** Whether the stacks after this one may be deployed. Drift is reported in preference to a running job. */
+function isSettled(stack: StackState | undefined, { swarm }: LiveSituation): boolean {
+  if (stack?.state !== 'Drifted') return stack?.state === 'Healthy' || stack?.state === 'Degraded';
+  return !servicesOf(stack.name, swarm).some((service) => isJobRunning(service, swarm));
+}
 
-/**
- * Unhealthy services, which a new version or a retry redeploys. Jobs never count as lacking tasks, because Docker would
- * rerun an unchanged job.
- */
-export const unhealthyServices = (seen: readonly ServiceView[], { swarm }: LiveSituation): readonly string[] =>
+/** Unhealthy services, which a new version of the stack redeploys. Excludes jobs, which would run again. */
+const unhealthyServices = (seen: readonly ServiceView[], { swarm }: LiveSituation): readonly string[] =>
   seen
-    .filter(
-      (service) => !isScheduled(service.labels) && (service.deployment?.stopped || isUnderReplicated(service, swarm)),
-    )
+    .filter((service) => !isJob(service) && !isScheduled(service.labels))
+    .filter((service) => service.deployment?.stopped || isUnderReplicated(service, swarm))
     .map(({ name }) => name);
+
+/** The services that `skep retry` redeploys. */
+export const servicesToRetry = (seen: readonly ServiceView[], situation: LiveSituation): readonly string[] => [
+  ...unhealthyServices(seen, situation),
+  ...seen.filter(hasJobFailed).map(({ name }) => name),
+];
 
 /**
  * The services that the operation in progress, which this deployment cancels, may have changed since they were
- * observed.
+ * observed. Excludes one-shot jobs: the label of a changed job shows whether it was submitted.
  */
 function servicesTouchedByOperation({ observed: { doing }, desired }: StackSituation): readonly string[] {
   if (doing?.kind !== 'deploy' && doing?.kind !== 'remove-deployment') return [];
-  return doing.services ?? desired.services.map(({ name }) => name);
+  return desired.services.flatMap(({ name, isOneShot }) =>
+    !isOneShot && (doing.services?.includes(name) ?? true) ? name : [],
+  );
 }
 
 /** Whether `skep adopt` found that deploying these files over these services restarts no task, and the operator agreed. */

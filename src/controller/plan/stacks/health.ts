@@ -40,7 +40,8 @@ export function firstHealthProblem(
 ): string | null {
   const { swarm, now } = situation;
   if (now >= since && now - since < UPDATE_START_DELAY_MS) return 'its services were updated';
-  for (const service of services) {
+  // See `one-shot.ts` for the jobs whose result is known.
+  for (const service of services.filter(({ deployment }) => !deployment?.job)) {
     const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
     // Ignore errors of tasks that were created from a different spec.
     const failure = error && (error.at > since || error.isOfThis) ? explainTaskError(error.why, stack) : null;
@@ -122,9 +123,10 @@ export function isUnderReplicated(service: ServiceView, swarm: SwarmView): boole
  * the restart delay.
  */
 export const needsForceUpdate = (service: ServiceView, { tasks }: SwarmView): boolean =>
-  !isJob(service) &&
-  ((service.deployment?.givenUp ?? 0) > 0 ||
-    tasks.some(({ serviceId, desired }) => serviceId === service.id && desired === 'ready'));
+  isJob(service)
+    ? service.deployment?.job?.state === 'failed' && service.deployment.job.isService === true
+    : (service.deployment?.givenUp ?? 0) > 0 ||
+      tasks.some(({ serviceId, desired }) => serviceId === service.id && desired === 'ready');
 
 /**
  * Counts running and desired tasks, excluding finished jobs and completed tasks. A global service's desired count is

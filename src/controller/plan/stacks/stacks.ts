@@ -10,7 +10,7 @@ import { withRestoreGate } from './awaiting-data.ts';
 import { refreshBaseline } from './baseline.ts';
 import { unverifiedServiceNotices } from './comparison.ts';
 import { evaluateDeployedStack, renewLogin } from './deployed.ts';
-import { evaluatePendingDeployment, unhealthyServices } from './deploying.ts';
+import { evaluatePendingDeployment, servicesToRetry } from './deploying.ts';
 import { changedServices, servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
 import { evaluateRemovedStack } from './removed.ts';
@@ -166,7 +166,7 @@ function evaluateUnchangedStack(
   if (
     stackRecord.mismatches ||
     changedServices(stack, stackRecord.services).length > 0 ||
-    unhealthyServices(stack.liveServices, stack.situation).length > 0
+    servicesToRetry(stack.liveServices, stack.situation).length > 0
   )
     return evaluatePendingDeployment(stack, stackRecord, earlierStacks);
   const plan = evaluateDeployedStack(stack, stackRecord);

@@ -1,3 +1,4 @@
+import { hasOneShotLabel } from '../../../model/jobs/one-shot.ts';
 import { scheduleError } from '../../../model/jobs/schedule.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ComposeService } from '../stack-file.ts';
@@ -23,5 +24,15 @@ export function* scheduleErrors(key: string, { deploy = {}, labels }: ComposeSer
     yield {
       path: [...path, 'deploy', 'restart_policy', 'condition'],
       message: `service ${key} has a schedule and restart condition any, which restarts it whenever it exits: use none or on-failure`,
+    };
+}
+
+/** Errors that would make Docker run a service with `skep.one-shot` forever. Pure. */
+export function* oneShotErrors(key: string, { deploy = {} }: ComposeService): Generator<StackFileError> {
+  const { labels = {}, mode = '', restart_policy: restart } = deploy;
+  if (hasOneShotLabel(labels) && !mode.endsWith('-job') && restart?.condition === 'any')
+    yield {
+      path: ['services', key, 'deploy', 'restart_policy', 'condition'],
+      message: `service ${key} has ${LABEL.oneShot} and restart condition any, which restarts it whenever it exits: use none or on-failure`,
     };
 }

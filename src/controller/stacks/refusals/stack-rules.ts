@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { ComposeFile, StackFile } from '../stack-file.ts';
 import type { StackFileError } from './refusal.ts';
-import { scheduleErrors } from './schedule-rules.ts';
+import { oneShotErrors, scheduleErrors } from './schedule-rules.ts';
 import { serviceErrors } from './service-rules.ts';
 
 /**
@@ -16,6 +16,7 @@ export function* stackErrors(
   for (const [key, service] of Object.entries(file.services)) {
     yield* serviceErrors(stack, key, service);
     yield* scheduleErrors(key, service);
+    yield* oneShotErrors(key, service);
   }
   yield* portErrors(file);
   yield* networkErrors(file);

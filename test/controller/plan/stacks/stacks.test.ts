@@ -309,13 +309,46 @@ describe('a compose stack', () => {
   });
 
   it('reports after a stopped update whether its tasks still run, and that a new image for a followed tag retries it', () => {
-    const services = [aStackService('shop_web', { replicas: 1 }, { stopped: 'paused' })];
-    const stopped = 'the update of shop_web stopped: its tasks failed';
+    const services = [aStackService('shop_web', { replicas: 1 }, { stopped: 'paused', error: { why: 'exit 1', at: START } })];
+    const stopped = 'the update of shop_web stopped: exit 1';
     const again = 'a new commit or skep retry NAME retries the deployment';
     expect(plan({ services }).because).toBe(`${stopped}; all its tasks are still running; ${again}`);
     expect(plan({ services, tasks: [], stack: { images: 'Follow' } }).because).toBe(
-      `${stopped}; a new image for the tag, ${again}`,
+      `${stopped}; it has 0 of 1 tasks running; a new image for the tag, ${again}`,
     );
+  });
+
+  it('names the worst service first after a stopped update, and never says that a crashing one runs', () => {
+    const paused = { stopped: 'paused', error: { why: 'exit 1', at: START - 1_000 }, startedAt: START } as const;
+    const services = [aStackService('shop_web', {}, paused), aStackService('shop_api', { replicas: 2 })];
+    const desired = ok({ ...WISH, services: [...WISH.services, { ...WISH.services[0], name: 'shop_api' }] }) as never;
+    const { because } = plan({ services, look: { desired }, tasks: [aTask('shop_web', 'n-1')] });
+    expect(because).toMatch(/^shop_api has 0 of 2 tasks running; the update of shop_web stopped: exit 1; a new commit/);
+  });
+
+  describe('with a one-shot job', () => {
+    const job = (facts: NonNullable<StackFacts['job']>) => [
+      aStackService('shop_web', { mode: 'replicated-job' }, { job: facts }),
+    ];
+    const note = { ...NOTE, isClean: false };
+
+    it('is deploying until the job completes', () => {
+      expect(plan({ note, services: job({ state: 'running' }) })).toMatchObject({
+        ...{ state: 'Deploying', because: 'waiting for job shop_web to complete', steps: [] },
+      });
+      expect(plan({ note, services: job({ state: 'complete' }), tasks: [] }).state).toBe('Healthy');
+    });
+
+    it('fails once Docker stops retrying, and runs the job again only on request', () => {
+      const failed = { services: job({ state: 'failed', why: 'exit 1' }), tasks: [] };
+      expect(plan(failed)).toMatchObject({ state: 'Failed', steps: [] });
+      expect(plan(failed).because).toContain('job shop_web failed (exit 1)');
+      const [step] = plan({ ...failed, record: { intents: [retry] } }).steps;
+      expect(step).toMatchObject({ kind: 'deploy', services: ['shop_web'] });
+      expect(step, 'a forced update would run a Docker job twice').not.toHaveProperty('anew');
+      const services = job({ state: 'failed', why: 'exit 1', isService: true });
+      expect(plan({ services, tasks: [], record: { intents: [retry] } }).steps).toMatchObject([{ anew: ['shop_web'] }]);
+    });
   });
 
   describe('that Docker rolled back', () => {

@@ -1,3 +1,4 @@
+import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
 interface Deploy {
@@ -8,19 +9,22 @@ interface Deploy {
 }
 
 /**
- * Adjusts `deploy` for a service with `skep.schedule`: it has no tasks until it is due, and an exited task is not
- * restarted unless the file says so. A global service has no replica count, so Docker starts it on deployment. Pure.
+ * Adjusts `deploy` for a service with `skep.schedule` or `skep.one-shot`: an exited task is not restarted unless the file
+ * says so, and a scheduled service has no tasks until it is due. A global service has no replica count, so Docker starts
+ * it on deployment. Pure.
  */
-export function scheduledJobDeploy<T extends Deploy>(deploy: T): T {
+export function jobDeploy<T extends Deploy>(deploy: T): T {
   const { labels = {}, mode = 'replicated', restart_policy: restart, replicas } = deploy;
-  if (labels[LABEL.schedule] === undefined) return deploy;
+  const hasSchedule = labels[LABEL.schedule] !== undefined;
+  if (!hasSchedule && !hasOneShotLabel(labels)) return deploy;
   const count = Math.max(1, Number(replicas ?? 1));
   return {
     ...deploy,
-    ...(!mode.startsWith('global') && {
-      replicas: 0,
-      labels: { ...labels, ...(count > 1 && { [LABEL.runReplicas]: String(count) }) },
-    }),
+    ...(hasSchedule &&
+      !mode.startsWith('global') && {
+        replicas: 0,
+        labels: { ...labels, ...(count > 1 && { [LABEL.runReplicas]: String(count) }) },
+      }),
     // To Docker, each run is a service update. Update all tasks at once, and do not roll back when they exit.
     ...(!mode.endsWith('-job') && {
       restart_policy: { condition: 'none', ...restart },

@@ -1,0 +1,37 @@
+import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
+import { SKEP } from '../../../model/commands.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { acceptsTasks, occupiesNode } from '../drains/placement.ts';
+import { explainTaskError } from './health.ts';
+
+/** One-shot jobs, such as migrations, which must complete before their stack is deployed. */
+
+export const hasJobFailed = ({ deployment }: ServiceView): boolean => deployment?.job?.state === 'failed';
+
+/** A global job that no node is eligible for has nothing to run. */
+export const isJobRunning = ({ deployment, replicas, constraints }: ServiceView, { members }: SwarmView): boolean =>
+  deployment?.job?.state === 'running' &&
+  (replicas !== null || members.some((member) => acceptsTasks(member) && meetsConstraints(constraints, member)));
+
+/** Describes the first job that Docker no longer retries, or returns null. */
+export function firstFailedJob(services: readonly ServiceView[], declared: StackDeclaration): string | null {
+  const failed = services.find(hasJobFailed);
+  if (!failed) return null;
+  const cause = explainTaskError(failed.deployment?.job?.why ?? '', declared);
+  return `job ${failed.name} failed (${cause}); a change to the job or ${SKEP.retry('NAME')} runs it again`;
+}
+
+/** Describes the first job that has yet to complete, or returns null. */
+export function firstRunningJob(
+  services: readonly ServiceView[],
+  declared: StackDeclaration,
+  swarm: SwarmView,
+): string | null {
+  const job = services.find((service) => isJobRunning(service, swarm));
+  if (!job) return null;
+  const why = job.deployment?.job?.why;
+  if (why) return `job ${job.name} failed (${explainTaskError(why, declared)}), and Docker is retrying it`;
+  const pending = swarm.tasks.find((task) => task.serviceId === job.id && occupiesNode(task) && task.nodeId === null);
+  return `waiting for job ${job.name} to complete${pending?.detail ? ` (${pending.detail})` : ''}`;
+}

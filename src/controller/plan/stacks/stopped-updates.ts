@@ -1,0 +1,86 @@
+import { SKEP } from '../../../model/commands.ts';
+import type { StackRecord } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { isJob } from '../drains/placement.ts';
+import { explainTaskError, isUnderReplicated, taskCountsOf } from './health.ts';
+import type { StackPlan, StackSituation } from './verdict.ts';
+
+/** Updates that Docker paused or rolled back. */
+
+/** The summary names this many services, and counts the rest. */
+const MAX_NAMED_SERVICES = 3;
+
+/**
+ * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Persisted on the
+ * record, because Docker forgets a rollback on any later update, even scaling.
+ */
+export function rollbackReasonsOf(
+  { desired, liveServices }: StackSituation,
+  stackRecord: StackRecord,
+): Readonly<Record<string, string>> {
+  const entries = desired.services.flatMap(({ name, hash }) => {
+    const { labels = {}, deployment } = liveServices.find((service) => service.name === name) ?? {};
+    const isAsDeclared =
+      labels[LABEL.deployed] === hash &&
+      deployment?.specHash === stackRecord.services[name] &&
+      !stackRecord.mismatches?.[name];
+    // A requested rollback is drift, unless it ends a deployment whose tasks failed: that one would fail again.
+    const isDrift = deployment?.isManualRollback && (stackRecord.isClean || deployment.error === undefined);
+    const currentReason = deployment?.stopped === 'rolled back' && !isDrift ? (deployment.error?.why ?? '') : undefined;
+    const recordedReason = stackRecord.rolledBack?.[name];
+    const reason = (recordedReason || currentReason) ?? recordedReason;
+    return reason === undefined || isAsDeclared ? [] : [[name, reason] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+/**
+ * Reports paused updates and rollbacks, together with the other services that are failing, worst first. Null if no
+ * update has stopped.
+ */
+export function evaluateStoppedUpdates(
+  { declared, desired, situation: { swarm } }: StackSituation,
+  services: readonly ServiceView[],
+  { rolledBack = {}, services: specHashes }: Pick<StackRecord, 'rolledBack' | 'services'>,
+): StackPlan | null {
+  // A failed manual update is ordinary drift.
+  const isCorrected = ({ name, labels, deployment }: ServiceView): boolean =>
+    declared.drift === 'Correct' &&
+    deployment?.specHash !== specHashes[name] &&
+    desired.services.some((service) => service.name === name && service.hash === labels[LABEL.deployed]);
+  const paused = services.filter((service) => service.deployment?.stopped === 'paused' && !isCorrected(service));
+  if (paused.length === 0 && Object.keys(rolledBack).length === 0) return null;
+  const withCause = (summary: string, error = ''): string =>
+    error === '' ? summary : `${summary}: ${explainTaskError(error, declared)}`;
+  const problems = services.flatMap((service) => {
+    const { name, deployment } = service;
+    const { running, declared: wanted } = taskCountsOf([service], swarm);
+    const isShort = !isJob(service) && isUnderReplicated(service, swarm);
+    const share = isShort ? running / wanted : 1;
+    const counts = `${running} of ${wanted} tasks running`;
+    if (name in rolledBack) return { share, text: withCause(`${name} was rolled back`, rolledBack[name]) };
+    if (!paused.includes(service)) return isShort ? { share, text: `${name} has ${counts}` } : [];
+    // A task that started after the last failure may be about to crash too.
+    const hasSurvived = (deployment?.startedAt ?? Number.POSITIVE_INFINITY) < (deployment?.error?.at ?? 0);
+    const suffix = isShort ? `; it has ${counts}` : hasSurvived ? '; all its tasks are still running' : '';
+    return {
+      share,
+      text: withCause(`the update of ${name} stopped`, deployment?.error?.why ?? 'its tasks failed') + suffix,
+    };
+  });
+  const removed = Object.entries(rolledBack)
+    .filter(([name]) => !services.some((service) => service.name === name))
+    .map(([name, error]) => withCause(`${name} was rolled back`, error));
+  const texts = [...problems.sort((a, b) => a.share - b.share).map(({ text }) => text), ...removed];
+  const more = texts.length > MAX_NAMED_SERVICES ? [`${texts.length - MAX_NAMED_SERVICES} more affected`] : [];
+  return {
+    state: paused.length > 0 ? 'Failed' : 'RolledBack',
+    because: [...texts.slice(0, MAX_NAMED_SERVICES), ...more, retryHint(declared)].join('; '),
+  };
+}
+
+export function retryHint({ images }: StackSituation['declared']): string {
+  const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
+  return `${newImageHint}a new commit or ${SKEP.retry('NAME')} retries the deployment`;
+}
