@@ -5,8 +5,6 @@ export interface DemoStack {
   /** Relative to the specs directory. */
   readonly path: string;
   readonly compose: string;
-  /** Replaces the default deployment timeout. */
-  readonly timeout?: string;
 }
 
 const WEB = `services:
@@ -22,22 +20,7 @@ const SHOP: DemoStack = { name: 'shop', path: 'stacks/shop/compose.yaml', compos
 export const LOCAL_STACKS: readonly DemoStack[] = [SHOP];
 
 export const DATABASE_SERVICE = 'shop_db';
-export const FAILING_SERVICE = 'billing_api';
-
-/** It has a stack of its own, so that changes to `shop` still deploy successfully. */
-export const FAILING_STACK: DemoStack = {
-  name: 'billing',
-  path: 'stacks/billing/compose.yaml',
-  timeout: '20s',
-  compose: `services:
-  api:
-    image: registry.example.com/billing/api:2.4.0
-    deploy:
-      replicas: 2
-      # Delete the next line to fix the service. Other failures: out-of-memory, unhealthy, no-image, port-in-use
-      labels: {skep.simulated: fails}
-`,
-};
+export const WEB_SERVICE = 'shop_web';
 
 /** Simulated nodes pull no images and need no backup repository, so this demo can show more. */
 export const SIMULATED_STACKS: readonly DemoStack[] = [
@@ -60,5 +43,4 @@ volumes:
   db:
 `,
   },
-  FAILING_STACK,
 ];

@@ -4,14 +4,7 @@ import { ON_SERVER, SKEP } from '../model/commands.ts';
 import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
 import { readSpecDirectory } from '../spec-files/spec-files.ts';
-import {
-  DATABASE_SERVICE,
-  type DemoStack,
-  FAILING_SERVICE,
-  FAILING_STACK,
-  LOCAL_STACKS,
-  SIMULATED_STACKS,
-} from './demo-stacks.ts';
+import { DATABASE_SERVICE, type DemoStack, LOCAL_STACKS, SIMULATED_STACKS, WEB_SERVICE } from './demo-stacks.ts';
 import type { ExistingClusters } from './live/existing-clusters.ts';
 
 export type DemoEnvironment =
@@ -44,6 +37,8 @@ const DOCKER_VERSIONS = { before: '28.5.2', after: '29.7.2' };
 /** A simulated cluster contacts no repository and reads no credentials. */
 const BACKUPS = { to: 's3:https://s3.example.com/demo', env: 'backup.env' };
 const UPGRADED_IMAGE = 'docker:29-dind';
+/** Alpine's shell exits at once. In a simulated swarm, the tag `fails` makes an image crash. */
+const WEB_IMAGES = { next: 'nginx:stable-alpine', crash: 'alpine:3', simulatedCrash: 'nginx:fails' };
 
 /**
  * Writes `demo.yaml` and its stacks if the directory has no spec file and it is certain that no cluster exists. Returns
@@ -81,10 +76,7 @@ export async function writeDemo(options: DemoOptions): Promise<readonly string[]
   const file = printable(`${displayPath}/demo.yaml`);
   return [
     ...describeEnvironment(environment).map(printable),
-    `Wrote ${file}: 1 manager, 2 workers and the ${stacks.length > 1 ? 'stacks' : 'stack'} ${stacks.map(({ name }) => name).join(' and ')}.`,
-    ...(isSimulated
-      ? [printable(`${FAILING_SERVICE} fails on purpose. To fix it, edit ${displayPath}/${FAILING_STACK.path}.`)]
-      : []),
+    `Wrote ${file}: 1 manager, 2 workers and the stack ${nameList(stacks.map(({ name }) => name))}.`,
     '',
     'When the nodes are ready, try these in a second terminal:',
     ...suggestions(environment).map(([title, command]) => `  ${title.padEnd(21)}${command.replace(/^skep/, program)}`),
@@ -97,13 +89,13 @@ function suggestions(environment: DemoEnvironment): readonly (readonly [title: s
     'reason' in environment
       ? [SKEP.crash('demo'), SKEP.update('demo', 'engine.version', DOCKER_VERSIONS.after)]
       : [ON_SERVER.crashLocalNode('demo', 'web'), SKEP.update('demo', 'local.image', UPGRADED_IMAGE)];
-  const forServices = [
-    ['List the services', SKEP.ps('demo')],
-    ['Diagnose a failure', SKEP.explain('demo', FAILING_SERVICE)],
-    ['Back up a database', SKEP.backUp('demo', DATABASE_SERVICE)],
-  ] as const;
+  const isSimulated = 'reason' in environment;
   return [
-    ...('reason' in environment ? forServices : []),
+    ['List the services', SKEP.ps('demo')],
+    ['Ship a version', SKEP.setImage('demo', WEB_SERVICE, WEB_IMAGES.next)],
+    ['Ship a broken one', SKEP.setImage('demo', WEB_SERVICE, WEB_IMAGES[isSimulated ? 'simulatedCrash' : 'crash'])],
+    ['Diagnose it', SKEP.explain('demo', WEB_SERVICE)],
+    ...(isSimulated ? [['Back up a database', SKEP.backUp('demo', DATABASE_SERVICE)] as const] : []),
     ['Scale a pool', SKEP.scale('demo', 'web', 3)],
     ['Lose a node', crash],
     ['Roll out an upgrade', upgrade],
@@ -143,8 +135,7 @@ async function demoText(environment: DemoEnvironment, stacks: readonly DemoStack
       ? { backups: BACKUPS, engine: { version: DOCKER_VERSIONS.before } }
       : { local: { image: environment.image, ...environment.local } };
   const extraYaml = stringify(fields, { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
-  const stackYaml = ({ name, path, timeout }: DemoStack): string =>
-    `    - name: ${name}\n      compose: [${path}]\n${timeout ? `      timeout: ${timeout}\n` : ''}`;
+  const stackYaml = ({ name, path }: DemoStack): string => `    - name: ${name}\n      compose: [${path}]\n`;
   return `# skep wrote this example because the directory was empty. Edit it, and skep applies the change.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec

@@ -96,6 +96,7 @@ export const SKEP = {
     ),
   release: (cluster?: string) => line('skep release', cluster),
   resume: (cluster: string) => `skep resume ${cluster}`,
+  setImage: (cluster: string, service: string, image: string) => line('skep set-image', cluster, service, image),
   retry: (cluster: string) => `skep retry ${cluster}`,
   rm: (cluster: string) => `skep rm ${cluster}`,
   rolloutNow: (cluster: string) => `skep rollout ${cluster} --now`,

@@ -65,6 +65,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   runOnce: [SKEP.runOnce()],
   runWithWeb: [SKEP.runWithWeb().replace('HOST:PORT', '127.0.0.1:80')],
   scale: [SKEP.scale('shop', 'web', '2..10'), SKEP.scale('shop', 'web', 4, '2h')],
+  setImage: [SKEP.setImage('shop', 'shop_web', 'nginx:alpine')],
   serveStacks: [SKEP.serveStacks()],
   status: [SKEP.status(), SKEP.status('shop')],
   trust: [SKEP.trust('shop', 'm1')],

@@ -1,5 +1,3 @@
-import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
@@ -27,10 +25,18 @@ describe('the suggestions of the simulated demo', () => {
     await workspace?.remove();
   });
 
-  it('list the services and diagnose the failing one, whose restarts are counted', async () => {
-    await workspace.until('demo', 'counting restarts', ({ status }) => status.taskHistory?.restarts.length === 1);
-    expect(await runAdvice(demo.said(), SKEP.ps('demo'), type)).toMatch(/Down +billing_api|billing_api +.*Down/);
-    expect(await runAdvice(demo.said(), SKEP.explain('demo', 'billing_api'), type)).toContain('password');
+  it('start with a healthy cluster, and say so last', async () => {
+    await expect.poll(() => demo.said().trim().split('\n').at(-1)).toMatch(/ Ready +3 of 3 nodes ready/);
+    expect(await runAdvice(demo.said(), SKEP.ps('demo'), type)).toContain('shop_web');
+  });
+
+  it('ship a version, break it and diagnose it', async () => {
+    await runAdvice(demo.said(), SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'), type);
+    await type('skep wait demo --for Deployed');
+    await runAdvice(demo.said(), SKEP.setImage('demo', 'shop_web', 'nginx:fails'), type);
+    await workspace.until('demo', 'failed', ({ status }) => stateOf(status, 'shop') === 'Failed');
+    expect(await runAdvice(demo.said(), SKEP.explain('demo', 'shop_web'), type)).toContain('password');
+    await type('skep set-image demo shop_web nginx:stable-alpine && skep wait demo --for Deployed');
   });
 
   it('back up the database', async () => {
@@ -62,13 +68,5 @@ describe('the suggestions of the simulated demo', () => {
     const { status } = (await workspace.statusOf('demo')) as StatusFile;
     expect(status.nodes.map(({ engine }) => engine)).toEqual(Array(4).fill('29.7.2'));
     expect(demo.said()).not.toMatch(/Held|shop_web is down/);
-  });
-
-  it('fix the failing service', async () => {
-    const path = 'stacks/billing/compose.yaml';
-    expect(demo.said()).toContain(path);
-    const text = await readFile(join(workspace.specs, path), 'utf8');
-    await writeFile(join(workspace.specs, path), text.replace(/(?<=# Delete the next line.*\n).*\n/, ''));
-    await type('skep wait demo --for Deployed');
   });
 });

@@ -3,6 +3,7 @@ import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService } from '../../providers/stacks.ts';
 import { parseDockerSize } from './bytes.ts';
+import { parseImageName } from './registry/images.ts';
 import { mountsOf } from './service-data.ts';
 import { type ComposeService, fileToDeploy, type RawServices, type StackFile } from './stack-file.ts';
 
@@ -34,6 +35,10 @@ const FAILURES: Readonly<Record<string, (image: string) => string>> = {
   unhealthy: () => 'task: non-zero exit (143): dockerexec: unhealthy container',
   'port-in-use': () => 'starting container failed: Bind for 0.0.0.0:8080 failed: port is already allocated',
 };
+
+/** How a service's tasks fail in a simulated swarm: by its label, or by its image's tag. */
+const simulatedFailureOf = (image: string, labels: Readonly<Record<string, string>>): string | undefined =>
+  [labels[LABEL.simulated], parseImageName(image).tag].find((kind) => Object.hasOwn(FAILURES, kind ?? ''));
 
 const MODES = ['global', 'replicated-job', 'global-job'] as const;
 
@@ -71,7 +76,7 @@ export function stackServices(
       restartMaxAttempts: restart.max_attempts ?? 0,
       updateOrder: update.order === 'start-first' ? 'start-first' : 'stop-first',
       rollsBack: update.failure_action === 'rollback',
-      failure: FAILURES[labels[LABEL.simulated] ?? '']?.(image) ?? null,
+      failure: FAILURES[simulatedFailureOf(image, labels) ?? '']?.(image) ?? null,
       forceRestart: anew.includes(name),
       ...(pinFirst.includes(name) && { pinsFirst: true }),
     };

@@ -309,7 +309,9 @@ describe('a compose stack', () => {
   });
 
   it('reports after a stopped update whether its tasks still run, and that a new image for a followed tag retries it', () => {
-    const services = [aStackService('shop_web', { replicas: 1 }, { stopped: 'paused', error: { why: 'exit 1', at: START } })];
+    const services = [
+      aStackService('shop_web', { replicas: 1 }, { stopped: 'paused', error: { why: 'exit 1', at: START } }),
+    ];
     const stopped = 'the update of shop_web stopped: exit 1';
     const again = 'a new commit or skep retry NAME retries the deployment';
     expect(plan({ services }).because).toBe(`${stopped}; all its tasks are still running; ${again}`);
