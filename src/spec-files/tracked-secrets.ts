@@ -1,8 +1,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import type { Caller } from '../base/caller.ts';
+import { runGit } from '../base/git.ts';
 import { readWithin } from '../base/read-within.ts';
-import { runProgram } from '../base/run-program.ts';
 import { isSopsEncrypted } from '../controller/stacks/sops.ts';
 import { ON_CONTROLLER_HOST } from '../model/commands.ts';
 import { passwordsIn } from '../model/passwords.ts';
@@ -10,7 +10,6 @@ import { printable } from '../report/printable.ts';
 import { type SecretFile, secretFilesOf } from './secret-files.ts';
 import type { LocatedSpec } from './spec-files.ts';
 
-const GIT_TIMEOUT_MS = 10_000;
 /** git-crypt and transcrypt leave plain text in the working tree, and store this in git. */
 const ENCRYPTED_BY_FILTER = ['\0GITCRYPT', 'U2FsdGVk'];
 
@@ -42,24 +41,13 @@ async function checkFile(
 ): Promise<string | null> {
   if (!isInRepository(dirname(path))) return null;
   const displayPath = relative(realpathSync(context.cwd), path);
-  const env = { PATH: context.env.PATH ?? '', HOME: context.env.HOME ?? '' };
-  const git = (...args: string[]) =>
-    runProgram(
-      'git',
-      ['-C', dirname(path), '--literal-pathspecs', ...args],
-      { env, limitMs: GIT_TIMEOUT_MS },
-      context.signal,
-    ).catch(({ code }: NodeJS.ErrnoException) => ({
-      code: null,
-      stdout: Buffer.alloc(0),
-      stderrSummary: `cannot run git (${code})`,
-    }));
+  const git = (...args: string[]) => runGit(dirname(path), ['--literal-pathspecs', ...args], context);
   const listed = await git('ls-files', '--', basename(path));
   if (listed.code === 0 && listed.stdout.length === 0) return null;
   // The index has what the next commit publishes, whatever the working tree has.
   const staged = listed.code === 0 ? await git('cat-file', 'blob', `:./${basename(path)}`) : listed;
   if (staged.code !== 0)
-    return `${displayPath}: could not check whether git tracks ${role}: ${staged.stderrSummary || 'git timed out'}`;
+    return `${displayPath}: could not check whether git tracks ${role}: ${staged.stderr.replaceAll('\n', '; ')}`;
 
   const text = staged.stdout.toString();
   if (

@@ -32,7 +32,7 @@ export const addSetImage: AddCommand = ({ program, context, action }) => {
         shared: flags.shared ?? false,
         requireTracked: flags.requireTracked ?? false,
       };
-      print(context, (await setImage(request, pathsOf(flags, context), context.cwd)).map(printable));
+      print(context, (await setImage(request, pathsOf(flags, context), context)).map(printable));
       return EXIT.success;
     }),
   );

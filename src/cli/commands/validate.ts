@@ -142,13 +142,9 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
   };
 }
 
-async function isIgnored(directory: string, file: string, { env, signal }: CliContext): Promise<boolean> {
-  const { runProgram } = await import('../../base/run-program.ts');
-  const options = { env: { PATH: env.PATH ?? '' }, limitMs: 10_000 };
-  const result = await runProgram('git', ['-C', directory, 'check-ignore', '--quiet', file], options, signal).catch(
-    () => null,
-  );
-  return result?.code === 0;
+async function isIgnored(directory: string, file: string, context: CliContext): Promise<boolean> {
+  const { runGit } = await import('../../base/git.ts');
+  return (await runGit(directory, ['check-ignore', '--quiet', file], context)).code === 0;
 }
 
 /**

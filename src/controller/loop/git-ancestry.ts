@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { runProgram } from '../../base/run-program.ts';
+import { runGit } from '../../base/git.ts';
 import { HASH } from './git-commit.ts';
 
 /**
@@ -45,26 +45,12 @@ const unknown = (because: string) => ({ kind: 'unknown', hasFullHistory: false, 
  * Returns git's output, or `yes` for success without output, `no` for exit code 1, and `fails` for a higher exit code.
  */
 export async function git(gitDir: string, ...args: readonly string[]): Promise<string | Ancestry> {
-  // Pass only these variables, because inherited GIT_* variables could redirect git. Disable lazy fetching in partial
-  // clones.
-  const env = {
-    PATH: process.env.PATH ?? '',
-    GIT_ALLOW_PROTOCOL: 'none',
-    GIT_NO_LAZY_FETCH: '1',
-    GIT_TERMINAL_PROMPT: '0',
-  };
-  try {
-    const { code, stdout } = await runProgram(
-      'git',
-      [`--git-dir=${gitDir}`, ...args],
-      { env, limitMs: GIT_TIMEOUT_MS },
-      NEVER_ABORTED,
-    );
-    if (code === null) return { kind: 'silent', because: `git timed out after ${GIT_TIMEOUT_MS / 1_000} s` };
-    return code === 0 ? stdout.toString().trim() || 'yes' : code === 1 ? 'no' : 'fails';
-  } catch (error) {
-    const { code = '', message } = error as NodeJS.ErrnoException;
-    if (['ENOENT', 'EACCES'].includes(code)) return unknown('git is not installed');
-    return { kind: 'silent', because: `git cannot be started: ${message}` };
-  }
+  // Disable lazy fetching in partial clones.
+  const env = { PATH: process.env.PATH, GIT_ALLOW_PROTOCOL: 'none', GIT_NO_LAZY_FETCH: '1' };
+  const options = { env, limitMs: GIT_TIMEOUT_MS, signal: NEVER_ABORTED };
+  const { code, stdout, stderr, startError } = await runGit('/', [`--git-dir=${gitDir}`, ...args], options);
+  if (['ENOENT', 'EACCES'].includes(startError?.code ?? '')) return unknown('git is not installed');
+  if (startError) return { kind: 'silent', because: `git cannot be started: ${startError.message}` };
+  if (code === null) return { kind: 'silent', because: stderr };
+  return code === 0 ? stdout.toString().trim() || 'yes' : code === 1 ? 'no' : 'fails';
 }

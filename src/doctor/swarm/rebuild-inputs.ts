@@ -1,15 +1,12 @@
 import { dirname, relative, resolve } from 'node:path';
+import type { Caller } from '../../base/caller.ts';
 import { mapLimit } from '../../base/concurrency.ts';
+import { isTracked, runGit } from '../../base/git.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { createRenderer, envFilesIn } from '../../controller/stacks/render.ts';
 import { createSopsDecryptor } from '../../controller/stacks/sops.ts';
 import { filesIn, type StackFile } from '../../controller/stacks/stack-file.ts';
 import type { ClusterDocument } from '../../providers/provider.ts';
-
-interface Caller {
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly signal: AbortSignal;
-}
 
 /** What a rebuild of a cluster needs from its files. */
 export interface RebuildInputs {
@@ -55,13 +52,9 @@ const externalIn = (kind: string, declared: StackFile['secrets'] = {}): readonly
 async function untrackedOf(
   names: readonly string[],
   directory: string,
-  { env, signal }: Caller,
+  caller: Caller,
 ): Promise<readonly string[] | null> {
-  const options = { env: { PATH: env.PATH ?? '', HOME: env.HOME ?? '' }, limitMs: 10_000 };
-  const git = async (...args: string[]) =>
-    (await runProgram('git', ['--literal-pathspecs', '-C', directory, ...args], options, signal).catch(() => null))
-      ?.code === 0;
-  if (!(await git('rev-parse', '--git-dir'))) return null;
-  const isTracked = await mapLimit(names, 4, (name) => git('ls-files', '--error-unmatch', '--', name));
-  return names.filter((_, i) => !isTracked[i]);
+  if ((await runGit(directory, ['rev-parse', '--git-dir'], caller)).code !== 0) return null;
+  const tracked = await mapLimit(names, 4, (name) => isTracked(resolve(directory, name), caller));
+  return names.filter((_, i) => !tracked[i]);
 }

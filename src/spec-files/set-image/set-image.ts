@@ -1,7 +1,8 @@
-import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
-import { basename, dirname, relative } from 'node:path';
+import { relative } from 'node:path';
+import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
+import { isTracked } from '../../base/git.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -29,8 +30,9 @@ const IMAGE_REFERENCE =
 export async function setImage(
   { cluster, service, image, shared, requireTracked }: SetImageRequest,
   paths: Paths,
-  cwd: string,
+  caller: Caller & { readonly cwd: string },
 ): Promise<readonly string[]> {
+  const { cwd } = caller;
   if (!IMAGE_REFERENCE.test(image))
     throw badInput(`"${image}" is not an image reference: expected e.g. registry.example.com/shop/web:1.4.2`);
   const place = await findClusterSpec(cluster, paths);
@@ -43,7 +45,7 @@ export async function setImage(
     image,
   );
   const source = file?.path ?? envPath;
-  if (requireTracked && source !== undefined && !(await isTracked(source)))
+  if (requireTracked && source !== undefined && !(await isTracked(source, caller)))
     throw badInput(
       `${relative(cwd, source)} sets the image of ${service}, but git does not track that file, so a commit would omit the change. Set the image in a tracked file`,
     );
@@ -59,12 +61,6 @@ export async function setImage(
     `${service}: ${before} → ${image} (${variable ? `${variable} in ` : ''}${shown})`,
     ...(alsoAffects.length > 0 ? [`This also changes ${nameList(alsoAffects)}, through the same variable.`] : []),
   ];
-}
-
-async function isTracked(path: string): Promise<boolean> {
-  const target = await realpath(path);
-  const args = ['--literal-pathspecs', 'ls-files', '--error-unmatch', '--', basename(target)];
-  return new Promise((resolve) => execFile('git', args, { cwd: dirname(target) }, (error) => resolve(error === null)));
 }
 
 /**
