@@ -1,10 +1,14 @@
 #!/bin/sh
 # sync: pulls the latest commit of the cluster repository. If the repository has a skep-status branch, pushes the status files to it for pipelines.
 #
+# skep run --git does the same, and also reports failures. This script is for servers that still use skep-sync.timer.
+#
 # Usage: sync.sh REPOSITORY STATUS   the clone, and the status directory
 set -eu
 cd "$1"
-git pull --quiet --ff-only
+git fetch --quiet --prune
+# Unlike a merge, this also follows a force-push. It retains ignored files and local edits.
+git reset --quiet --keep '@{upstream}'
 branch=refs/remotes/origin/skep-status
 git show-ref --quiet --verify "$branch" || exit 0
 

@@ -76,6 +76,7 @@ export async function reconcile(
     controller,
     controllerNotices: context.notices,
     controllers: context.controllers,
+    lastPush: context.lastPush,
     lastOutageAt,
   };
   // A rollout that is settling or draining has a forecast but no batch. A forecast costs many plans, so compute it once

@@ -1,14 +1,13 @@
-import { readFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Caller } from '../base/caller.ts';
+import { describeError } from '../base/events.ts';
 import { badInput, CliError } from '../base/exit.ts';
-import { replaceFile } from '../base/replace-file.ts';
-import { ignoreState } from '../controller/store/ignore-in-git.ts';
 import { SKEP } from '../model/commands.ts';
-import { type FileSet, type Files, filesOf, layerDigest } from '../model/installed/file-set.ts';
+import { type FileSet, type Files, filesOf } from '../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../model/installed/layout.ts';
+import type { GitSource } from '../model/installed/routes.ts';
 import type { Paths } from '../model/paths.ts';
-import { dayAndTime } from '../report/time.ts';
 import type { LocatedSpec } from '../spec-files/spec-files.ts';
 import {
   collectClusterFiles,
@@ -19,7 +18,62 @@ import {
   specsPath,
   usesSops,
 } from './cluster-files.ts';
-import { ignoredPaths } from './git/work-tree.ts';
+import { type FileDestination, publishLayer } from './destination.ts';
+import { assertUnfiltered } from './git/filters.ts';
+import { gitSourceIn } from './git/source.ts';
+import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
+import { rememberPush } from './last-push.ts';
+import { assertNoUnseenPush } from './overwrite-check.ts';
+
+export interface PushRequest {
+  readonly cluster: string;
+  readonly located: LocatedSpec;
+  /** See `readSettings`. */
+  readonly settings: Files;
+  /** Replace files that were pushed from another computer. */
+  readonly force: boolean;
+  /** The operator. */
+  readonly by: string;
+  /** Returns more files outside of the project, given the pushed layer. Called once all checks have passed. */
+  readonly extra?: (before: Files) => Promise<Files>;
+}
+
+export interface PushResult {
+  /** See `describeChanges`. */
+  readonly changes: readonly string[];
+  /** The repository that supplies the other files. Null if there is none. */
+  readonly git: GitSource | null;
+  /** Files that git ignores here, but that the deployed branch tracks. The branch's version is in effect. */
+  readonly overridden: readonly string[];
+}
+
+/** Sends a cluster's files to its controller. Rejects with a message for the operator. */
+export async function pushFiles(
+  destination: FileDestination,
+  { cluster, located, settings, force, by, extra }: PushRequest,
+  paths: Paths,
+  caller: Caller,
+): Promise<PushResult> {
+  const current = await destination.read();
+  if (current === null) throw new CliError(`The installation is incomplete. To finish it: ${SKEP.install(cluster)}`);
+  const before = current.pushed?.files ?? {};
+  const git = gitSourceIn(before);
+  const local = await projectFilesToPush(located, before, git !== null, paths, caller);
+  const project = { ...pushedFilesOfBranch(current, cluster), ...local };
+  if (!force) await assertNoUnseenPush(cluster, current, project, paths, caller);
+  const others = { ...filterFiles(before, (path) => !isProjectPath(path)), ...settings };
+  assertSopsKey({ ...filesOf(current), ...project, ...others });
+
+  const files = { ...others, ...(await extra?.(before)), ...project };
+  const commit = git === null ? await cleanCommitOf(paths.specs, caller) : null;
+  // After a recovery, the swarm may name files that no surviving manager has. No base would match those.
+  const base = force ? {} : { base: current.pushed?.digest ?? null };
+  await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, ...base });
+  const own = filterFiles(local, (path) => existsSync(join(paths.specs, specsPath(path))));
+  await rememberPush(cluster, { files, own }, paths);
+  const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
+  return { changes: describeChanges(before, files), git, overridden: overridden.map(specsPath) };
+}
 
 /**
  * The cluster's files, or with git only those that git ignores. A file that is missing here keeps its pushed version,
@@ -39,11 +93,17 @@ export async function projectFilesToPush(
   const nowhere = wanted.filter((path) => !(path in available));
   if (nowhere.length > 0)
     throw badInput(`${located.file.shown} refers to files that do not exist: ${nowhere.map(specsPath).join(', ')}`);
-  return filterFiles(available, (path) => wanted.includes(path));
+  const selected = filterFiles(available, (path) => wanted.includes(path));
+  try {
+    assertUnfiltered(Object.fromEntries(Object.entries(selected).map(([path, content]) => [specsPath(path), content])));
+  } catch (error) {
+    throw badInput(`${describeError(error)}. Run git-crypt unlock or git lfs pull first. Nothing was sent.`);
+  }
+  return selected;
 }
 
 /** The pushed files that the deployed branch needs. The local checkout may be another branch, or outdated. */
-export function pushedFilesOfBranch(current: FileSet, cluster: string): Files {
+function pushedFilesOfBranch(current: FileSet, cluster: string): Files {
   const { git, pushed } = current;
   if (git === null) return {};
   const needed = referencedPathsIn(filesOf(current), cluster);
@@ -53,35 +113,4 @@ export function pushedFilesOfBranch(current: FileSet, cluster: string): Files {
 export function assertSopsKey(files: Files): void {
   if (usesSops(files) && !(FILE_SET_PATHS.sopsKey in files))
     throw badInput('The cluster has files that are encrypted with sops. Pass their age key with --sops-key-file.');
-}
-
-/** Settings and routes are left out, because every push retains them. */
-const projectDigestOf = (files: Files): string => layerDigest(filterFiles(files, isProjectPath));
-const lastPushFile = (cluster: string, { state }: Paths): string => join(state, 'pushed', cluster);
-
-export async function rememberPush(cluster: string, files: Files, paths: Paths): Promise<void> {
-  await replaceFile(lastPushFile(cluster, paths), `${projectDigestOf(files)}\n`);
-  ignoreState(paths);
-}
-
-/** Refuses to overwrite files that this computer has neither pushed nor seen. */
-export async function assertNoUnseenPush(
-  cluster: string,
-  { pushed }: FileSet,
-  project: Files,
-  paths: Paths,
-): Promise<void> {
-  const theirs = filterFiles(pushed?.files ?? {}, isProjectPath);
-  const replaced = filterFiles(project, (path) => path in theirs);
-  const changes = describeChanges(theirs, replaced);
-  if (pushed === null || changes.length === 0) return;
-  const last = await readFile(lastPushFile(cluster, paths), 'utf8').catch(() => '');
-  if (last.trim() === projectDigestOf(theirs)) return;
-  throw new CliError(
-    [
-      `The managers have files that did not come from this directory (last push: ${pushed.by}, ${dayAndTime(pushed.at)}). Your push would have:`,
-      ...changes.map((line) => `  ${line}`),
-      `Nothing was sent. Merge those changes into your files first. Then, to replace the managers' files: ${SKEP.push(cluster, { force: true })}`,
-    ].join('\n'),
-  );
 }

@@ -1,14 +1,8 @@
 import { Readable } from 'node:stream';
-import { badInput, CliError } from '../base/exit.ts';
+import { CliError } from '../base/exit.ts';
 import { parseJson } from '../base/parse-json.ts';
-import { SKEP } from '../model/commands.ts';
-import {
-  type FileSet,
-  fileSetSchema,
-  MAX_FILE_SET_BYTES,
-  type PublishRequest,
-  type PublishResult,
-} from '../model/installed/file-set.ts';
+import type { FileDestination } from '../delivery/destination.ts';
+import { type FileSet, fileSetSchema, type PublishResult } from '../model/installed/file-set.ts';
 import { installedLayout } from '../model/installed/layout.ts';
 import { onServer, type ServerAccess, WRAPPER } from './server-scripts.ts';
 
@@ -28,23 +22,16 @@ export async function readFileSet({ servers, signal }: ServerAccess, machine: st
   return fileSet;
 }
 
-/** Resolves once a majority of the managers has stored the files, and the swarm names them as the current ones. */
-export async function publishLayer(access: ServerAccess, machine: string, request: PublishRequest): Promise<void> {
-  const { cluster, servers, signal } = access;
-  const json = JSON.stringify(request);
-  if (json.length > MAX_FILE_SET_BYTES)
-    throw badInput(`The cluster's files are too large: the limit is ${(MAX_FILE_SET_BYTES * 0.75) / 2 ** 20} MB.`);
-  // Exit code 1 comes with a result that explains it.
-  const script = `result=$(${WRAPPER} installed publish) || [ -n "$result" ] && printf '%s\\n' "$result"`;
-  const call = servers.run(machine, { script, limitMs: TIMEOUT_MS, input: Readable.from([json]) }, signal);
-  const result = JSON.parse(await onServer(machine, signal, call)) as PublishResult;
-  if (result.kind === 'failed') throw new CliError(`The files were not published: ${result.reason}`);
-  if (result.kind !== 'conflict') return;
-  const author = result.current?.by ?? 'someone else';
-  const stored = (await readFileSet(access, machine))?.[request.layer];
-  throw new CliError(
-    stored?.digest === result.current?.digest
-      ? `A push by ${author} arrived first. Nothing was sent: try again.`
-      : `${machine} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}`,
-  );
-}
+/** A publication resolves once a majority of the managers has stored the files, and the swarm names them as current. */
+export const managerDestination = (access: ServerAccess, machine: string): FileDestination => ({
+  name: machine,
+  read: () => readFileSet(access, machine),
+  async publish(request) {
+    const { servers, signal } = access;
+    // Exit code 1 comes with a result that explains it.
+    const script = `result=$(${WRAPPER} installed publish) || [ -n "$result" ] && printf '%s\\n' "$result"`;
+    const input = Readable.from([JSON.stringify(request)]);
+    const call = servers.run(machine, { script, limitMs: TIMEOUT_MS, input }, signal);
+    return JSON.parse(await onServer(machine, signal, call)) as PublishResult;
+  },
+});

@@ -11,7 +11,7 @@ import { gitAncestry } from '../controller/loop/git-ancestry.ts';
 import { gitAuthor } from '../controller/loop/git-author.ts';
 import type { LeaseTimes } from '../controller/loop/lease-times.ts';
 import { createParser } from '../controller/loop/parse-worker.ts';
-import { createSource, type SourceOptions } from '../controller/loop/source.ts';
+import { createSource } from '../controller/loop/source.ts';
 import { watchFiles } from '../controller/loop/watch-files.ts';
 import type { Outcome } from '../controller/loop/workers.ts';
 import { type Planner, reconcile } from '../controller/reconcile.ts';
@@ -22,7 +22,9 @@ import { resolveTag } from '../controller/stacks/registry/registry-api.ts';
 import { createLogins, loginsFingerprint } from '../controller/stacks/registry/registry-logins.ts';
 import { createStacks } from '../controller/stacks/stacks.ts';
 import type { StatusStore } from '../controller/store/status-files.ts';
+import type { GitFollower } from '../delivery/git/follow.ts';
 import type { ClusterName, ProviderKind } from '../model/ids.ts';
+import { commitOf, type FileSetHead } from '../model/installed/file-set.ts';
 import type { RunOptions } from '../model/run-options.ts';
 import type { ObserverAlert } from '../model/status/fleet-status.ts';
 import type { Provider } from '../providers/provider.ts';
@@ -50,6 +52,12 @@ interface ManageClustersDeps extends Pick<ProviderDeps, 'clock' | 'random' | 'fa
   readonly log: EventSink;
   /** Null if metrics are not served. */
   readonly metrics: Pick<Metrics, 'trackLeadership' | 'observeReconcile'> | null;
+  /** Its state and problems appear in the status files. The caller runs it. */
+  readonly git?: Pick<GitFollower, 'status' | 'notices'> | undefined;
+  /** The file set that is unpacked in the specs directory, if the files arrive that way. */
+  readonly activeFiles?: () => FileSetHead | null;
+  /** Runs while this controller leads. Must return soon after `signal` aborts, and never reject. */
+  readonly whileLeading?: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
 
 /** Runs the controller with these providers and this state until it exits. */
@@ -87,7 +95,6 @@ interface PartsDeps extends Omit<ManageClustersDeps, 'state' | 'log' | 'lease' |
 interface ControllerParts {
   /** The controller's options, except for those about its lease and inbox. */
   readonly loop: Omit<ControllerOptions, 'lease' | 'inbox'>;
-  readonly sourceOptions: SourceOptions;
   readonly reconcile: (
     cluster: ClusterName,
     context: ReconcileContext & { readonly writer?: string },
@@ -140,18 +147,37 @@ export async function withControllerParts<T>(
   });
   const listings = createBackupListings(stores, clock);
   const shared = { stacks, stores, listings, providers, statuses, maxDeletions, owner, id, writer, clock, failpoint };
-  const git = { ancestryOf: gitAncestry, authorOf: gitAuthor };
-  const sourceOptions = { directory: paths.specs, files: realFiles, parser, ...git, clock };
+  const { git, activeFiles } = deps;
+  const history = { ancestryOf: gitAncestry, authorOf: gitAuthor };
+  const commit = activeFiles && { commit: () => commitOf(activeFiles()) };
+  const sourceOptions = { directory: paths.specs, files: realFiles, parser, ...history, ...commit, clock };
   let reconciledAt: number | null = null;
 
   const reconcileOne: ControllerParts['reconcile'] = async (cluster, context, planner) => {
     const startedAt = clock.monotonic();
     const checked = fileLedger ? withCheckedSpec(context, fileLedger, paths.specs) : context;
-    const outcome = await reconcile(cluster, { ...shared, ...checked }, planner);
+    const notices = [...(context.notices ?? []), ...(git?.notices() ?? [])];
+    // Read before the files, so that old files never appear under a new push.
+    const lastPush = activeFiles?.()?.pushed?.digest;
+    const outcome = await reconcile(cluster, { ...shared, ...checked, notices, lastPush }, planner);
     reconciledAt = clock.monotonic();
     metrics?.observeReconcile(clock.monotonic() - startedAt);
     return outcome;
   };
+
+  async function sendNotifications(leading: AbortSignal): Promise<void> {
+    if (options.notifyFile === undefined || options.once) return;
+    const [{ notify }, { sendHeartbeats }] = await Promise.all([
+      import('../notify/notify.ts'),
+      import('../notify/heartbeat.ts'),
+    ]);
+    const { notifyFile: file, fleet = {} } = options;
+    const maxGapMs = options.resyncMs + MAX_RECONCILE_DELAY_MS;
+    await Promise.all([
+      notify({ file, isOptional: isInstalled, fleet, statuses, observerAlerts, clock, random, sink }, leading),
+      sendsHeartbeats && sendHeartbeats({ file, reconciledAt: () => reconciledAt, maxGapMs, clock, sink }, leading),
+    ]);
+  }
 
   const loop: ControllerParts['loop'] = {
     ...options,
@@ -162,19 +188,10 @@ export async function withControllerParts<T>(
     source: createSource(sourceOptions),
     watch: watchFiles(sink),
     statuses,
+    gitStatus: () => git?.status() ?? null,
     async whileLeading(depth, leading) {
       metrics?.trackLeadership(depth, leading);
-      if (options.notifyFile === undefined || options.once) return;
-      const [{ notify }, { sendHeartbeats }] = await Promise.all([
-        import('../notify/notify.ts'),
-        import('../notify/heartbeat.ts'),
-      ]);
-      const { notifyFile: file, fleet = {} } = options;
-      const maxGapMs = options.resyncMs + MAX_RECONCILE_DELAY_MS;
-      await Promise.all([
-        notify({ file, isOptional: isInstalled, fleet, statuses, observerAlerts, clock, random, sink }, leading),
-        sendsHeartbeats && sendHeartbeats({ file, reconciledAt: () => reconciledAt, maxGapMs, clock, sink }, leading),
-      ]);
+      await Promise.all([deps.whileLeading?.(leading), sendNotifications(leading)]);
     },
     records: createRecordsReader(providerList, new Set(knownProviders)),
     hints: (onHint, stop) => {
@@ -189,7 +206,7 @@ export async function withControllerParts<T>(
     reconcile: reconcileOne,
   };
   try {
-    return await use({ loop, sourceOptions, reconcile: reconcileOne, isFirstStart: knownProviders.length === 0 });
+    return await use({ loop, reconcile: reconcileOne, isFirstStart: knownProviders.length === 0 });
   } finally {
     await stacks.close();
     await parser.close();

@@ -47,7 +47,17 @@ export async function runSkep(
   const web = metrics && (await serve(options, { ...deps, ...fleet, sink, metrics, services, ...state.forWeb }));
   onPage(web?.link ?? null);
   try {
-    const outcome = await manageClusters(options, { ...deps, providers, state, log, metrics }, signal);
+    const manage = (following = {}) =>
+      manageClusters(options, { ...deps, providers, state, log, metrics, ...following }, signal);
+    const { git } = options;
+    const outcome = git
+      ? await (await import('./follow-branch.ts')).withFollowedBranch(
+          { ...options, git },
+          { ...deps, sink },
+          signal,
+          manage,
+        )
+      : await manage();
     if (options.once && outcome.kind === 'stopped') {
       deps.log('Interrupted before all clusters were reconciled.\n');
       return 1;

@@ -73,7 +73,8 @@ export const SKEP = {
   explain: (cluster: string, service?: string) => line('skep explain', cluster, service),
   /** @param ports as `skep forward` takes them: `5432`, or `15432:5432` */
   forward: (cluster: string, task: string, ports: string) => `skep forward ${cluster} ${task} ${ports}`,
-  install: (cluster: string) => `skep install ${cluster}`,
+  install: (cluster: string, git?: { readonly url: string; readonly branch: string }) =>
+    line('skep install', cluster, option('--git', git?.url), option('--branch', git?.branch)),
   logs: (cluster: string, task: string, node?: string) =>
     line(`skep logs ${cluster} ${task} --tail 100`, option('--node', node)),
   /** @param node the destination for the service and its data */
@@ -285,6 +286,8 @@ export const ON_CONTROLLER_HOST = {
   setLimits: (instances: number, watches: number) =>
     `sudo sysctl fs.inotify.max_user_instances=${instances} fs.inotify.max_user_watches=${watches}`,
   showFreeSpace: (path: string) => `df -h ${quoteShellWord(path)}`,
+  /** @param file defaults to the user's own known_hosts */
+  forgetGitHostKey: (host: string, file?: string) => line('ssh-keygen', option('-R', host), option('-f', file)),
   /** Creates an SSH key without a passphrase, in the default location. */
   generateSshKey: () => "ssh-keygen -t ed25519 -N '' -f ~/.ssh/id_ed25519",
   loadModule: (module: string) => `sudo modprobe ${module}`,

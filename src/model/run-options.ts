@@ -5,6 +5,15 @@ import type { WebAddress } from './web-address.ts';
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
+/** The branch that `skep run --git` follows. */
+export interface FollowedBranch {
+  readonly url: string;
+  /** If undefined: the one that the checkout followed last, or else the repository's default branch. */
+  readonly branch: string | undefined;
+  /** The work tree, which contains the specs directory. Absolute. */
+  readonly checkout: string;
+}
+
 /** The settings of `skep run`. */
 export interface RunOptions {
   readonly paths: Paths;
@@ -16,6 +25,7 @@ export interface RunOptions {
   readonly workers: number;
   /** The file that lists the notification receivers. Undefined if there are none. */
   readonly notifyFile?: string;
+  readonly git?: FollowedBranch;
   readonly logLevel: LogLevel;
   readonly logFormat: 'json' | 'pretty';
   /** Undefined if neither a name nor a URL was given. */

@@ -112,7 +112,7 @@ describe('skep on the managers, following a git repository', () => {
   afterAll(() => site?.down());
 
   it('is not installed without access to the repository, the same files, and a saved backup password', async () => {
-    expect(await install()).toMatchObject({ code: 2, text: expect.stringContaining('need a deploy key') });
+    expect(await install()).toMatchObject({ code: 2, text: expect.stringContaining('needs a deploy key') });
     const withKey = () => install('--git-key-file', 'deploy-key');
     expect((await withKey()).text).toMatch(/m1: cannot read .*Permission denied/);
     await site.hosts.on('w1', 'sh', '-c', `echo '${site.read('deploy-key.pub').trim()}' >>/host/authorized`);
@@ -164,7 +164,7 @@ describe('skep on the managers, following a git repository', () => {
   it('keeps the last commit and reports it while the repository is unavailable', async () => {
     await site.hosts.on('w1', 'mv', '/srv/clusters.git', '/srv/moved.git');
     await eventually('the status has a notice', 60_000, async () =>
-      (await site.skep('status', 'prod')).text.includes('cannot synchronize with the git repository'),
+      (await site.skep('status', 'prod')).text.includes('cannot fetch the branch main'),
     );
     expect(await shopEnvOn(site, alive[0] ?? '')).toContain('VERSION=two');
   });

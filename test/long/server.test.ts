@@ -5,10 +5,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { typedIn } from '../support/docs/typed-in.ts';
 import { IMAGES, NODE_FLAGS, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import { removeFolder } from '../support/remove-folder.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /**
  * docs/guides/server.md, typed line by line: from a swarm that was adopted on a laptop to a controller that follows a repository.
@@ -131,6 +133,26 @@ it('the controller follows the git repository', async () => {
   await on('laptop', `${change} && skep validate clusters && git commit -qam Labels && git push -q`, 'ada');
   const seen = () => on('server', 'grep -c team /var/lib/skep/repository/clusters/prod.yaml').catch(String);
   await expect.poll(seen, { timeout: LIMIT_MS }).toBe('1');
+});
+
+it('a changed host key of the git server is reported, and the suggested command accepts it', async () => {
+  await on(
+    'laptop',
+    'rm /etc/ssh/ssh_host_* && ssh-keygen -A && systemctl restart ssh && rm /home/ada/.ssh/known_hosts',
+  );
+  await expect.poll(statusThere, { timeout: LIMIT_MS }).toContain('host key has changed to SHA256:');
+  await runAdvice(
+    await statusThere(),
+    ON_CONTROLLER_HOST.forgetGitHostKey('git.example.com', '/var/lib/skep/.ssh/known_hosts'),
+    (line) => on('server', `runuser -u skep -- ${line}`),
+  );
+  await on(
+    'laptop',
+    "sed -i 's/team: shop/team: sales/' clusters/prod.yaml && git commit -qa --amend -m Labels && git push -qf",
+    'ada',
+  );
+  await expect.poll(statusThere, { timeout: LIMIT_MS }).toContain('"team": "sales"');
+  await expect.poll(statusThere, { timeout: LIMIT_MS }).not.toContain('ControllerTask');
 });
 
 it('pipelines read cluster statuses from a branch with one commit', async () => {

@@ -1,7 +1,7 @@
-import { resolve } from 'node:path';
+import { join, resolve, sep } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
-import { LOG_LEVELS, type LogLevel, type RunOptions } from '../../model/run-options.ts';
+import { type FollowedBranch, LOG_LEVELS, type LogLevel, type RunOptions } from '../../model/run-options.ts';
 import type { WebAddress } from '../../model/web-address.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -30,6 +30,9 @@ interface Flags extends PathFlags {
   readonly web?: WebAddress | 'off';
   readonly name?: string;
   readonly url?: string;
+  readonly git?: string;
+  readonly branch?: string;
+  readonly checkout?: string;
   readonly demo?: true;
 }
 
@@ -86,6 +89,15 @@ export const addRun: AddCommand = ({ program, context, action }) => {
       'external URL of the web UI, for links in notifications and alerts (SKEP_URL)',
       parsePageUrl,
     )
+    .option('--git <url>', 'deploy every commit of this repository, which skep fetches every 30 seconds (SKEP_GIT)')
+    .option(
+      '--branch <name>',
+      "with --git: the branch (SKEP_BRANCH, default: the checkout's, else the repository's default)",
+    )
+    .option(
+      '--checkout <dir>',
+      'with --git: the clone that skep maintains (SKEP_CHECKOUT, default ./repository). --specs then defaults to its directory clusters',
+    )
     .option('--demo', 'write demo.yaml when the specs directory is empty, and show the clusters while skep runs');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (flags: Flags) => {
@@ -103,8 +115,14 @@ export const addRun: AddCommand = ({ program, context, action }) => {
 
 /** Precedence: flags, then environment variables, then defaults. */
 async function runOptions(flags: Flags, context: CliContext): Promise<RunOptions> {
-  const paths = pathsOf(flags, context);
   const { env, stderr } = context;
+  const git = await followedBranchOf(flags, context);
+  const specs = flags.specs ?? env.SKEP_SPECS ?? (git && join(git.checkout, 'clusters'));
+  const paths = pathsOf({ ...flags, ...(specs && { specs }) }, context);
+  if (git && !`${paths.specs}${sep}`.startsWith(git.checkout + sep))
+    throw badInput(
+      `With --git, the specs directory must be in the checkout ${git.checkout}, but it is ${paths.specs}.`,
+    );
   const numberFromEnv = (name: string, parse: (text: string) => number): number | undefined => {
     const text = env[name];
     return text === undefined || text === '' ? undefined : parseEnvVar(name, text, parse);
@@ -112,6 +130,7 @@ async function runOptions(flags: Flags, context: CliContext): Promise<RunOptions
   const notifyFile = flags.notifyFile ?? env.SKEP_NOTIFY_FILE;
   return {
     paths,
+    ...(git && { git }),
     ...(notifyFile ? { notifyFile: resolve(context.cwd, notifyFile) } : {}),
     owner: await ownerToRunAs(flags.owner, paths, context),
     once: flags.once ?? false,
@@ -128,6 +147,19 @@ async function runOptions(flags: Flags, context: CliContext): Promise<RunOptions
     web: webAddress(flags, env.SKEP_WEB),
     ...fleetOf(flags, env),
   };
+}
+
+async function followedBranchOf(flags: Flags, { env, cwd }: CliContext): Promise<FollowedBranch | undefined> {
+  const url = flags.git ?? (env.SKEP_GIT || undefined);
+  if (url === undefined) {
+    if (flags.branch ?? flags.checkout) throw badInput('--branch and --checkout require --git');
+    return undefined;
+  }
+  if (flags.demo) throw badInput('--demo cannot be used with --git');
+  const { assertGitUrl } = await import('../../delivery/git/source.ts');
+  if (!url.startsWith('file://')) assertGitUrl(url, "Use an SSH URL, or git's credential helper.");
+  const checkout = resolve(cwd, flags.checkout ?? (env.SKEP_CHECKOUT || 'repository'));
+  return { url, branch: flags.branch ?? (env.SKEP_BRANCH || undefined), checkout };
 }
 
 function fleetOf({ name, url }: Flags, { SKEP_NAME, SKEP_URL }: CliContext['env']): Pick<RunOptions, 'fleet'> {

@@ -2,13 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
-import { describeChanges, filterFiles, isProjectPath, specsPath } from '../../delivery/cluster-files.ts';
-import { cleanCommitOf } from '../../delivery/git/work-tree.ts';
-import { rememberPush } from '../../delivery/push.ts';
+import { specsPath } from '../../delivery/cluster-files.ts';
+import { publishPlannedFiles } from '../../delivery/plan-files.ts';
 import { authorizeKeys, type ManagerKey, verifyLogins } from '../../installer/access.ts';
 import { setUpCopy, uploadRelease } from '../../installer/add-copies.ts';
 import { type Copy, findCopies, type Managers } from '../../installer/find-copies.ts';
-import { publishLayer, readFileSet } from '../../installer/manager-files.ts';
+import { managerDestination } from '../../installer/manager-files.ts';
 import { deliverQueuedRequests, isTakeover, queuedRequests } from '../../installer/queued-requests.ts';
 import { versionOfRelease } from '../../installer/release-source.ts';
 import { routeFiles } from '../../installer/routes.ts';
@@ -164,20 +163,8 @@ export async function publishFiles(
   paths: Paths,
   context: CliContext,
 ): Promise<void> {
-  const by = operatorOf(context);
-  const { pushed = null } = (await readFileSet(opened, machine)) ?? {};
-  const changes = describeChanges(filterFiles(pushed?.files ?? {}, isProjectPath), planned.project ?? {});
-  if (isFirst && pushed !== null && changes.length > 0)
-    throw new CliError(
-      `This run was planned as a first installation, but ${machine} has files that ${pushed.by} pushed. They were not replaced.`,
-    );
-  if (planned.remote) await publishLayer(opened, machine, { layer: 'git', ...planned.remote, by });
-  const kept = filterFiles(pushed?.files ?? {}, (path) => planned.project === null || !isProjectPath(path));
-  const files = { ...kept, ...planned.settings, ...routeFiles(routes), ...planned.project };
-  const ownCommit = planned.project && !planned.git ? await cleanCommitOf(paths.specs, context) : null;
-  const commit = planned.project ? ownCommit : (pushed?.commit ?? null);
-  await publishLayer(opened, machine, { layer: 'pushed', files, commit, by, base: pushed?.digest ?? null });
-  if (planned.project) await rememberPush(opened.cluster, files, paths);
+  const publication = { cluster: opened.cluster, planned, extra: routeFiles(routes), isFirst, by: operatorOf(context) };
+  await publishPlannedFiles(managerDestination(opened, machine), publication, paths, context);
 }
 
 /** Why a copy is not yet a working leader or standby. */

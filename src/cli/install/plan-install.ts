@@ -79,7 +79,7 @@ export async function planInstall(
   const edited = { ...located, file: { ...located.file, text: specText } };
   const { settings, git } = request;
   const files = await planFiles({ located: edited, pushed, settings: settings.files, git }, paths, context);
-  const all: Files = { ...(files.remote ?? current?.git)?.files, ...pushed, ...files.project, ...files.settings };
+  const all: Files = { ...pushed, ...files.project, ...(files.remote ?? current?.git)?.files, ...files.settings };
   assertSopsKey(all);
 
   const previous = routesIn(pushed ?? {});

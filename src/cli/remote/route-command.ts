@@ -68,6 +68,10 @@ export async function routeCommand(
       `This command edits the cluster's files, which are read-only on a manager. Run it in the directory with your specs, and then commit the change or send it: ${SKEP.push('NAME')}`,
     );
   }
+  if (context.env.SKEP_GIT && isTopLevel && EDITING.includes(name) && !isTemporaryScale && flags.specs === undefined)
+    throw badInput(
+      "This command edits the cluster's files, which the controller resets to the latest commit (SKEP_GIT). Run it in your own clone, and then commit and push the change.",
+    );
   const isRouted = isTopLevel && command.options.some(({ long }) => long === '--status');
   if (!isRouted || UNROUTED.includes(name) || flags.observed !== undefined) return run();
   const paths = pathsOf(flags, context);

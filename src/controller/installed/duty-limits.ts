@@ -1,7 +1,6 @@
 import type { Declared } from '../../model/declared.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { FileSetHead } from '../../model/installed/file-set.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Source } from '../loop/source.ts';
@@ -23,8 +22,6 @@ export function ownClusterOnly(source: Source, cluster: ClusterName): Source {
     ancestryOf: async () => ({ kind: 'newer' }),
   };
 }
-
-export const commitOf = (head: FileSetHead | null): string | null => head?.git?.commit ?? head?.pushed?.commit ?? null;
 
 /**
  * A copy that does not manage the cluster may have outdated files, so it uses the accepted spec. A missing spec counts

@@ -3,6 +3,7 @@ import type { EventSink } from '../../base/events.ts';
 import type { Random } from '../../base/random.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Lease, LocatedLease } from '../../model/lease.ts';
+import type { GitStatus } from '../../model/status/fleet-status.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
 import type { ReconcileContext } from '../reconcile-context.ts';
 import type { Inbox } from '../store/inbox.ts';
@@ -41,6 +42,8 @@ export interface ControllerOptions {
   readonly onStandby?: (lease: Lease) => void;
   /** Background task that runs while this controller holds the lease. Must return soon after `signal` aborts. */
   readonly whileLeading?: (depth: () => QueueDepth, signal: AbortSignal) => Promise<void>;
+  /** For the heartbeat. Null if the controller does not follow a repository. */
+  readonly gitStatus?: () => GitStatus | null;
   /** Maximum number of concurrent reconciliations. */
   readonly workers: number;
   readonly resyncMs: number;

@@ -101,8 +101,9 @@ function heartbeatWriter(options: TermOptions, startedAt: number, term: number) 
       role,
       term,
     } as const;
+    const git = options.gitStatus?.();
     await options.statuses
-      .writeController({ ...identity, ...timestamps, deletionGraceMs })
+      .writeController({ ...identity, ...timestamps, deletionGraceMs, ...(git && { git }) })
       .catch((error) => sink.emit('SKP415', { what: `of the controller: ${describeError(error)}` }));
   };
 }

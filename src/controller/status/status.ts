@@ -126,6 +126,7 @@ export function makeStatus(input: StatusInput): StatusFile {
         ...(observed.infrastructure.ok ? {} : { diskWords: lastDiskContentsIn(before) }),
       },
       controller: input.controller,
+      ...(input.lastPush && { lastPush: input.lastPush }),
       ...(input.controllers && { controllers: input.controllers }),
     },
   };

@@ -41,6 +41,12 @@ export async function openFileSets(directory: string): Promise<FileSetStore> {
 
   const linked = await readlink(pathOf(CURRENT)).then(get, () => null);
   let active = linked && headOf(linked);
+  // skep 0.7.0 unpacked the pushed version of a file that both layers have.
+  for (const [path, content] of Object.entries(linked?.git?.files ?? {})) {
+    if ((linked?.pushed?.files[path] ?? content) === content) continue;
+    const [target, bytes] = [join(pathOf(CURRENT), path), Buffer.from(content, 'base64')];
+    if (!bytes.equals(await readFile(target).catch(() => Buffer.alloc(0)))) await writeDurably(target, bytes);
+  }
 
   /** Retains the previous set, which a reconciliation may still be reading, and newer ones, which may become current. */
   async function removeOld({ sequence }: FileSetHead): Promise<void> {

@@ -6,6 +6,7 @@ import type { Paths } from '../../model/paths.ts';
 const STATE_ENTRIES = [
   'cloud',
   'docker-engine',
+  'git',
   'history.sqlite*',
   'hosts',
   'intents',

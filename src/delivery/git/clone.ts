@@ -1,114 +1,137 @@
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
-import process from 'node:process';
-import { runProgram } from '../../base/run-program.ts';
-import { shellQuote } from '../../base/shell-quote.ts';
-import type { FileSet, Files } from '../../model/installed/file-set.ts';
+import { mkdir, readFile, realpath, rm } from 'node:fs/promises';
+import { basename, join, relative } from 'node:path';
+import type { Caller } from '../../base/caller.ts';
+import { runGit } from '../../base/git.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
-import { readSpecDirectory, specsNamed, validationErrorsIn } from '../../spec-files/spec-files.ts';
-import { collectClusterFiles, decodeFile, encodeFile, projectPath } from '../cluster-files.ts';
+import { encodeFile } from '../cluster-files.ts';
+import { causeIn, diagnose, GitProblem, type Remedies } from './failure.ts';
+import { assertUnfiltered, CHECK_FILTERS, parseFilters } from './filters.ts';
 
-/** Pipelines without access to the managers read the status files from this branch, if the repository has it. */
+/** Pipelines without access to the controller read the status files from this branch, if the repository has it. */
 const STATUS_BRANCH = 'refs/heads/skep-status';
 const GIT_TIMEOUT_MS = 120_000;
+const SOURCE_REF = 'refs/skep/source';
+const STATUS_REF = 'refs/skep/status';
 
-export interface GitCloneOptions {
+export interface GitCloneOptions extends Caller {
   /** Belongs to the clone. It is only a cache. */
   readonly directory: string;
+  /** An existing repository that receives the branch's full history. By default, the cache has the latest commit. */
+  readonly gitDir?: string;
   readonly source: GitSource;
-  /** The path of the deploy key. */
-  readonly key: string;
-  readonly signal: AbortSignal;
+  readonly remedies: Remedies;
 }
 
-/** The leader's shallow clone of the repository. Every method rejects with a user-facing message. */
+export interface Commit {
+  readonly hash: string;
+  readonly author: string;
+}
+
+/** A controller's clone. It unpacks each commit in a directory that the controller does not read, for inspection. */
 export interface GitClone {
-  /** Checks out the branch's latest commit. */
-  update(): Promise<{ readonly commit: string; readonly author: string }>;
-  /** The git layer for the checked-out commit. */
-  filesOf(cluster: string, current: FileSet): Promise<Files>;
-  /** Replaces one file on the status branch, and keeps those of other clusters. */
-  publishStatus(file: string): Promise<void>;
+  readonly source: GitSource;
+  readonly remedies: Remedies;
+  /** The specs directory of the fetched commit. */
+  readonly specs: string;
+  /** Fetches and unpacks the branch's latest commit, whether or not it descends from the previous one. */
+  fetch(): Promise<Commit>;
+  /** Rejects if one of these files, by absolute path, needs a git filter that did not run. Ignores missing files. */
+  assertUsable(paths: readonly string[]): Promise<void>;
+  /** Removes the cache, which a killed git or a full disk may have damaged. */
+  discard(): Promise<void>;
+  /**
+   * Replaces these files on the status branch.
+   * @param isComplete removes all other files. Otherwise those of other controllers are retained.
+   */
+  publishStatus(files: readonly string[], isComplete: boolean): Promise<void>;
 }
 
-export function createGitClone({ directory, source, key, signal }: GitCloneOptions): GitClone {
-  const tree = join(directory, 'tree');
-  const [pinned, learned] = [join(directory, 'pinned_hosts'), join(directory, 'known_hosts')];
-  const ssh = [
-    ...['ssh', '-F', 'none', '-i', key, '-o', 'IdentitiesOnly=yes', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=10'],
-    ...['-o', 'ServerAliveInterval=15', '-o', 'LogLevel=ERROR', '-o', 'StrictHostKeyChecking=accept-new'],
-    ...['-o', `UserKnownHostsFile=${learned} ${pinned}`],
-  ];
-  const inherited = Object.entries(process.env).filter(([name]) => /^(PATH|SSL_CERT_FILE|\w+_PROXY)$/i.test(name));
-  const env = {
-    ...(Object.fromEntries(inherited) as Record<string, string>),
-    HOME: directory,
-    GIT_TERMINAL_PROMPT: '0',
-    GIT_SSH_COMMAND: ssh.map(shellQuote).join(' '),
+export function createGitClone(options: GitCloneOptions): GitClone {
+  const { directory, source, remedies, env, signal } = options;
+  const [tree, index] = [join(directory, 'tree'), join(directory, 'index')];
+  const gitDir = options.gitDir ?? join(tree, '.git');
+  const specs = join(tree, source.path);
+  const extraEnv = {
+    ...{ GIT_DIR: gitDir, GIT_WORK_TREE: tree, GIT_INDEX_FILE: index },
+    ...{ GIT_AUTHOR_NAME: 'skep', GIT_AUTHOR_EMAIL: 'skep@localhost' },
+    ...{ GIT_COMMITTER_NAME: 'skep', GIT_COMMITTER_EMAIL: 'skep@localhost' },
   };
+  const run = (args: readonly string[], input = '') =>
+    runGit(tree, args, { env, extraEnv, input, limitMs: GIT_TIMEOUT_MS, signal });
 
   async function git(args: readonly string[], input = ''): Promise<string> {
-    const options = { env, input, limitMs: GIT_TIMEOUT_MS };
-    const identity = ['-c', 'user.name=skep', '-c', 'user.email=skep@localhost'];
-    const { code, stdout, stderr = '' } = await runProgram('git', ['-C', tree, ...identity, ...args], options, signal);
+    const { code, stdout, stderr } = await run(args, input);
     signal.throwIfAborted();
-    if (code !== 0) throw new Error(`git ${args[0]}: ${stderr.trim().split('\n')[0]?.trim() || 'timed out'}`);
+    if (code !== 0) throw diagnose(stderr, source, remedies);
     return stdout.toString().trim();
   }
-  const fetch = (ref: string, local: string) =>
-    git(['fetch', '--quiet', '--no-tags', '--depth=1', '--', source.url, `+${ref}:${local}`]);
+  const depth = options.gitDir ? [] : ['--depth=1'];
+  const fetchRef = (ref: string, local: string) =>
+    git(['fetch', '--quiet', '--no-tags', '--no-recurse-submodules', ...depth, '--', source.url, `+${ref}:${local}`]);
+
+  async function discard(): Promise<void> {
+    for (const path of [index, `${index}.lock`, tree]) await rm(path, { recursive: true, force: true });
+  }
 
   return {
-    async update() {
+    source,
+    remedies,
+    specs,
+    discard,
+
+    async fetch() {
+      // Without the index, git would not remove the files of an earlier commit.
+      if (!existsSync(index)) await discard();
       await mkdir(tree, { recursive: true, mode: 0o700 });
-      await writeFile(pinned, source.knownHosts);
-      try {
-        if (!existsSync(join(tree, '.git'))) await git(['init', '--quiet']);
-        await fetch(`refs/heads/${source.branch}`, 'refs/skep/source');
-        await git(['checkout', '--quiet', '--force', '--detach', 'refs/skep/source']);
-      } catch (error) {
-        // A git that was killed leaves lock files, which would fail every later poll.
-        await rm(tree, { recursive: true, force: true });
-        throw error;
+      if (!existsSync(gitDir)) await git(['init', '--quiet']);
+      await fetchRef(`refs/heads/${source.branch}`, SOURCE_REF);
+      await git(['read-tree', '--reset', '-u', SOURCE_REF]);
+      const [hash = '', author = ''] = (await git(['log', '-1', '--format=%H%n%an', SOURCE_REF])).split('\n');
+      return { hash, author: author.slice(0, 200) };
+    },
+
+    async assertUsable(paths) {
+      const root = await realpath(tree);
+      const resolved = await Promise.all(paths.map((path) => realpath(path).catch(() => '')));
+      const inside = resolved.filter((path) => path.startsWith(`${root}/`));
+      const input = inside.map((path) => `${relative(root, path)}\0`).join('');
+      const attributes = parseFilters(await git(CHECK_FILTERS, input));
+      const [files, filters]: [Record<string, string>, Record<string, string>] = [{}, {}];
+      for (const [i, path] of inside.entries()) {
+        const [name, filter] = [relative(root, path), attributes[i]];
+        files[name] = encodeFile(await readFile(path).catch(() => ''));
+        if (filter && (await run(['config', '--get-regexp', `^filter[.]${filter}[.]`])).code !== 0)
+          filters[name] = filter;
       }
-      const [commit = '', author = ''] = (await git(['log', '-1', '--format=%H%n%an'])).split('\n');
-      return { commit, author: author.slice(0, 200) };
+      assertUnfiltered(files, filters);
     },
 
-    async filesOf(cluster, current) {
-      const specs = join(tree, source.path);
-      const previous = current.git?.files ?? {};
-      const specFiles = await readSpecDirectory(specs);
-      const declared = specsNamed(specFiles, cluster);
-      const [located] = declared;
-      if (declared.length === 1 && located?.document.spec)
-        return collectClusterFiles(located, specs, current.pushed?.files).files;
-      // The last valid spec stays in effect and needs its files. The controller reports what is wrong with the new one.
-      const suspects = specFiles.filter(
-        (file) =>
-          declared.some((each) => each.file === file) ||
-          (validationErrorsIn(file).length > 0 &&
-            decodeFile(previous[projectPath(specs, file.path)]).includes('ClusterSpec')),
+    async publishStatus(files, isComplete) {
+      const existing = files.filter((file) => existsSync(file));
+      if (existing.length === 0 || (await git(['ls-remote', '--', source.url, STATUS_BRANCH])) === '') return;
+      await fetchRef(STATUS_BRANCH, STATUS_REF);
+      const names = existing.map((file) => basename(file));
+      const blobs = (await git(['hash-object', '-w', '--no-filters', '--stdin-paths'], existing.join('\n'))).split(
+        '\n',
       );
-      if (suspects.length === 0) throw new Error(`the latest commit has no spec for ${cluster} in ${source.path}`);
-      const entries = suspects.map(({ path, text }) => [projectPath(specs, path), encodeFile(text)] as const);
-      return { ...previous, ...Object.fromEntries(entries) };
-    },
-
-    async publishStatus(file) {
-      if (!existsSync(file) || (await git(['ls-remote', '--', source.url, STATUS_BRANCH])) === '') return;
-      await fetch(STATUS_BRANCH, 'refs/skep/status');
-      const blob = await git(['hash-object', '-w', '--stdin'], await readFile(file, 'utf8'));
-      const entry = `100644 blob ${blob}\t${basename(file)}`;
-      const entries = (await git(['ls-tree', 'refs/skep/status'])).split('\n');
-      if (entries.includes(entry)) return;
-      const others = entries.filter((line) => /\t[^_].*\.json$/.test(line) && !line.endsWith(`\t${basename(file)}`));
-      const root = await git(['mktree'], `${[...others, entry].join('\n')}\n`);
+      const own = names.map((name, i) => `100644 blob ${blobs[i]}\t${name}`);
+      const others = (isComplete ? [] : (await git(['ls-tree', STATUS_REF])).split('\n')).filter(
+        (line) => /\t[^_].*\.json$/.test(line) && !names.some((name) => line.endsWith(`\t${name}`)),
+      );
+      const root = await git(['mktree'], `${[...others, ...own].join('\n')}\n`);
+      const [previous, previousRoot] = (await git(['rev-parse', STATUS_REF, `${STATUS_REF}^{tree}`])).split('\n');
+      if (root === previousRoot) return;
       // One commit without a parent, so that the branch does not grow.
       const commit = await git(['commit-tree', '-m', 'Status of the clusters', root]);
-      const lease = `--force-with-lease=${STATUS_BRANCH}:${await git(['rev-parse', 'refs/skep/status'])}`;
-      await git(['push', '--quiet', lease, '--', source.url, `${commit}:${STATUS_BRANCH}`]);
+      const lease = `--force-with-lease=${STATUS_BRANCH}:${previous}`;
+      const { code, stderr } = await run(['push', '--quiet', lease, '--', source.url, `${commit}:${STATUS_BRANCH}`]);
+      // Another cluster's controller pushed first. The next poll publishes on top of its commit.
+      if (code === 0 || stderr.includes('stale info')) return;
+      throw new GitProblem(
+        causeIn(stderr),
+        "give the controller's key write access to that branch, or delete the branch",
+      );
     },
   };
 }

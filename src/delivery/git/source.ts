@@ -17,13 +17,13 @@ export function sshHostOf(url: string): string | null {
 }
 
 /** The messages do not quote the URL, which may contain a token. */
-export function assertGitUrl(url: string): void {
+export function assertGitUrl(url: string, alternative = 'Use an SSH URL with --git-key-file.'): void {
   const parsed = url.includes('://') && URL.canParse(url) ? new URL(url) : null;
   const isScpLike = !url.includes('://') && /^(\w[\w.-]*@)?\w[\w.-]*:[^:\s]\S*$/.test(url);
   if (!isScpLike && !/^(ssh|https?|git):$/.test(parsed?.protocol ?? ''))
     throw badInput('--git: expected an SSH or HTTPS URL, such as git@github.com:acme/clusters.git');
   if (parsed?.password || (parsed?.username && parsed.protocol !== 'ssh:'))
     throw badInput(
-      '--git: the URL contains credentials, which every user of a manager could read. Use an SSH URL with --git-key-file.',
+      `--git: the URL contains credentials, which every user of the controller's server could read. ${alternative}`,
     );
 }

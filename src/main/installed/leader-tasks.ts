@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
 import type { Peer } from '../../controller/installed/peer-watch.ts';
-import type { FileSet, PublishRequest, PublishResult } from '../../model/installed/file-set.ts';
+import type { FileSet } from '../../model/installed/file-set.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { Installation } from './environment.ts';
@@ -12,8 +12,6 @@ export interface LeaderContext extends Installation {
   readonly provider: Provider;
   /** Whether this copy still leads. Check it immediately before each side effect. */
   mayStart(): boolean;
-  /** Fails once the term has ended. */
-  publish(request: PublishRequest): Promise<PublishResult>;
   /** The file set that is in effect. */
   fileSet(): Promise<FileSet | null>;
   record(): ClusterRecord | null;

@@ -1,16 +1,20 @@
+import { join } from 'node:path';
+import process from 'node:process';
 import { describeError, type EventSink } from '../../base/events.ts';
 import { controllerRoles } from '../../controller/installed/controller-roles.ts';
 import type { Duty } from '../../controller/installed/copy-options.ts';
-import { commitOf, declaredFor, limitedPlanner, ownClusterOnly } from '../../controller/installed/duty-limits.ts';
+import { declaredFor, limitedPlanner, ownClusterOnly } from '../../controller/installed/duty-limits.ts';
 import { dutyNotices, type Notice } from '../../controller/installed/duty-notices.ts';
 import { createKeyFence, createRevocationCheck, type RevokeKeys } from '../../controller/installed/key-fence.ts';
 import type { ObserverAlerts } from '../../controller/installed/observer-alerts.ts';
 import { runGrantedTerm } from '../../controller/loop/controller.ts';
-import { createSource } from '../../controller/loop/source.ts';
 import { PLANNER } from '../../controller/reconcile.ts';
 import type { FileSetStore } from '../../controller/store/file-sets.ts';
-import { fileSetId } from '../../model/installed/file-set.ts';
+import { fileSetTarget } from '../../delivery/git/file-set-target.ts';
+import { createGitFollower } from '../../delivery/git/follow.ts';
+import { type FileSet, fileSetId } from '../../model/installed/file-set.ts';
 import { SWARM_LEASE_PLACE } from '../../model/installed/layout.ts';
+import { PUSHED_PATHS } from '../../model/installed/routes.ts';
 import type { RunOptions } from '../../model/run-options.ts';
 import { readReceivers } from '../../notify/receivers.ts';
 import { targetOn } from '../../providers/hosts/installed/other-managers.ts';
@@ -21,12 +25,8 @@ import { withControllerParts } from '../manage-clusters.ts';
 import { buildProvider } from '../providers.ts';
 import type { RunDeps } from '../run-skep.ts';
 import type { Installation } from './environment.ts';
-import { followGit } from './follow-git.ts';
-import type { LeaderContext, LeaderTask } from './leader-tasks.ts';
+import type { LeaderContext } from './leader-tasks.ts';
 import { manageCopies } from './manage-copies.ts';
-
-/** Background work that runs while a copy manages the cluster, but not while it observes or recovers it. */
-const LEADER_TASKS: readonly LeaderTask[] = [manageCopies, followGit];
 
 const REVOKE_TIMEOUT_MS = 15_000;
 /** Short, because a reconciliation waits for the check, and only a connection that is already open matters. */
@@ -44,7 +44,7 @@ export interface DutyDeps extends RunDeps, Installation {
 
 /** Runs the controller for one duty. A standby never loads this module, nor the planner and provider that it needs. */
 export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
-  const { options, config, files, tunnels, clock, sink } = deps;
+  const { options, config, layout, files, tunnels, clock, sink } = deps;
   const { leadership } = duty;
   const { owner, paths, notifyFile } = options;
   const isObserver = duty.mode() === 'observe';
@@ -75,19 +75,30 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
     return [...dutyNotices(duty, config.machine, hasHeartbeat), ...taskNotices.values()];
   }
 
+  async function fileSet(): Promise<FileSet | null> {
+    const active = files.active();
+    return active && files.get(fileSetId(active));
+  }
+  const target = fileSetTarget({
+    cluster: config.cluster,
+    destination: { name: config.machine, read: fileSet, publish: duty.publish },
+    directory: join(layout.home, 'git'),
+    key: join(layout.currentFiles, PUSHED_PATHS.gitKey),
+    status: layout.status,
+    env: process.env,
+  });
+  const git = createGitFollower({ target, cluster: config.cluster, clock, sink });
+
+  /** Background work that runs while a copy manages the cluster, but not while it observes or recovers it. */
   async function runLeaderTasks(signal: AbortSignal): Promise<void> {
     if (duty.mode() !== 'manage') return;
     const context: LeaderContext = {
       ...deps,
       provider,
       mayStart: () => leadership.mayStart() && duty.mode() === 'manage',
-      publish: duty.publish,
       record: duty.record,
       peers: duty.peers,
-      async fileSet() {
-        const active = files.active();
-        return active && files.get(fileSetId(active));
-      },
+      fileSet,
       async runScript(machine, script, limitMs, input) {
         const record = duty.record();
         if (record === null) throw new Error('the cluster record is not known yet');
@@ -100,29 +111,28 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
     };
     const crashed = (error: unknown): void =>
       void (signal.aborted || sink.emit('SKP412', { what: describeError(error) }));
-    await Promise.all(LEADER_TASKS.map((task) => task(context, signal).catch(crashed)));
+    await Promise.all([manageCopies(context, signal).catch(crashed), git.run(signal)]);
   }
 
   const shared = {
     ...deps,
     providers: { [provider.kind]: provider },
     isInstalled: true,
+    git,
+    activeFiles: files.active,
+    whileLeading: runLeaderTasks,
     sendsHeartbeats: !isObserver,
     statuses: deps.alerts.statusesFor(isObserver),
     ...(!isObserver && { observerAlerts: deps.alerts.pending }),
   };
   try {
     await withControllerParts(options, { ...shared, metrics: isObserver ? null : deps.metrics }, (parts) => {
-      const source = createSource({ ...parts.sourceOptions, commit: () => commitOf(files.active()) });
       return runGrantedTerm(
         {
           ...parts.loop,
-          source: ownClusterOnly(source, config.cluster),
+          source: ownClusterOnly(parts.loop.source, config.cluster),
           inbox: duty.inbox,
           lease: { storeId: () => SWARM_LEASE_PLACE },
-          async whileLeading(depth, signal) {
-            await Promise.all([parts.loop.whileLeading?.(depth, signal), runLeaderTasks(signal)]);
-          },
           async reconcile(cluster, context) {
             const record = duty.record();
             if (record && !isObserver) {

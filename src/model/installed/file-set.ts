@@ -32,7 +32,7 @@ export const fileSetHeadSchema = z.object({
 });
 export type FileSetHead = Readonly<z.infer<typeof fileSetHeadSchema>>;
 
-/** An immutable snapshot of a cluster's files. `pushed` overrides `git` where both have a path. */
+/** An immutable snapshot of a cluster's files. `git` overrides `pushed` where both have a path. */
 export const fileSetSchema = fileSetHeadSchema.extend({ git: layerSchema.nullable(), pushed: layerSchema.nullable() });
 export type FileSet = Readonly<z.infer<typeof fileSetSchema>>;
 
@@ -64,8 +64,10 @@ export const fileSetId = ({ sequence, git, pushed }: FileSetHead): string =>
 
 export const headOf = (set: FileSet): FileSetHead => fileSetHeadSchema.parse(set);
 
-export const filesOf = ({ git, pushed }: FileSet): Files => ({ ...git?.files, ...pushed?.files });
+export const filesOf = ({ git, pushed }: FileSet): Files => ({ ...pushed?.files, ...git?.files });
 
 /** Whether the contents are those that the set's ID stands for. */
 export const isIntact = ({ git, pushed }: FileSet): boolean =>
   [git, pushed].every((layer) => layer === null || layerDigest(layer.files) === layer.digest);
+
+export const commitOf = (head: FileSetHead | null): string | null => head?.git?.commit ?? head?.pushed?.commit ?? null;

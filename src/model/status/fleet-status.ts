@@ -157,6 +157,15 @@ export const sourceFileSchema = z.strictObject({
 });
 export type SourceFile = z.output<typeof sourceFileSchema>;
 
+const gitStatusSchema = z.strictObject({
+  branch: z.string().describe('The branch that the controller follows'),
+  commit: z.string().nullable().describe('The commit whose files the controller reads; if null: none yet'),
+  fetchedAt: time('Time of a fetch')
+    .nullable()
+    .describe('Time of the last successful fetch; if null: none since the controller started'),
+});
+export type GitStatus = z.output<typeof gitStatusSchema>;
+
 /** `_controller.json`: a heartbeat. */
 export const controllerFileSchema = z.strictObject({
   apiVersion: apiVersion(),
@@ -173,6 +182,7 @@ export const controllerFileSchema = z.strictObject({
     .number()
     .optional()
     .describe('How long a spec must be missing before its cluster is deleted, in milliseconds'),
+  git: gitStatusSchema.optional().describe('If absent: the controller does not follow a git repository'),
 });
 export type ControllerFile = z.output<typeof controllerFileSchema>;
 

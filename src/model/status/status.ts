@@ -180,6 +180,10 @@ const clusterStatus = z.strictObject({
     })
     .nullable()
     .describe('Current or last known location of the spec'),
+  lastPush: z
+    .string()
+    .optional()
+    .describe('Digest of the pushed files that were reconciled; if absent: none were pushed'),
   provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; if null: unknown"),
   simulated: z.literal(true).optional().describe('Present only if the cluster is simulated'),
   phase: z.enum(PHASES).describe('State of the cluster, in one word'),
