@@ -1,13 +1,10 @@
-import { describeError } from '../base/events.ts';
 import type { Declared } from '../model/declared.ts';
 import type { Desired } from '../model/desired.ts';
 import { lostManagersIn } from '../model/hosts/lost.ts';
 import type { ClusterName } from '../model/ids.ts';
-import { fromIsoTime } from '../model/iso-time.ts';
 import type { Observed } from '../model/observed.ts';
 import type { Forecast, Plan } from '../model/plan.ts';
 import type { ClusterRecord } from '../model/record.ts';
-import type { StatusFile } from '../model/status/status.ts';
 import { isSameStep } from '../model/step.ts';
 import type { Provider } from '../providers/provider.ts';
 import { execute, type StepResult } from './execute.ts';
@@ -18,12 +15,15 @@ import { FORECAST_WORK, makeForecast } from './plan/forecast/forecast.ts';
 import { confirmation } from './plan/lifecycle/deletion-due.ts';
 import { planCluster } from './plan/plan-cluster.ts';
 import type { PlanFacts } from './plan/situation.ts';
+import { factsFor } from './plan-facts.ts';
 import { withProgressReport } from './progress-report.ts';
 import type { Reconciliation } from './reconcile-context.ts';
 import { emitReconcileEvents } from './reconcile-events.ts';
 import { stackAuthorsOf } from './stack-authors.ts';
 import { statusWhileObserving } from './status/slow-observation.ts';
 import { makeStatus } from './status/status.ts';
+import type { StatusInput } from './status/status-input.ts';
+import { openStatusPublisher, type StatusPublisher } from './status-publisher.ts';
 
 /** The two decision functions. Tests replace them. */
 export interface Planner {
@@ -37,7 +37,18 @@ export const PLANNER: Planner = { plan: planCluster, forecast: makeForecast };
  * An interim status is written when observation or the batch takes longer than this. An observation of a few seconds is
  * normal on a busy machine.
  */
-const PROGRESS_AFTER_MS = { look: 10_000, batch: 2_000 } as const;
+const INTERIM_STATUS_AFTER_MS = { observation: 10_000, batch: 2_000 } as const;
+
+type Inputs = Awaited<ReturnType<typeof gatherInputs>>;
+
+/** A plan, with the inputs that it was made from. */
+interface Planned extends Inputs {
+  readonly plan: Plan;
+  /** The part of the status input that executing the batch does not change. */
+  readonly statusInput: Omit<StatusInput, 'before' | 'forecast' | 'failed' | 'record' | 'nextLookAt'>;
+  /** Computed on first use, so that the batch does not wait for it. */
+  forecast(): StatusInput['forecast'];
+}
 
 /**
  * Reconciles one cluster: observes, plans, executes the first safe batch and writes the status. Throws only on a bug or
@@ -49,122 +60,128 @@ export async function reconcile(
   context: Reconciliation,
   planner: Planner = PLANNER,
 ): Promise<Outcome> {
-  const { clock, sink, signal } = context;
-  const startedAt = clock.now();
-  const previousStatus = await context.statuses.read(cluster);
-  /** The currently published status. */
-  let published = previousStatus;
-  async function publishInterimStatus(status: StatusFile): Promise<void> {
-    if (signal.aborted || !context.mayStart()) return;
-    if ((await writeStatus(cluster, status, published, context)) === null) published = status;
-  }
-  const { provider, record, declared, desired, observed } = await withProgressReport(
-    () => gatherInputs(cluster, previousStatus, context),
-    async () => (previousStatus ? publishInterimStatus(statusWhileObserving(previousStatus, startedAt)) : undefined),
-    PROGRESS_AFTER_MS.look,
-    clock,
+  const startedAt = context.clock.now();
+  const statuses = await openStatusPublisher(cluster, context);
+  const inputs = await observeCluster(cluster, startedAt, statuses, context);
+  const planned = planBatch(inputs, planner, statuses, context);
+  const results = await executeBatch(planned, statuses, context);
+  const outcome = scheduleNextReconcile(
+    planned.plan,
+    inputs.observed,
+    failuresOf(results),
+    statuses.previous,
+    results.length,
   );
-  const facts = factsFor(cluster, context, observed.now, previousStatus);
+  const writeError = await reportStatus(planned, results, outcome, statuses, context);
+  return writeError === null ? outcome : afterFailedStatusWrite(outcome, writeError);
+}
+
+function observeCluster(
+  cluster: ClusterName,
+  startedAt: number,
+  { previous, publishInterim }: StatusPublisher,
+  context: Reconciliation,
+): Promise<Inputs> {
+  return withProgressReport(
+    () => gatherInputs(cluster, previous, context),
+    async () => (previous ? publishInterim(statusWhileObserving(previous, startedAt)) : undefined),
+    INTERIM_STATUS_AFTER_MS.observation,
+    context.clock,
+  );
+}
+
+function planBatch(inputs: Inputs, planner: Planner, { previous }: StatusPublisher, context: Reconciliation): Planned {
+  const { declared, desired, observed } = inputs;
+  const facts = factsFor(observed.cluster, context, observed.now, previous);
   const plan = claimDeletion(planner.plan, declared, observed, facts, context);
-  const controller = { owner: context.owner, id: context.id, term: context.term };
-  const lastOutageAt = context.statuses.lastOutageAt?.() ?? null;
   const statusInput = {
     declared,
     observed,
     plan,
     desired,
-    controller,
+    controller: { owner: context.owner, id: context.id, term: context.term },
     controllerNotices: context.notices,
     controllers: context.controllers,
     lastPush: context.lastPush,
-    lastOutageAt,
+    lastOutageAt: context.statuses.lastOutageAt?.() ?? null,
   };
   // A rollout that is settling or draining has a forecast but no batch. A forecast costs many plans, so compute it once
   // after each batch.
-  function computeForecast(): Forecast | 'told' | null {
+  function computeForecast(): StatusInput['forecast'] {
     const activeRollout = observed.record.ok && observed.record.value?.rollout;
     if (plan.batch.length === 0 && !activeRollout) return null;
-    if (plan.batch.length === 0 && previousStatus?.status.plan?.nextBatch.length === 0) return 'told';
-    return planner.forecast(declared, observed, facts, FORECAST_WORK.glance);
+    if (plan.batch.length === 0 && previous?.status.plan?.nextBatch.length === 0) return 'unchanged';
+    return planner.forecast(declared, observed, facts, FORECAST_WORK.forStatus);
   }
-  /** The forecast is informational, so the batch does not wait for it. */
-  let forecast: ReturnType<typeof computeForecast> = null;
-  const executeBatch = async (): Promise<readonly StepResult[]> =>
-    provider && desired ? execute(plan.batch, effectsOf(observed, desired, provider, context), signal) : [];
-  async function publishBatchProgress(): Promise<void> {
+  let forecast: StatusInput['forecast'] = null;
+  return { ...inputs, plan, statusInput, forecast: () => (forecast ??= computeForecast()) };
+}
+
+async function executeBatch(
+  { plan, provider, record, desired, observed, statusInput, forecast }: Planned,
+  statuses: StatusPublisher,
+  context: Reconciliation,
+): Promise<readonly StepResult[]> {
+  if (plan.batch.length === 0 || !provider || !desired) return [];
+  async function reportProgress(): Promise<void> {
     // While a step is retried, keep showing its last error.
-    if (plan.batch.some((step) => isSameStep(previousStatus?.status.lastFailure?.step, step))) return;
-    forecast = computeForecast();
-    const currentRecord = record.ok ? record.value : null;
-    await publishInterimStatus(
+    if (plan.batch.some((step) => isSameStep(statuses.previous?.status.lastFailure?.step, step))) return;
+    await statuses.publishInterim(
       makeStatus({
         ...statusInput,
-        before: published,
-        forecast,
+        before: statuses.published(),
+        forecast: forecast(),
         failed: [],
-        record: currentRecord,
-        nextLookAt: clock.now(),
+        record: record.ok ? record.value : null,
+        nextLookAt: context.clock.now(),
       }),
     );
   }
-  const results =
-    plan.batch.length === 0
-      ? []
-      : await withProgressReport(executeBatch, publishBatchProgress, PROGRESS_AFTER_MS.batch, clock);
-
-  const failed = results.flatMap(({ step, result }) => (result.ok ? [] : [{ step, problem: result.problem }]));
-  const done = results.flatMap(({ step, result }) => (result.ok ? [step] : []));
-  const outcome = scheduleNextReconcile(plan, observed, failed, previousStatus, results.length);
-  const delayMs = delayOf(outcome, context.retryMs);
-  const resultingRecord = recordAfter(observed, results);
-  if (record.ok) context.onRecordResult(resultingRecord);
-  const nextLookAt = delayMs === null ? null : clock.now() + delayMs;
-  forecast ??= computeForecast();
-  const lastHash = observed.record.ok ? observed.record.value?.specHash : resultingRecord?.specHash;
-  const author =
-    resultingRecord && resultingRecord.specHash !== lastHash
-      ? await context.authorOf?.(resultingRecord.source.path)
-      : null;
-  const authors = {
-    author,
-    stackAuthors: await stackAuthorsOf(done, desired, published?.status.deployments ?? [], context),
-  };
-  const nextStatus = makeStatus({
-    ...statusInput,
-    before: published,
-    forecast,
-    failed,
-    done,
-    record: resultingRecord,
-    nextLookAt,
-    ...authors,
-  });
-  const isUntracked = declared.kind === 'absent' && previousStatus === null && !(record.ok && record.value);
-  if (isUntracked) return outcome;
-  const writeError = await writeStatus(cluster, nextStatus, published, context);
-  emitReconcileEvents(sink, previousStatus, nextStatus, { results, author });
-  return writeError === null ? outcome : afterFailedStatusWrite(outcome, writeError);
+  return withProgressReport(
+    () => execute(plan.batch, effectsOf(observed, desired, provider, context), context.signal),
+    reportProgress,
+    INTERIM_STATUS_AFTER_MS.batch,
+    context.clock,
+  );
 }
 
-/** Returns the error message, or null if the status was written. */
-async function writeStatus(
-  cluster: ClusterName,
-  nextStatus: StatusFile,
-  previousStatus: StatusFile | null,
-  { statuses, failpoint, sink, signal }: Reconciliation,
+/** Writes the status and emits the events. Returns the error message if the status could not be written. */
+async function reportStatus(
+  { record, declared, desired, observed, statusInput, forecast }: Planned,
+  results: readonly StepResult[],
+  outcome: Outcome,
+  statuses: StatusPublisher,
+  context: Reconciliation,
 ): Promise<string | null> {
-  failpoint('write-status:before');
-  try {
-    await statuses.write(cluster, nextStatus, previousStatus);
-  } catch (error) {
-    if (signal.aborted) throw error;
-    const message = describeError(error);
-    sink.emit('SKP415', { what: message });
-    return message;
-  }
-  failpoint('write-status:after');
-  return null;
+  const done = results.flatMap(({ step, result }) => (result.ok ? [step] : []));
+  const delayMs = delayOf(outcome, context.retryMs);
+  const nextRecord = recordAfter(observed, results);
+  if (record.ok) context.onRecordResult(nextRecord);
+  const nextLookAt = delayMs === null ? null : context.clock.now() + delayMs;
+  const lastHash = observed.record.ok ? observed.record.value?.specHash : nextRecord?.specHash;
+  const isNewSpec = nextRecord !== null && nextRecord.specHash !== lastHash;
+  const author = isNewSpec ? await context.authorOf?.(nextRecord.source.path) : null;
+  const before = statuses.published();
+  const status = makeStatus({
+    ...statusInput,
+    before,
+    forecast: forecast(),
+    failed: failuresOf(results),
+    done,
+    record: nextRecord,
+    nextLookAt,
+    author,
+    stackAuthors: await stackAuthorsOf(done, desired, before?.status.deployments ?? [], context),
+  });
+  const isUntracked = declared.kind === 'absent' && statuses.previous === null && !(record.ok && record.value);
+  if (isUntracked) return null;
+  const writeError = await statuses.publish(status);
+  emitReconcileEvents(context.sink, statuses.previous, status, { results, author });
+  return writeError;
 }
+
+const failuresOf = (results: readonly StepResult[]): StatusInput['failed'] =>
+  results.flatMap(({ step, result }) => (result.ok ? [] : [{ step, problem: result.problem }]));
 
 /**
  * Minimum requeue delay after a failed status write. `scheduleNextReconcile` detects repeats by comparing with the previous status,
@@ -180,47 +197,6 @@ function afterFailedStatusWrite(outcome: Outcome, reason: string): Outcome {
   const rest = outcome.rest && { ok: false, because: `the cluster status could not be written: ${reason}` };
   if (outcome.nextMs === null) return { nextMs: null, failed: true, rest };
   return { ...outcome, nextMs: Math.max(outcome.nextMs, STATUS_WRITE_RETRY_MS), rest };
-}
-
-function factsFor(
-  cluster: ClusterName,
-  context: Reconciliation,
-  now: number,
-  previousStatus: StatusFile | null,
-): PlanFacts {
-  return {
-    owner: context.owner,
-    term: context.term,
-    ...(context.keeper && { keeper: context.keeper }),
-    takesOver: context.takesOver ?? false,
-    writer: context.writer,
-    listedAt: context.listedAt,
-    deletionsLastHour: context.ledger.countOthers(cluster, now),
-    maxDeletions: context.maxDeletions,
-    unreachableSince: unreachableSinceOf(previousStatus, context),
-    announced: {
-      graceMs: context.deletionGraceMs,
-      deletesAt: announcedDeletionTime(previousStatus, context.term, now),
-    },
-  };
-}
-
-/**
- * Returns the time since which every observation has failed. Time before this term does not count, because after a
- * power outage the managers need time to elect a leader.
- */
-function unreachableSinceOf(previousStatus: StatusFile | null, { leadsSince = 0 }: Reconciliation): number | null {
-  return previousStatus?.status.staleSince ? Math.max(fromIsoTime(previousStatus.status.staleSince), leadsSince) : null;
-}
-
-/**
- * Ignores a deadline that passed while no controller was running: an operator may have stopped the controller to save
- * the cluster.
- */
-function announcedDeletionTime(previousStatus: StatusFile | null, term: number, now: number): number | null {
-  if (!previousStatus?.status.deletesAt) return null;
-  const deletesAt = fromIsoTime(previousStatus.status.deletesAt);
-  return deletesAt > now || previousStatus.status.controller?.term === term ? deletesAt : null;
 }
 
 /**

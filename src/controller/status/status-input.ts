@@ -10,8 +10,8 @@ export interface StatusInput extends VerdictInput {
   readonly before: StatusFile | null;
   /** The effective spec, or null if there is none. */
   readonly desired: Desired | null;
-  /** `told` reuses the previous forecast, because no step has run since. Null if there is no forecast to show. */
-  readonly forecast: Forecast | 'told' | null;
+  /** `unchanged` reuses the previous forecast, because no step has run since. Null if there is no forecast to show. */
+  readonly forecast: Forecast | 'unchanged' | null;
   /** The steps that succeeded in this reconciliation. Omitted if none has finished yet. */
   readonly done?: readonly Step[];
   /** The author of the spec that this reconciliation accepted. */

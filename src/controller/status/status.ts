@@ -206,7 +206,7 @@ function outagesOf({ plan: { unreached = [] } }: StatusInput): Pick<ClusterStatu
 }
 
 function planStatus({ plan, forecast, before }: StatusInput): ClusterStatus['plan'] {
-  if (forecast === 'told') return before?.status.plan ?? null;
+  if (forecast === 'unchanged') return before?.status.plan ?? null;
   if (forecast === null || forecast.batches.length === 0) return null;
   const summarize = (step: Step) => ({ kind: step.kind, what: describeStepPresent(step), why: step.why });
   const steps = forecast.batches.flat().slice(0, MAX_FORECAST_STEPS);

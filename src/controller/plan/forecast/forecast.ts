@@ -140,10 +140,10 @@ function servicesInterruptedBy(step: Step, swarm: SwarmView | null): readonly st
 /** Maximum number of plans in a forecast. An operator would not read more. */
 const MAX_PLANS = 500;
 /**
- * The work budget of a forecast, as the machine count summed over all batches. Each reconciliation uses `glance`, which
- * covers the start of a large rollout and costs about five plans for 1,000 machines. `skep plan` uses `whole`.
+ * The work budget of a forecast, as the machine count summed over all batches. Each reconciliation uses `forStatus`, which
+ * covers the start of a large rollout and costs about five plans for 1,000 machines. `skep plan` uses `forPlan`.
  */
-export const FORECAST_WORK = { glance: 5_000, whole: 100_000 } as const;
+export const FORECAST_WORK = { forStatus: 5_000, forPlan: 100_000 } as const;
 
 /**
  * Predicts all batches, assuming that each succeeds and skipping over rollout settle times and closed maintenance
@@ -154,7 +154,7 @@ export function makeForecast(
   declared: Declared,
   { data: _, ...observed }: Observed,
   baseFacts: PlanFacts,
-  maxWork: number = FORECAST_WORK.whole,
+  maxWork: number = FORECAST_WORK.forPlan,
 ): Forecast {
   const facts: PlanFacts = { ...baseFacts, isForecast: true };
   const first = planCluster(declared, observed, facts);

@@ -92,7 +92,7 @@ describe('the forecast of an upgrade', () => {
   });
 
   it('is truncated when too long, and reports that', () => {
-    const forecast = upgrade({ managers: 3, web: 20, work: FORECAST_WORK.glance / 10 });
+    const forecast = upgrade({ managers: 3, web: 20, work: FORECAST_WORK.forStatus / 10 });
     expect(forecast.isCut).toBe(true);
     expect(forecast.batches.length).toBeLessThan(30);
   });
