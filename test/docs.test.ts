@@ -180,7 +180,7 @@ async function readCommands(): Promise<ReadonlyMap<string, ReadonlySet<string>>>
     const found = new Set([...all.matchAll(/(?<![\w-])--?[a-z][a-z-]*/g)].map((m) => m[0]));
     return names.map((name) => [name, found]);
   });
-  return new Map([...(await Promise.all(flags)).flat(), ['help', new Set()]]);
+  return new Map([...(await Promise.all(flags)).flat(), ['help', new Set(['--all'])]]);
 }
 
 /** The commands that a help lists, each with its other names. */
