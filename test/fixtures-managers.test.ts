@@ -33,7 +33,8 @@ describe('what skep 0.7.0 stored on the managers', () => {
 
   it('includes a configuration and a report that are read whole', () => {
     expect(readInstallation(HOME).config).toMatchObject(readJson('installed.json'));
-    expect(copyReportSchema.parse(readJson('status/_copy.json'))).toMatchObject(readJson('status/_copy.json'));
+    const { at: _writtenAt, ...report } = readJson('status/_copy.json');
+    expect(copyReportSchema.parse(report)).toMatchObject(report);
   });
 
   it('includes a file set that is still intact, and is the one that the lease names', async () => {
