@@ -41,6 +41,8 @@ export interface Scenario {
   readonly hosts?: readonly NewHost[];
   /** Set if a cloud provider plugin creates the machines (`provider: cloud`). */
   readonly isRented?: true;
+  /** Set if Auto Scaling groups launch the machines (`provider: aws`). */
+  readonly isOnAws?: true;
   /** A swarm that users created manually from some of the hosts. */
   readonly peoplesSwarm?: { readonly managers: readonly string[]; readonly workers: readonly string[] };
   /** A simulated operator who follows skep's advice, if any. */
@@ -196,6 +198,14 @@ export type ScenarioEvent = { readonly cluster: number } & (
   | { readonly kind: 'fault'; readonly fault: CallFault }
   /** The cloud provider has a fault for `ms`. */
   | { readonly kind: 'cloud'; readonly how: CloudFault; readonly roll: number; readonly ms: number }
+  /** An operator at the AWS console puts an instance in Standby or detaches it for `ms`, or changes a group's capacity. */
+  | {
+      readonly kind: 'console';
+      readonly how: 'standby' | 'detach' | 'capacity';
+      readonly roll: number;
+      readonly decrements: boolean;
+      readonly ms: number;
+    }
 );
 
 /**

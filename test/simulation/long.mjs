@@ -1,8 +1,9 @@
 // long: searches for a broken invariant in many schedules, on all cores, and prints what was met.
 //
-// Usage: node test/simulation/long.mjs [--hosts | --cloud | --operator | --stacks | --data | --replicas | --copies] [--seeds 2000] [--from 1] [--processes N] [--seed N] [--plant NAME,… or all [--record]]
+// Usage: node test/simulation/long.mjs [--hosts | --cloud | --aws | --operator | --stacks | --data | --replicas | --copies] [--seeds 2000] [--from 1] [--processes N] [--seed N] [--plant NAME,… or all [--record]]
 // --hosts: schedules of clusters on servers that people have. They have seeds of their own.
 // --cloud: schedules of clusters on machines that a program makes, whose cloud has faults.
+// --aws: schedules of clusters in Auto Scaling groups, with an operator at the AWS console.
 // --stacks: schedules of clusters with compose stacks, and pools that grow for them.
 // --data: schedules of services with data, which move.
 // --operator: somebody does what skep says. On servers that people have, and on machines that skep makes.
@@ -79,6 +80,7 @@ async function all(from, seeds, processes) {
       ...(values.stacks ? ['--stacks'] : []),
       ...(values.data ? ['--data'] : []),
       ...(values.cloud ? ['--cloud'] : []),
+      ...(values.aws ? ['--aws'] : []),
       ...(values.operator ? ['--operator'] : []),
     ]);
     child.on('message', (counts) => {
@@ -124,6 +126,7 @@ const { values } = parseArgs({
     stacks: { type: 'boolean', default: false },
     data: { type: 'boolean', default: false },
     cloud: { type: 'boolean', default: false },
+    aws: { type: 'boolean', default: false },
     operator: { type: 'boolean', default: false },
     replicas: { type: 'boolean', default: false },
     copies: { type: 'boolean', default: false },
@@ -133,8 +136,9 @@ const { values } = parseArgs({
   },
 });
 const room =
-  ['replicas', 'copies', 'hosts', 'cloud', 'operator', 'stacks', 'data'].find((name) => values[name])?.concat('/') ??
-  '';
+  ['replicas', 'copies', 'hosts', 'cloud', 'aws', 'operator', 'stacks', 'data']
+    .find((name) => values[name])
+    ?.concat('/') ?? '';
 if (values.work) await work(...values.work.split(',').map(Number));
 else if (values.seed) await (values.replicas || values.copies ? oneOfReplicas : one)(Number(values.seed));
 else if (values.plant) await plants();

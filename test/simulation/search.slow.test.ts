@@ -23,6 +23,9 @@ const HOST_SCHEDULES = Number(process.env.SKEP_TEST_HOST_SCHEDULES ?? 20);
 /** On machines of a cloud: 0.35 s each. */
 const CLOUD_SCHEDULES = Number(process.env.SKEP_TEST_CLOUD_SCHEDULES ?? 20);
 
+/** In Auto Scaling groups. */
+const AWS_SCHEDULES = Number(process.env.SKEP_TEST_AWS_SCHEDULES ?? 12);
+
 /** Of clusters with stacks: 0.5 s each. */
 const STACK_SCHEDULES = Number(process.env.SKEP_TEST_STACK_SCHEDULES ?? 15);
 
@@ -58,6 +61,13 @@ describe('the search for invariant violations', () => {
 
   it(`finds none in ${CLOUD_SCHEDULES} schedules on cloud machines`, { timeout: LIMIT_MS }, () => {
     const args = [LONG, '--cloud', '--seeds', String(CLOUD_SCHEDULES)];
+    const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
+    expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
+    expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
+  });
+
+  it(`finds none in ${AWS_SCHEDULES} schedules with an operator at the AWS console`, { timeout: LIMIT_MS }, () => {
+    const args = [LONG, '--aws', '--seeds', String(AWS_SCHEDULES)];
     const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
     expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);

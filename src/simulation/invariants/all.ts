@@ -7,6 +7,7 @@ import { S5, S7 } from './budgets.ts';
 import { S13, S16, S24, S26, S27 } from './data.ts';
 import { S22 } from './healthy-swarm.ts';
 import { S18, S19, S20, S25 } from './hosts.ts';
+import { S37 } from './launches.ts';
 import { L1, L2, L3 } from './liveness.ts';
 import { S29 } from './moves.ts';
 import { L6, S30, S31 } from './networks.ts';
@@ -58,6 +59,7 @@ export const INVARIANTS = {
   S32,
   S33,
   S34,
+  S37,
   L1,
   L2,
   L3,

@@ -14,8 +14,9 @@ export function prematureLeaderDemotions(changes: readonly Change[]): readonly V
     const others = snapshotsOf(change).map((snapshot) => {
       const leader = snapshot.swarm?.members.find((m) => m.id === node);
       const machine = machineOf(snapshot, node);
-      // A manager that the provider is reclaiming, or a manually promoted worker, goes first even if it is the leader.
-      const goesFirst = machine?.leaving !== undefined || (machine && machine.pool !== 'managers');
+      // A manager that the provider is reclaiming or no longer lists, or a manually promoted worker, goes first even if it
+      // is the leader.
+      const goesFirst = !machine || machine.leaving !== undefined || machine.pool !== 'managers';
       return leader?.manager?.leader && !goesFirst ? otherOutdatedManagers(snapshot, node) : [];
     });
     const [first] = others.at(-1) ?? [];
@@ -38,7 +39,8 @@ function otherOutdatedManagers(snapshot: Snapshot, leader: string): readonly Mem
     const isActiveManager = machine.state === 'running' && member?.state === 'ready' && member.manager !== null;
     if (!member || !isOutdated || !isActiveManager || member.id === leader) return [];
     const hasTasks = snapshot.swarm?.tasks.some((t) => t.nodeId === member.id);
-    const isProtected = member.labels['skep.hold'] !== undefined || hasTasks || (machine.things ?? []).length > 0;
+    const isHeld = member.labels['skep.hold'] !== undefined || machine.standby !== undefined;
+    const isProtected = isHeld || hasTasks || (machine.things ?? []).length > 0;
     return member.manager?.reachability === 'reachable' && !isProtected ? [member] : [];
   });
 }

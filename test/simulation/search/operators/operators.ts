@@ -1,5 +1,8 @@
 import type { ScenarioContext, SimulatedUsers } from '../../../../src/simulation/run-schedule.ts';
 import type { Trace, Violation } from '../../../../src/simulation/trace.ts';
+import { performAtConsole } from '../aws/console.ts';
+import { createGroups } from '../aws/groups.ts';
+import { awsProviderOver } from '../aws/provider.ts';
 import { createAccount } from '../cloud/account.ts';
 import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
 import { judgeAccount } from '../cloud/violations.ts';
@@ -19,10 +22,12 @@ interface Judge {
 export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   const { scenario, sim, documents, actions } = stage;
   const account = scenario.isRented ? createAccount(sim) : null;
+  const groups = createGroups(sim.clock, sim.worlds);
   let operator: Operator | null = null;
   return {
     async prepare() {
       if (account) sim.overrides.provider = cloudProviderOver(account, textsInMemory());
+      if (scenario.isOnAws) sim.overrides.provider = awsProviderOver(groups);
       await standUpHosts(sim, scenario);
     },
     async begin() {
@@ -74,6 +79,8 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
           account?.spoil(act);
           // What it makes late comes within the same time once more.
           return { what: `the cloud has a fault: ${act.how}`, undo: async () => {}, afterMs: act.ms * 2 };
+        case 'console':
+          return performAtConsole(sim, groups, name, act);
         case 'old-form':
           return (await operator?.openForm(name, act)) ?? { what: 'nobody has the page open' };
         default:

@@ -1,0 +1,54 @@
+import { seededRandom } from '../../../../src/base/random.ts';
+import { diceOf } from '../../../../src/simulation/dice.ts';
+import { CONTROLLER_FAILURES, type EventGenerator, FAULTS } from '../../../../src/simulation/random-events.ts';
+import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
+import { STANDS_MS } from '../draw-arc.ts';
+import { changeSpec, drawSpec, type Written } from '../draw-spec.ts';
+import { edit } from '../drawn-documents.ts';
+import { drawServices } from '../generate-schedule.ts';
+
+const MINUTE = 60_000;
+/** Keeps these draws apart from what the same seed draws elsewhere. */
+const STREAM = 0xa35;
+
+const loseInstance: EventGenerator = ({ roll }) => ({ kind: 'destroy', roll: roll(), role: 'worker' });
+
+/** Draws a schedule of a cluster in Auto Scaling groups, with an operator at the AWS console. */
+export function drawAwsStory(seed: number): Scenario {
+  const dice = diceOf(seededRandom(seed ^ STREAM));
+  const { chance, pick, between, roll } = dice;
+  const quietAt = between(2 * MINUTE, 5 * MINUTE);
+  let spec = drawSpec(dice, 'alpha');
+  const first = JSON.stringify(onAws(spec));
+  const events: TimedEvent[] = [];
+  const happen = (at: number, what: EventKind): void =>
+    void events.push({ at: Math.round(at), what: { cluster: 0, ...what } });
+  for (const service of drawServices(dice)) happen(STANDS_MS, { kind: 'deploy', service });
+  if (chance(0.5)) {
+    spec = changeSpec(dice, spec);
+    happen(between(STANDS_MS, quietAt), edit(onAws(spec)));
+  }
+  for (let n = pick([1, 1, 2, 3]); n > 0; n -= 1) {
+    const how = pick(['standby', 'standby', 'detach', 'capacity'] as const);
+    const ms = Math.round(between(5_000, 4 * MINUTE));
+    happen(between(STANDS_MS, quietAt), { kind: 'console', how, roll: roll(), decrements: chance(0.5), ms });
+  }
+  const others = [loseInstance, ...CONTROLLER_FAILURES, ...FAULTS];
+  for (let n = pick([0, 0, 1, 2]); n > 0; n -= 1) happen(between(STANDS_MS, quietAt), pick(others)(dice));
+  return {
+    ...{ seed, files: { 'alpha.yaml': first }, isOnAws: true, quietAt, leastRecheckMs: pick([2_000, 5_000]) },
+    events: events.sort((a, b) => a.at - b.at),
+  };
+}
+
+const AWS = {
+  region: 'eu-west-3',
+  image: { id: 'ami-12345678' },
+  agent: { source: 'https://example.com/agent.tgz', sha256: '0'.repeat(64) },
+};
+
+/** The same cluster on AWS, where an engine's configuration may hold no secret. */
+function onAws({ spec: { simulated: _, engine, ...spec }, ...document }: Written): Written {
+  const { proxies: _proxies, 'log-opts': _options, ...config } = engine?.config ?? {};
+  return { ...document, spec: { ...spec, provider: 'aws', engine: { config }, aws: AWS } };
+}
