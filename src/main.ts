@@ -79,7 +79,14 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
     defaultOwner: ({ specs, status }) => defaultOwner(specs, status),
     async provider(kind, owner, paths) {
       const { state, specs, table: stateTable } = paths;
-      const provider = await buildProvider(kind, { ...deps, owner, state, stateTable, specs });
+      const provider = await buildProvider(kind, {
+        ...deps,
+        ...paths.instances?.[owner],
+        owner,
+        state,
+        stateTable,
+        specs,
+      });
       const { ignoreState } = await import('./controller/store/ignore-in-git.ts');
       // A provider creates the state directory when it first stores how to reach a machine.
       return { ...provider, close: () => provider.close().finally(() => ignoreState(paths)) };
@@ -111,9 +118,9 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       const metadataEndpoint = env.AWS_EC2_METADATA_SERVICE_ENDPOINT || undefined;
       return runSkepAgent(options, { ...deps, dockerHost, metadataEndpoint, times }, signal);
     },
-    async sharedState(table, owner) {
+    async sharedState(table, owner, region) {
       const { openTableState } = await import('./main/table-state.ts');
-      return openTableState(table, owner, deps);
+      return openTableState(table, owner, { ...deps, ...(region && { region }) });
     },
     async hostPreflight(paths) {
       const [{ createHostPreflight }, { findEngine }] = await Promise.all([

@@ -50,8 +50,8 @@ export interface CliContext {
   runController(options: RunOptions, signal: AbortSignal, onWebUi?: (link: string | null) => void): Promise<number>;
   /** Runs one node's agent until `signal` aborts. Returns the exit code. */
   runAgent(options: AgentRunOptions, signal: AbortSignal): Promise<number>;
-  /** Opens this owner's state in a DynamoDB table. The caller closes it. */
-  sharedState(table: string, owner: string): Promise<SharedState>;
+  /** Opens this owner's state in a DynamoDB table. The region defaults to the SDK's. The caller closes it. */
+  sharedState(table: string, owner: string, region?: string): Promise<SharedState>;
   /**
    * Probes this host and the engine that the clusters of `paths` use or would use, for `skep doctor` and `npm start`.
    * The caller closes it.
@@ -75,6 +75,8 @@ export interface CliContext {
 export interface SharedState {
   /** Holds the intents, under `/`. */
   readonly disk: Disk;
+  /** The text of the leader's status files, by name. */
+  statuses(): Promise<ReadonlyMap<string, string>>;
   /** The latest events, oldest first. */
   latest(query: {
     readonly cluster: string | null;

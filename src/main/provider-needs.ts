@@ -11,6 +11,8 @@ export interface ProviderDeps {
   readonly specs: string;
   /** `SKEP_TABLE`: name of the table of an account and region. */
   readonly table: string | undefined;
+  /** The AWS region. Defaults to the SDK's. */
+  readonly region?: string;
   /** Reads one of skep's environment variables. */
   readonly variable: (name: string) => string | undefined;
   /** skep's version, e.g. `0.4.0`. */

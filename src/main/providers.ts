@@ -22,8 +22,18 @@ export async function buildProvider(kind: ProviderKind, deps: ProviderDeps, log?
     case 'aws': {
       const { createAwsProvider } = await import('../providers/aws/provider.ts');
       const writer = deps.version.split('.').slice(0, 2).join('.');
-      const { table = 'skep', specs, variable } = deps;
-      return createAwsProvider({ owner, clock, random, failpoint, writer, table, specs, variable });
+      const { table = 'skep', specs, variable, region } = deps;
+      return createAwsProvider({
+        owner,
+        clock,
+        random,
+        failpoint,
+        writer,
+        table,
+        specs,
+        variable,
+        ...(region && { region }),
+      });
     }
     case 'cloud': {
       const [{ createCloudProvider }, { openHostTexts }] = await Promise.all([

@@ -15,7 +15,7 @@ export interface SharedStatuses extends StatusStore {
 
 /** Equals the heartbeat interval, so a standby's directory is at most two heartbeats old. */
 const FOLLOW_MS = 5_000;
-const FOLDER = 'status';
+export const STATUS_FOLDER = 'status';
 const HEARTBEAT = '_controller.json';
 const MAX_PARALLEL_WRITES = 16;
 const IS_STATUS = /^[a-z0-9_].*\.json$/;
@@ -36,11 +36,11 @@ export function createSharedStatuses(
   const statuses = createStatusFiles(directory, {
     ...realDisk,
     async write(path, text) {
-      await files.write(FOLDER, basename(path), text, term);
+      await files.write(STATUS_FOLDER, basename(path), text, term);
       await realDisk.write(path, text);
     },
     async remove(path) {
-      await files.remove(FOLDER, basename(path), term);
+      await files.remove(STATUS_FOLDER, basename(path), term);
       await realDisk.remove(path);
     },
   });
@@ -49,13 +49,13 @@ export function createSharedStatuses(
 
   /** Syncs the directory from the table. Returns the table's contents by file name. */
   async function syncFromTable(): Promise<ReadonlyMap<string, string>> {
-    const shared = await files.all(FOLDER);
+    const shared = await files.all(STATUS_FOLDER);
     await realDisk.mkdir(directory);
     const names = (await realDisk.readdir(directory)).filter((name) => IS_STATUS.test(name));
     const local = new Map<string, string>();
     for (const name of names) local.set(name, await realDisk.readText(join(directory, name)));
     // A table without statuses is new, so seed it from this host.
-    if (shared.size === 0) for (const [name, text] of local) await files.write(FOLDER, name, text, term);
+    if (shared.size === 0) for (const [name, text] of local) await files.write(STATUS_FOLDER, name, text, term);
     else for (const name of names) if (!shared.has(name)) await realDisk.remove(join(directory, name));
     for (const [name, text] of shared) {
       if (local.get(name) !== text) await realDisk.write(join(directory, name), text);
@@ -69,7 +69,7 @@ export function createSharedStatuses(
    */
   async function fencePreviousLeader(shared: ReadonlyMap<string, string>): Promise<void> {
     const entries = [...shared].filter(([name]) => name !== HEARTBEAT);
-    await mapLimit(entries, MAX_PARALLEL_WRITES, ([name, text]) => files.write(FOLDER, name, text, term));
+    await mapLimit(entries, MAX_PARALLEL_WRITES, ([name, text]) => files.write(STATUS_FOLDER, name, text, term));
   }
 
   return {

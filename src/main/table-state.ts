@@ -8,6 +8,7 @@ import { createTableFiles, type TableFiles } from '../providers/aws/table/files.
 import { readLatestEvents, writeHistoryEvent } from '../providers/aws/table/history.ts';
 import { createTableLease } from '../providers/aws/table/lease.ts';
 import { createTable } from '../providers/aws/table/table.ts';
+import { STATUS_FOLDER } from './shared-statuses.ts';
 import { createTableDisk } from './table-disk.ts';
 
 export interface TableState extends SharedState {
@@ -22,6 +23,8 @@ export interface TableStateDeps {
   readonly random: Random;
   /** skep's version, e.g. `0.4.0`. */
   readonly version: string;
+  /** The table's region. Defaults to the SDK's. */
+  readonly region?: string;
 }
 
 /** Maximum events queued while the table is unresponsive. Further events are dropped. */
@@ -30,11 +33,16 @@ const MAX_QUEUED_EVENTS = 500;
 const FLUSH_TIMEOUT_MS = 1_000;
 
 /** Opens one owner's state in a table. */
-export function openTableState(name: string, owner: string, { clock, random, version }: TableStateDeps): TableState {
+export function openTableState(
+  name: string,
+  owner: string,
+  { clock, random, version, region }: TableStateDeps,
+): TableState {
   const writer = version.split('.').slice(0, 2).join('.');
-  const client = createDynamoDb();
+  const location = region === undefined ? {} : { region };
+  const client = createDynamoDb(location);
   // This client does not retry, because a late retry could renew a lease that its holder has already given up.
-  const singleAttemptClient = createDynamoDb({ attempts: 1 });
+  const singleAttemptClient = createDynamoDb({ ...location, attempts: 1 });
   const tableOptions = { name, writer, clock, random };
   const table = createTable({ ...tableOptions, client });
   const files = createTableFiles(table, owner);
@@ -48,6 +56,7 @@ export function openTableState(name: string, owner: string, { clock, random, ver
     },
     files,
     disk: createTableDisk(files),
+    statuses: () => files.all(STATUS_FOLDER),
     latest: (query) => readLatestEvents(table, owner, query),
     history(errorSink) {
       let queued = 0;

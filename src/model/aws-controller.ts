@@ -10,6 +10,15 @@ export const runsOnInstance = ({ spec }: ClusterSpec): boolean => spec.controlle
  */
 export const controllerStack = (cluster: string): string => `skep-${cluster}-Controller`;
 
+/** The DynamoDB table in which the controller keeps its state, and the table's region. */
+export const tableOf = ({ spec: { aws } }: ClusterSpec): { readonly table: string; readonly region: string } => ({
+  table: aws?.tableName ?? 'skep',
+  region: aws?.region ?? '',
+});
+
+/** The controller's state directory on its instance. */
+export const INSTANCE_STATE_DIRECTORY = '/var/lib/skep/.skep';
+
 /** The outputs of that stack. */
 export interface ControllerOutputs {
   readonly TableName: string;

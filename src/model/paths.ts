@@ -5,4 +5,6 @@ export interface Paths {
   readonly state: string;
   /** The DynamoDB table for the lease, intents, history and a copy of the statuses. If omitted, they are in `state`. */
   readonly table?: string;
+  /** For controllers on their own instances, by owner ID: the table and the region, which come from the cluster's spec. */
+  readonly instances?: Readonly<Record<string, { readonly table: string; readonly region: string }>>;
 }

@@ -332,6 +332,16 @@ export interface ServiceData {
 /** A spec and its file. See `ClusterRef`. */
 export type ClusterDocument = Pick<ClusterRef, 'spec' | 'path'>;
 
+/** The instance of a controller with `runsOn: Instance`. `run` and `connect` use SSH, and reject with a user-facing message. */
+export interface ControllerInstance {
+  /** The ID of the instance that serves now. */
+  find(signal: AbortSignal): AsyncResult<string>;
+  /** Runs a script as root, and returns its output. */
+  run(id: string, script: string, limitMs: number, signal: AbortSignal): Promise<string>;
+  /** Opens a TCP connection to a port on the instance's loopback interface. */
+  connect(id: string, port: number, signal: AbortSignal): Promise<Duplex>;
+}
+
 /** One provider, built for one owner. */
 export interface Provider {
   readonly kind: ProviderKind;
@@ -402,6 +412,8 @@ export interface Provider {
     machines: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly ShownHostKey[]>;
+  /** Undefined if the provider runs no controller on an instance of its own. */
+  controllerInstance?(document: ClusterDocument): ControllerInstance;
   /** Closes all connections. */
   close(): Promise<void>;
 }

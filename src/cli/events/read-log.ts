@@ -31,7 +31,7 @@ const historyPath = (state: string): string => join(state, 'history.sqlite');
 
 /** The latest entries, oldest first. Reads the history or, if there is none, the changes listed in the status files. */
 export async function readLog(query: LogQuery, paths: Paths, context: CliContext): Promise<readonly LogEntry[]> {
-  if (paths.table !== undefined) return fromTable(paths.table, query, await ownerOf(null, paths, context), context);
+  if (paths.table !== undefined) return fromTable(paths.table, query, paths, context);
   const path = historyPath(paths.state);
   const exists = await access(path).then(
     () => true,
@@ -56,10 +56,11 @@ async function fromHistory(path: string, { cluster, level, limit }: LogQuery): P
 async function fromTable(
   table: string,
   { cluster, level, limit }: LogQuery,
-  owner: string,
+  paths: Paths,
   context: CliContext,
 ): Promise<readonly LogEntry[]> {
-  const shared = await context.sharedState(table, owner);
+  const owner = await ownerOf(null, paths, context);
+  const shared = await context.sharedState(table, owner, paths.instances?.[owner]?.region);
   try {
     return await shared.latest({ cluster, levels: levelsFrom(level), limit });
   } catch (error) {

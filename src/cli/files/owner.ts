@@ -14,7 +14,8 @@ import type { CliContext } from '../context.ts';
  */
 export async function ownerOf(status: StatusFile | null, paths: Paths, context: CliContext): Promise<string> {
   const recordedOwner = status?.status.controller?.owner ?? (await readController(paths.status))?.owner;
-  return recordedOwner ?? (context.env.SKEP_OWNER || ownerByPaths(paths, context));
+  const [instanceOwner] = paths.table === undefined ? [] : Object.keys(paths.instances ?? {});
+  return instanceOwner ?? recordedOwner ?? (context.env.SKEP_OWNER || ownerByPaths(paths, context));
 }
 
 /**

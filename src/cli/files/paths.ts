@@ -13,7 +13,8 @@ const PATH_DESCRIPTIONS = {
 } as const;
 type PathName = keyof typeof DEFAULTS;
 
-export type PathFlags = { readonly [W in PathName]?: string };
+/** `instances` is no flag: `routeCommand` sets it. */
+export type PathFlags = { readonly [W in PathName]?: string } & Pick<Paths, 'instances'>;
 
 /** Adds the given subset of `--specs`, `--status` and `--state`. */
 export function withPaths(command: Command, ...names: readonly PathName[]): Command {
@@ -32,7 +33,11 @@ const TABLE_NAME = /^[A-Za-z0-9_.-]{3,255}$/;
 export function pathsOf(flags: PathFlags, { env, cwd }: CliContext): Paths {
   const settingOf = (name: PathName): string => flags[name] ?? env[`SKEP_${name.toUpperCase()}`] ?? DEFAULTS[name];
   const state = settingOf('state');
-  const paths = { specs: resolve(cwd, settingOf('specs')), status: resolve(cwd, settingOf('status')) };
+  const paths = {
+    specs: resolve(cwd, settingOf('specs')),
+    status: resolve(cwd, settingOf('status')),
+    ...(flags.instances && { instances: flags.instances }),
+  };
   if (!state.startsWith(TABLE_SCHEME)) return { ...paths, state: resolve(cwd, state) };
   const table = state.slice(TABLE_SCHEME.length);
   if (!TABLE_NAME.test(table)) throw badInput(`--state ${state}: expected dynamodb:// followed by the name of a table`);

@@ -14,7 +14,7 @@ export async function withInbox<T>(
 ): Promise<T> {
   if (paths.table === undefined) return use(paths.state, realDisk).finally(() => ignoreState(paths));
   const owner = await ownerOf(await readStatus(paths.status, name), paths, context);
-  const shared = await context.sharedState(paths.table, owner);
+  const shared = await context.sharedState(paths.table, owner, paths.instances?.[owner]?.region);
   try {
     return await use('/', shared.disk);
   } finally {

@@ -1,10 +1,11 @@
 import { decodeText } from '../../base/text-file.ts';
 import { realFiles } from '../../controller/loop/file-access.ts';
 import { walkTree } from '../../controller/loop/walk-tree.ts';
+import { INSTANCE_VARIABLE, runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterDocument } from '../../providers/provider.ts';
 import type { CliContext } from '../context.ts';
 
-/** A cluster whose spec says that skep runs on its managers. */
+/** A cluster whose spec says that skep runs on its managers or on its own instance. */
 export interface InstalledCluster {
   readonly name: string;
   readonly document: ClusterDocument;
@@ -16,15 +17,17 @@ export async function mentionsRunsOn(specs: string): Promise<boolean> {
   return walk?.kind === 'tree' && walk.files.some(({ bytes }) => bytes && decodeText(bytes).includes('runsOn'));
 }
 
-/** Empty on a manager itself, where every command is already local. */
+/** Empty on a manager or a controller's instance, where every command is already local. */
 export async function installedClusters(specs: string, { env }: CliContext): Promise<readonly InstalledCluster[]> {
-  if (env.SKEP_INSTALLED) return [];
+  if (env.SKEP_INSTALLED || env[INSTANCE_VARIABLE]) return [];
   if (!(await mentionsRunsOn(specs))) return [];
   const [{ allLocatedSpecs, readSpecDirectory }, { runsOnManagers }] = await Promise.all([
     import('../../spec-files/spec-files.ts'),
     import('../../model/installed/layout.ts'),
   ]);
   return allLocatedSpecs(await readSpecDirectory(specs)).flatMap(({ file, document: { spec } }) =>
-    spec && runsOnManagers(spec) ? [{ name: spec.metadata.name, document: { spec, path: file.path } }] : [],
+    spec && (runsOnManagers(spec) || runsOnInstance(spec))
+      ? [{ name: spec.metadata.name, document: { spec, path: file.path } }]
+      : [],
   );
 }

@@ -25,7 +25,7 @@ export async function assertNotMisrouted(cluster: string, paths: Paths, { clock 
     const broken = candidates.find((file) => file.text.includes('runsOn') && validationErrorsIn(file).length > 0);
     if (broken && !named.some(({ document }) => document.spec))
       throw badInput(
-        `The spec of ${cluster} has errors, so skep cannot find the controller on its managers. Nothing was sent. To list the errors: ${SKEP.validate(broken.path)}`,
+        `The spec of ${cluster} has errors, so skep cannot find its controller. Nothing was sent. To list the errors: ${SKEP.validate(broken.path)}`,
       );
   }
   const mirroredFrom = await readFile(mirroredFromFile(cluster, paths), 'utf8').catch(() => null);

@@ -1,15 +1,19 @@
 import type { Command } from 'commander';
 import { badInput, EXIT } from '../../base/exit.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
 import { type InstalledCluster, installedClusters } from './installed-clusters.ts';
 import { assertNotMisrouted } from './misrouted-request.ts';
+import { instanceTablesOf, pathsOnInstance } from './table-route.ts';
 
 /**
  * Decides where a command runs if its cluster's skep is installed on the managers. A command that takes `--status` and
- * a cluster name as its first argument runs on the leader, unless it is listed here.
+ * a cluster name as its first argument runs on the leader, unless it is listed here. If the controller has its own
+ * instance, every command runs here, and uses the controller's table.
  */
 
 /** These find the managers themselves, or have nothing to do with them. */
@@ -80,19 +84,28 @@ export async function routeCommand(
   const [first] = command.processedArgs as readonly unknown[];
   if (!isLocal && typeof first === 'string' && installed.every((each) => each.name !== first))
     await assertNotMisrouted(first, paths, context);
-  if (installed.length === 0) return run();
+  const isCurrent = !isLocal || NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true;
+  const runOn = (directory: string): Promise<number> => {
+    command.setOptionValue('status', directory);
+    return run();
+  };
+  if (installed.length === 0) return withOwnStatuses(isCurrent, paths, context, runOn);
   const { clusters, hasOthers } = await clustersOf(command, installed, paths.specs, context);
   const [cluster] = clusters;
-  if (cluster === undefined) return run();
+  if (cluster === undefined) return withOwnStatuses(isCurrent, paths, context, runOn);
+  const { spec } = cluster.document;
+  const isOnOneInstance = runsOnInstance(spec) && clusters.length === 1 && !hasOthers;
+  // These two create and delete the controller, and read its statuses themselves.
+  if (isOnOneInstance && ['up', 'rm'].includes(name)) return run();
+  command.setOptionValue('instances', instanceTablesOf(clusters.map(({ document }) => document.spec)));
+  if (isOnOneInstance) command.setOptionValue('state', `dynamodb://${pathsOnInstance(paths, spec).table}`);
   if (name === 'rm')
     throw badInput(`skep runs on the managers of ${cluster.name}. Remove it first: ${SKEP.uninstall(cluster.name)}`);
 
-  if (isLocal) {
+  if (isLocal || isOnOneInstance) {
     const { withStatusMirror } = await import('./status-mirror.ts');
-    const needsCurrent = NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true;
-    return withStatusMirror({ clusters, hasOthers, needsCurrent }, paths, context, async (directory) => {
-      command.setOptionValue('status', directory);
-      const code = await run();
+    return withStatusMirror({ clusters, hasOthers, needsCurrent: isCurrent }, paths, context, async (directory) => {
+      const code = await runOn(directory);
       // The other commands that edit files call `deliverEdit`.
       if (code === EXIT.success && ['adopt', 'trust'].includes(name))
         printStderr(context, `If files changed, the managers need them: ${SKEP.push(cluster.name)}`);
@@ -101,11 +114,23 @@ export async function routeCommand(
   }
   if (hasOthers || clusters.length > 1) {
     for (const each of clusters)
-      printStderr(context, `The managers have the events of ${each.name}: ${SKEP.events(each.name)}`);
+      printStderr(context, `Another controller has the events of ${each.name}: ${SKEP.events(each.name)}`);
     return run();
   }
   const { forwardCommand } = await import('./forward-command.ts');
   return forwardCommand(cluster, command, argv, context);
+}
+
+/** Calls `use` with the local controller's status directory or, with `--state dynamodb://`, a mirror of the table. */
+async function withOwnStatuses(
+  needsCurrent: boolean,
+  paths: Paths,
+  context: CliContext,
+  use: (status: string) => Promise<number>,
+): Promise<number> {
+  if (paths.table === undefined) return use(paths.status);
+  const { withTableMirror } = await import('./status-mirror.ts');
+  return withTableMirror({ table: paths.table, needsCurrent }, paths, context, use);
 }
 
 /** The installed clusters that a command is about, and whether it is also about others. */
@@ -133,7 +158,7 @@ export async function withFleetStatuses(
 ): Promise<number> {
   const paths = pathsOf({}, context);
   const clusters = await installedClusters(paths.specs, context);
-  if (clusters.length === 0) return use(paths.status);
+  if (clusters.length === 0) return withOwnStatuses(true, paths, context, use);
   const [{ withStatusMirror }, { allLocatedSpecs, readSpecDirectory }] = await Promise.all([
     import('./status-mirror.ts'),
     import('../../spec-files/spec-files.ts'),

@@ -2,11 +2,8 @@ import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
-import { parseJson } from '../../base/parse-json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
-import { type Copy, describeAbsence, findCopies, type Managers } from '../../installer/find-copies.ts';
-import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
@@ -16,6 +13,7 @@ import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 import { mirroredFromFile } from './misrouted-request.ts';
+import { type StatusSource, statusSourceOf, tableSource } from './status-sources.ts';
 
 export interface MirrorOptions {
   readonly clusters: readonly InstalledCluster[];
@@ -25,74 +23,110 @@ export interface MirrorOptions {
   readonly needsCurrent: boolean;
 }
 
+type Use = (directory: string) => Promise<number>;
+
 const REFRESH_MS = 1_000;
+const HEARTBEAT = '_controller.json';
+const IS_FILE_NAME = /^\w[\w.-]*\.json$/;
+const isClusterFile = (file: string): boolean => !file.startsWith('_') && file !== 'index.json';
 
 /**
  * Calls `use` with a temporary status directory that follows the leaders of these clusters, also across a failover.
  * Each cluster's status is also written to the real status directory, for pipelines.
  */
-export async function withStatusMirror(
-  { clusters, hasOthers, needsCurrent }: MirrorOptions,
+export function withStatusMirror({ clusters, ...options }: MirrorOptions, paths: Paths, context: CliContext, use: Use) {
+  const open = (signal: AbortSignal) => Promise.all(clusters.map((each) => statusSourceOf(each, context, signal)));
+  return mirror(open, options, paths, context, use);
+}
+
+/**
+ * The same for `--state dynamodb://TABLE` on a computer where no controller or standby keeps the status directory current.
+ * If the table cannot be read, a directory that a controller once wrote is used as it is.
+ */
+export async function withTableMirror(
+  { table, needsCurrent }: { readonly table: string; readonly needsCurrent: boolean },
   paths: Paths,
   context: CliContext,
-  use: (directory: string) => Promise<number>,
+  use: Use,
+): Promise<number> {
+  const local = await readController(paths.status);
+  const owner = local?.owner ?? context.env.SKEP_OWNER;
+  if (!owner || isAlive(local, context.clock.now())) return use(paths.status);
+  const source = tableSource(await context.sharedState(table, owner), table);
+  const first = local && (await source.fetch());
+  if (first === null || (typeof first !== 'string' && first.controller !== null))
+    return mirror(async () => [source], { hasOthers: false, needsCurrent }, paths, context, use);
+  await source.close();
+  if (typeof first === 'string') printStderr(context, printable(first));
+  return use(paths.status);
+}
+
+async function mirror(
+  open: (signal: AbortSignal) => Promise<readonly StatusSource[]>,
+  { hasOthers, needsCurrent }: Omit<MirrorOptions, 'clusters'>,
+  paths: Paths,
+  context: CliContext,
+  use: Use,
 ): Promise<number> {
   const done = new AbortController();
   const signal = AbortSignal.any([context.signal, done.signal]);
+  const sources = await open(signal);
   const directory = await mkdtemp(join(tmpdir(), 'skep-status-'));
-  const all: Managers[] = [];
-  for (const { name, document } of clusters) {
-    const machines = document.spec.spec.hosts?.machines ?? [];
-    all.push({ cluster: name, machines, signal, servers: await context.servers(document) });
-  }
   const write = createWriter(directory);
-  const controllers = new Map<string, ControllerFile | null>();
+  const controllers = new Map<StatusSource | null, ControllerFile | null>();
+  const warnings = new Map<StatusSource, string | undefined>();
   const stored = new Map<string, string>();
+  const isOnlySource = !hasOthers && sources.length === 1;
 
   async function copyLocalFiles(): Promise<void> {
-    const isMirrored = (file: string): boolean => clusters.some(({ name }) => file === `${name}.json`);
+    const isMirrored = (file: string): boolean =>
+      sources.some(({ cluster }) => cluster === null || file === `${cluster}.json`);
     for (const file of await readdir(paths.status).catch(() => [])) {
-      if (!file.endsWith('.json') || file === '_controller.json') continue;
+      if (!file.endsWith('.json') || file === HEARTBEAT) continue;
       if (isMirrored(file) ? needsCurrent : !hasOthers) continue;
       const text = await readFile(join(paths.status, file), 'utf8').catch(() => null);
       if (text !== null) await write(file, text);
     }
-    if (hasOthers) controllers.set('', await readController(paths.status));
+    if (hasOthers) controllers.set(null, await readController(paths.status));
   }
 
-  /** Returns why the cluster's status could not be fetched, or null. */
-  async function fetch(managers: Managers): Promise<string | null> {
-    const { cluster } = managers;
-    const found = await findCopies(managers, context);
-    const { best } = found;
-    if (!best?.report || best.report.role === 'excluded') return describeAbsence(cluster, found);
-    controllers.set(cluster, controllerOf(best));
-    const source = best.files['_source.json'];
-    if (source !== undefined && !hasOthers && clusters.length === 1) await write('_source.json', source);
-    const status = best.files[`${cluster}.json`];
-    if (status === undefined || stored.get(cluster) === status) return null;
-    stored.set(cluster, status);
-    await write(`${cluster}.json`, status);
-    // A read-only checkout must not make the command fail.
-    await storeForPipelines(cluster, status).catch(() => {});
+  /** Returns why the statuses could not be fetched, or null. */
+  async function fetch(source: StatusSource): Promise<string | null> {
+    const fetched = await source.fetch();
+    if (typeof fetched === 'string') return fetched;
+    const { cluster } = source;
+    controllers.set(source, fetched.controller);
+    if (fetched.warning && fetched.warning !== warnings.get(source)) warn(fetched.warning);
+    warnings.set(source, fetched.warning);
+    for (const [file, text] of Object.entries(fetched.files)) {
+      const isWanted =
+        cluster === null ? file !== HEARTBEAT : file === `${cluster}.json` || (file === '_source.json' && isOnlySource);
+      if (!isWanted || !IS_FILE_NAME.test(file) || stored.get(file) === text) continue;
+      stored.set(file, text);
+      await write(file, text);
+      // A read-only checkout must not make the command fail.
+      if (isClusterFile(file)) await storeForPipelines(cluster, file, text).catch(() => {});
+    }
     return null;
   }
 
-  async function storeForPipelines(cluster: string, status: string): Promise<void> {
-    await replaceFile(join(paths.status, `${cluster}.json`), status);
+  async function storeForPipelines(cluster: string | null, file: string, status: string): Promise<void> {
+    // A controller that stopped here continues with its own files.
+    if (cluster === null && (await readController(paths.status))) return;
+    await replaceFile(join(paths.status, file), status);
     const controller = (JSON.parse(status) as StatusFile).status.controller;
-    if (!controller) return;
+    if (!controller || cluster === null) return;
     await replaceFile(mirroredFromFile(cluster, paths), controller.id);
     ignoreState(paths);
   }
 
   async function refresh(): Promise<readonly string[]> {
     await copyLocalFiles();
-    const problems = (await Promise.all(all.map(fetch))).flatMap((problem) => problem ?? []);
+    const problems = (await Promise.all(sources.map(fetch))).flatMap((problem) => problem ?? []);
     // A status directory describes one controller, so a stopped one takes precedence.
     const known = [...controllers.values()].flatMap((controller) => controller ?? []);
     const shown = known.find((controller) => !isAlive(controller, context.clock.now())) ?? known[0];
-    if (shown) await write('_controller.json', JSON.stringify(shown));
+    if (shown) await write(HEARTBEAT, JSON.stringify(shown));
     return problems;
   }
 
@@ -112,7 +146,7 @@ export async function withStatusMirror(
   let following: Promise<void> = Promise.resolve();
   try {
     const problems = await refresh();
-    if (needsCurrent && !hasOthers && problems.length === clusters.length) throw new CliError(problems.join('\n'));
+    if (needsCurrent && !hasOthers && problems.length === sources.length) throw new CliError(problems.join('\n'));
     problems.forEach(warn);
     following = follow().catch((error: Error) => {
       if (!signal.aborted) warn(`The status is no longer updated: ${error.message}`);
@@ -122,18 +156,9 @@ export async function withStatusMirror(
   } finally {
     done.abort();
     await following;
-    await Promise.all(all.map(({ servers }) => servers.close()));
+    await Promise.all(sources.map((source) => source.close()));
     await rm(directory, { recursive: true, force: true });
   }
-}
-
-/** The copy's heartbeat, on this computer's clock. */
-function controllerOf({ files, clockLagMs }: Copy): ControllerFile | null {
-  const shift = (value: unknown): ControllerFile => {
-    const file = value as ControllerFile;
-    return { ...file, beatAt: isoTime(Date.parse(file.beatAt) + clockLagMs) };
-  };
-  return parseJson({ parse: shift }, files['_controller.json'] ?? '');
 }
 
 /** Replaces files atomically, and only if they changed, because `skep status --watch` redraws on every change. */

@@ -258,7 +258,11 @@ export const clusterSpecSchema = z.strictObject({
         .optional()
         .describe('Compose stacks deployed and managed by skep: see docs/guides/stacks.md'),
       backups: backupsSchema.optional().describe('Backups of service data: see docs/guides/backups.md'),
-      care: careSchema.optional().describe('Host maintenance for servers reached over SSH: hosts and cloud'),
+      care: careSchema
+        .optional()
+        .describe(
+          'Host maintenance for servers reached over SSH: hosts and cloud. On AWS, only network, and only with controller.runsOn: Instance',
+        ),
       controller: z
         .strictObject({
           runsOn: z

@@ -1,3 +1,4 @@
+import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import { ok } from '../../base/result.ts';
@@ -9,7 +10,7 @@ import { createAwsInfrastructure } from './infrastructure.ts';
 import { requireAgentReport } from './own-template/require-agent-report.ts';
 import { credentialsOf, type Role } from './role.ts';
 import { createStoredTemplates } from './s3/stored-templates.ts';
-import { createImages } from './ssm/images.ts';
+import { createImages, type Images } from './ssm/images.ts';
 import { type AgentPoller, createAgentPoller } from './swarm/agent-poller.ts';
 import { watchViews } from './swarm/hints.ts';
 import { TABLE_SWARM_TIMES } from './swarm/swarm-options.ts';
@@ -26,6 +27,8 @@ export interface AccountOptions {
   readonly owner: string;
   /** Name of the DynamoDB table. There is one per account and region. */
   readonly table: string;
+  /** Defaults to the SDK's region. */
+  readonly region?: string;
   /** Minor version of this skep, e.g. `0.4`. */
   readonly writer: string;
   /** Absolute path of the specs directory. */
@@ -45,6 +48,8 @@ export interface Account {
   /** The swarm as its managers last reported it. */
   readonly lastView: AgentPoller['lastView'];
   readonly table: Table;
+  readonly autoscaling: AutoScalingClient;
+  readonly secret: Images['secret'];
   readonly sweep: (signal: AbortSignal) => ReturnType<ReturnType<typeof createSweeps>['read']>;
   readonly hints: Infrastructure['hints'];
   close(): void;
@@ -52,10 +57,10 @@ export interface Account {
 
 /** @param role null uses the SDK's default credential chain (files, environment, instance role) */
 export function createAccount(
-  { owner, table: name, writer, specs, variable, clock, random }: AccountOptions,
+  { owner, table: name, writer, specs, variable, clock, random, region }: AccountOptions,
   role: Role | null,
 ): Account {
-  const identity = role ? { credentials: credentialsOf(role) } : {};
+  const identity = { ...(region && { region }), ...(role && { credentials: credentialsOf(role) }) };
   const cloudformation = createCloudFormation(identity);
   const autoscaling = createAutoScaling(identity);
   const dynamodb = createDynamoDb(identity);
@@ -128,6 +133,8 @@ export function createAccount(
     swarm: requireAgentReport(swarm),
     lastView: poller.lastView,
     table,
+    autoscaling,
+    secret: images.secret,
     sweep,
     hints: (onHint, signal) => {
       watchViews({ table, clock }, async () => [...watched], onHint, signal).catch(() => {}); // runs until `signal` aborts

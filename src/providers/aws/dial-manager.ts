@@ -1,22 +1,17 @@
-import { resolve } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
-import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Provider, SwarmRef } from '../provider.ts';
 import type { Records } from '../records.ts';
 import type { SshTarget } from '../remote/ssh/ssh-args.ts';
-import { sshFile } from '../remote/ssh/ssh-file.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
-
-type Aws = NonNullable<ClusterSpec['spec']['aws']>;
+import { type SshAccess, type SshLogin, tunnelAdvice } from './ssh-access.ts';
 
 export interface DialOptions {
-  /** Absolute path of the specs directory. */
-  readonly specs: string;
+  readonly access: Pick<SshAccess, 'loginOf'>;
   readonly records: Pick<Records, 'read'>;
   /** The swarm as its managers last reported it. */
   readonly lastView: (ref: SwarmRef, signal: AbortSignal) => Promise<Result<SwarmView, Problem>>;
@@ -35,7 +30,7 @@ export async function dialManager(
   const what = `a manager of ${cluster}`;
   const targets = await loadSshTargets(options, cluster, signal);
   if (!targets.ok) return targets;
-  const { members, sshTargetOf } = targets.value;
+  const { members, sshTargetOf, advice } = targets.value;
   const { tunnels } = options;
   const errors: string[] = [];
   for (const manager of managersIn(members)) {
@@ -44,7 +39,11 @@ export async function dialManager(
     if (opened.ok) return opened;
     errors.push(`${manager.id}: ${detailOf(opened.problem)}`);
   }
-  return fail({ kind: 'unreachable', what, detail: errors.join('; ') || 'no manager is known' });
+  return fail({
+    kind: 'unreachable',
+    what,
+    detail: errors.length > 0 ? `${errors.join('; ')}${advice}` : 'no manager is known',
+  });
 }
 
 /**
@@ -57,30 +56,33 @@ export async function dialNode(
 ): Promise<Result<Duplex, Problem>> {
   const targets = await loadSshTargets(options, cluster, signal);
   if (!targets.ok) return targets;
-  const { members, sshTargetOf } = targets.value;
+  const { members, sshTargetOf, advice } = targets.value;
   const node = instancesIn(members).find(({ id }) => id === machine);
   if (!node)
     return fail({ kind: 'unreachable', what: machine, detail: 'the node was not in the last observed swarm state' });
   const { tunnels } = options;
-  return tryEngineCall(machine, signal, () =>
+  const opened = await tryEngineCall(machine, signal, () =>
     port === null
       ? tunnels.connect(sshTargetOf(node), signal, { verifyEnd: true })
       : tunnels.connectTo(sshTargetOf(node), port, signal),
   );
+  if (opened.ok || advice === '') return opened;
+  return fail({ kind: 'unreachable', what: machine, detail: `${detailOf(opened.problem)}${advice}` });
 }
 
-async function loadSshTargets({ records, lastView, specs }: DialOptions, cluster: ClusterName, signal: AbortSignal) {
+async function loadSshTargets({ records, lastView, access }: DialOptions, cluster: ClusterName, signal: AbortSignal) {
   const record = await records.read(cluster, signal);
   if (!record.ok) return record;
   const spec = record.value?.spec;
   if (!spec?.spec.aws) return fail({ kind: 'gone', what: `the cluster record of ${cluster}` } as const);
   const view = await lastView({ cluster, spec }, signal);
   if (!view.ok) return view;
-  const { ssh } = spec.spec.aws.access;
-  const identityFile = sshFile(resolve(specs, record.value?.source.path ?? ''), ssh.identityFile);
+  const login = await access.loginOf({ spec, path: record.value?.source.path ?? '' }, signal);
+  if (!login.ok) return login;
   return ok({
     members: view.value.members,
-    sshTargetOf: (node: Instance) => sshTargetForInstance({ ...ssh, identityFile }, node),
+    sshTargetOf: (node: Instance) => sshTargetForInstance(login.value, node),
+    advice: tunnelAdvice(login.value),
   });
 }
 
@@ -93,7 +95,7 @@ interface Instance {
 
 /** Private addresses are reused, so SSH identifies the host by instance ID. */
 export const sshTargetForInstance = (
-  { user, identityFile, proxyCommand }: Omit<Aws['access']['ssh'], 'from'>,
+  { user, identityFile, proxyCommand, isOnlyIdentity }: SshLogin,
   { id, address }: Instance,
 ): SshTarget => ({
   ssh: address,
@@ -101,6 +103,7 @@ export const sshTargetForInstance = (
   alias: id,
   mayUseClient: true,
   ...(proxyCommand !== null && { proxyCommand }),
+  ...(isOnlyIdentity && { isOnlyIdentity }),
   options: { user, identityFile, config: null, jump: null },
 });
 
@@ -115,10 +118,11 @@ export function managersIn(members: readonly Member[]): readonly Instance[] {
 }
 
 /**
- * Nodes report their own names and addresses. Entries without a valid instance ID and IPv4 address are dropped, because
+ * Nodes report their own names and addresses. Null without a valid instance ID and IPv4 address, because
  * ssh could parse them as options.
  */
+export const instanceOf = (id: string, address: string | null): Instance | null =>
+  address !== null && INSTANCE.test(id) && IPV4.test(address) ? { id, address } : null;
+
 const instancesIn = (members: readonly Member[]): readonly Instance[] =>
-  members.flatMap(({ hostname: id, address }) =>
-    INSTANCE.test(id) && IPV4.test(address ?? '') ? [{ id, address: address ?? '' }] : [],
-  );
+  members.flatMap(({ hostname, address }) => instanceOf(hostname, address) ?? []);

@@ -1,13 +1,17 @@
 import type { Failpoint } from '../../base/failpoint.ts';
 import { ok } from '../../base/result.ts';
+import { INSTANCE_VARIABLE } from '../../model/aws-controller.ts';
 import type { UnmanagedResource } from '../../model/observed.ts';
 import type { Provider } from '../provider.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { type AccountOptions, createAccount } from './account.ts';
 import { createAccounts } from './accounts.ts';
+import { controllerInstanceOf } from './controller-instance.ts';
 import { createDataOverSsh } from './data-over-ssh.ts';
 import { dialManager, dialNode } from './dial-manager.ts';
 import { TAG } from './names.ts';
+import { withNetworkProbes } from './network-probes.ts';
+import { createSshAccess } from './ssh-access.ts';
 import { createTableRecords } from './table/records.ts';
 
 /**
@@ -26,13 +30,21 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
   });
   const { lastView } = accounts.routed(({ lastView }) => ({ lastView }));
   const tunnels = createTunnels(options.clock);
-  const dialOptions = { records, lastView, tunnels, specs: options.specs };
+  const isOnInstance = Boolean(options.variable(INSTANCE_VARIABLE));
+  const access = createSshAccess({ specs: options.specs, isOnInstance, account: defaultAccount });
+  const dialOptions = { records, lastView, tunnels, access };
   const reach: Provider['reach'] = (...args) => dialNode(dialOptions, ...args);
   const overSsh = createDataOverSsh(reach, options.clock, options.failpoint ?? (() => {}));
+  const probed = withNetworkProbes(
+    { ...accounts.routed(({ infrastructure }) => infrastructure), hints: accounts.hints },
+    { access, tunnels, reach, clock: options.clock },
+  );
 
   return {
     kind: 'aws',
-    infrastructure: { ...accounts.routed(({ infrastructure }) => infrastructure), hints: accounts.hints },
+    infrastructure: probed.infrastructure,
+    examineNetworks: probed.examineNetworks,
+    controllerInstance: (document) => controllerInstanceOf({ account: defaultAccount, access, tunnels }, document),
     swarm: { ...accounts.routed(({ swarm }) => swarm), place: overSsh.place },
     data: overSsh.data,
     records,
@@ -56,7 +68,8 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
     reach,
     async close() {
       overSsh.close();
-      await tunnels.close();
+      probed.close();
+      await Promise.all([tunnels.close(), access.close()]);
       for (const account of accounts.all()) account.close();
     },
   };

@@ -8,8 +8,9 @@ export interface Role {
   readonly externalId: string | null;
 }
 
-/** Credentials for an SDK client. If empty, the SDK uses its default chain. */
+/** The credentials and the region of an SDK client. The SDK finds whichever is omitted. */
 export interface Identity {
+  readonly region?: string;
   readonly credentials?: Credentials;
 }
 

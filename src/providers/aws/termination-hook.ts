@@ -36,10 +36,7 @@ const CALL_TIMEOUT_MS = 15_000;
  * Uses the SDK's default credentials and endpoint, including `AWS_ENDPOINT_URL_AUTO_SCALING`.
  * @param region defaults to the SDK's region
  */
-export function createAutoScaling({
-  region,
-  credentials,
-}: Identity & { readonly region?: string } = {}): AutoScalingClient {
+export function createAutoScaling({ region, credentials }: Identity = {}): AutoScalingClient {
   suppressNodeVersionWarning();
   return new AutoScalingClient({
     ...(region === undefined ? {} : { region }),

@@ -91,7 +91,15 @@ export function createRemote(options: RemoteOptions) {
   }
 
   const conditions = createHostConditionMonitor(tunnels, hints, clock, closing.signal);
-  const networks = createNetworks({ sshMachines, connections, tunnels, hints, clock, closing: closing.signal });
+  const networks = createNetworks({
+    ...{ tunnels, hints, clock, closing: closing.signal },
+    engineOf: (cluster, machine) => connections.to(cluster, machine),
+    async targetOf(cluster, machine) {
+      const sshMachine = sshMachines.find(cluster, machine);
+      if (sshMachine === null) throw new Error(sshMachines.messages.missingEntry(machine));
+      return sshTargetOf(sshMachine);
+    },
+  });
   const onSpaceFreed = (cluster: ClusterName, machine: MachineId): void => {
     const sshMachine = sshMachines.find(cluster, machine);
     if (sshMachine) conditions.invalidate(cluster, sshTargetOf(sshMachine));

@@ -37,8 +37,8 @@ function aServer(say: () => string, ofW1?: string) {
   };
   const written: string[] = [];
   const networks = createNetworks({
-    sshMachines: { find: (_: string, name: string) => ({ line: { name, ssh: name }, isDeclared: true }) } as never,
-    connections: { to: () => ({ call: async ({ path }: { path: string }) => swarm[path] }) } as never,
+    targetOf: async (_, name) => ({ name, ssh: name }) as never,
+    engineOf: () => ({ call: async ({ path }: { path: string }) => swarm[path] }) as never,
     tunnels: {
       read: async ({ ssh }: { ssh: string }) => Readable.from([ssh === 'w1' ? ofW1 : say()]),
       run: async (_: unknown, script: string) => void written.push(script),

@@ -1,4 +1,4 @@
-import type { SSMClient } from '@aws-sdk/client-ssm';
+import type { GetParameterCommandInput, SSMClient } from '@aws-sdk/client-ssm';
 import type { Clock } from '../../../base/clock.ts';
 import { withTimeout } from '../../../base/limit.ts';
 import { ok, type Result } from '../../../base/result.ts';
@@ -13,6 +13,8 @@ import type { Identity } from '../role.ts';
 export interface Images {
   /** Returns the AMI ID in the parameter, cached for an hour. Fails with `refused` if it holds none. */
   named(parameter: string, signal: AbortSignal): Promise<Result<string, Problem>>;
+  /** Returns the decrypted value of a SecureString parameter, uncached. */
+  secret(parameter: string, signal: AbortSignal): Promise<Result<string, Problem>>;
   close(): void;
 }
 
@@ -27,23 +29,28 @@ export function createImages({ clock, ...identity }: Identity & { readonly clock
   const cache = new Map<string, { readonly id: string; readonly at: number }>();
   let client: Promise<SSMClient> | null = null;
 
+  async function read(input: GetParameterCommandInput, signal: AbortSignal): Promise<Result<string, Problem>> {
+    // Imported lazily, because most cluster specs give the AMI ID directly.
+    const { GetParameterCommand } = await import('@aws-sdk/client-ssm');
+    client ??= createClient(identity);
+    const ssm = await client;
+    const response = await callAws(`the parameter ${input.Name}`, signal, () =>
+      withTimeout(clock, CALL_TIMEOUT_MS, signal, (abortSignal) =>
+        ssm.send(new GetParameterCommand(input), { abortSignal }),
+      ),
+    );
+    return response.ok ? ok(response.value.Parameter?.Value ?? '') : response;
+  }
+
   return {
+    secret: (parameter, signal) => read({ Name: parameter, WithDecryption: true }, signal),
     async named(parameter, signal) {
       const cached = cache.get(parameter);
       if (cached && clock.monotonic() - cached.at < CACHE_TTL_MS) return ok(cached.id);
-      const description = `the parameter ${parameter}`;
-      // Imported lazily, because most cluster specs give the AMI ID directly.
-      const { GetParameterCommand } = await import('@aws-sdk/client-ssm');
-      client ??= createClient(identity);
-      const ssm = await client;
-      const response = await callAws(description, signal, () =>
-        withTimeout(clock, CALL_TIMEOUT_MS, signal, (abortSignal) =>
-          ssm.send(new GetParameterCommand({ Name: parameter }), { abortSignal }),
-        ),
-      );
-      if (!response.ok) return response;
-      const id = response.value.Parameter?.Value ?? '';
-      if (!IMAGE.test(id)) return refused(`${description} does not name an image`);
+      const value = await read({ Name: parameter }, signal);
+      if (!value.ok) return value;
+      const id = value.value;
+      if (!IMAGE.test(id)) return refused(`the parameter ${parameter} does not name an image`);
       cache.set(parameter, { id, at: clock.monotonic() });
       return ok(id);
     },

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Hints } from '../../../base/hints.ts';
+import type { Engine } from '../../../docker/engine.ts';
 import { tryEngineCall } from '../../../docker/problems.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
-import type { SshMachine, SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, NodeId } from '../../../model/ids.ts';
 import { withDataAddresses } from '../../../model/network/data-addresses.ts';
 import { diagnoseNetwork } from '../../../model/network/diagnose.ts';
@@ -12,14 +12,14 @@ import { createNetworkWatch, type NetworkWatch } from '../../network-watch.ts';
 import type { Infrastructure, Provider } from '../../provider.ts';
 import { examineMachines } from '../../swarm/network/examine-networks.ts';
 import { readNetworks } from '../../swarm/networks-view.ts';
-import type { Connections } from '../connections.ts';
-import { type SshTarget, sshTargetOf } from '../ssh/ssh-args.ts';
+import type { SshTarget } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
 import { probeNetwork, WITHOUT_ROOT } from './probe-network.ts';
 
 interface NetworksDependencies {
-  readonly sshMachines: SshMachines;
-  readonly connections: Connections;
+  /** Rejects if the machine is unknown. */
+  targetOf(cluster: ClusterName, machine: MachineId): Promise<SshTarget>;
+  engineOf(cluster: ClusterName, machine: MachineId): Engine;
   readonly tunnels: Tunnels;
   readonly hints: Pick<Hints<ClusterName>, 'notify' | 'hasSubscribers'>;
   readonly clock: Clock;
@@ -37,22 +37,9 @@ export interface Networks extends Pick<NetworkWatch, 'of' | 'stop'> {
 const REPAIR_TIMEOUT_MS = 30_000;
 
 /** Probes a swarm's overlay networks from its servers over SSH, and repairs their FDB and neighbor tables. */
-export function createNetworks({
-  sshMachines,
-  connections,
-  tunnels,
-  hints,
-  clock,
-  closing,
-}: NetworksDependencies): Networks {
+export function createNetworks({ targetOf, engineOf, tunnels, hints, clock, closing }: NetworksDependencies): Networks {
   /** Hosts where sudo denied the user. Each denial notifies the administrators, so skep tries only once. */
   const withoutRoot = new Set<string>();
-
-  function requireMachine(cluster: ClusterName, machine: MachineId): SshMachine {
-    const sshMachine = sshMachines.find(cluster, machine);
-    if (sshMachine === null) throw new Error(sshMachines.messages.missingEntry(machine));
-    return sshMachine;
-  }
 
   /** The manager that last reported the expected network state. */
   const managers = new Map<ClusterName, MachineId>();
@@ -65,10 +52,10 @@ export function createNetworks({
       const manager = machines.find(({ engine }) => engine?.isManager === true && engine.error === null);
       if (!manager) return null;
       managers.set(cluster, manager.id);
-      return readNetworks(connections.to(cluster, manager.id), closing);
+      return readNetworks(engineOf(cluster, manager.id), closing);
     },
     async probe(cluster, machine, request) {
-      const target = sshTargetOf(requireMachine(cluster, machine));
+      const target = await targetOf(cluster, machine);
       const key = JSON.stringify(target);
       const findings = withoutRoot.has(key)
         ? WITHOUT_ROOT
@@ -86,7 +73,7 @@ export function createNetworks({
   ): Promise<readonly FaultyEntry[]> {
     const manager = managers.get(cluster);
     if (!manager) return [];
-    const swarm = await readNetworks(connections.to(cluster, manager), signal);
+    const swarm = await readNetworks(engineOf(cluster, manager), signal);
     const { servers, networks, services } = withDataAddresses(swarm, watch.findingsOf(cluster));
     const unknown = servers.find(({ id, dataAddress }) => !dataAddress && entries.some(({ server }) => server === id));
     if (unknown)
@@ -127,7 +114,7 @@ export function createNetworks({
   ): Promise<readonly string[]> {
     const manager = managers.get(cluster);
     if (!manager) return [];
-    const swarm = await readNetworks(connections.to(cluster, manager), signal);
+    const swarm = await readNetworks(engineOf(cluster, manager), signal);
     const findings = new Map(watch.findingsOf(cluster));
     const request = probeRequestFor(server, swarm, { findings, suspects: new Set(), now: clock.now() });
     findings.set(server, await probeNetwork(tunnels, target, request, clock, signal));
@@ -148,20 +135,20 @@ export function createNetworks({
     stop: watch.stop,
     repairNetwork: ({ cluster }, machine, { node, faults }, signal) =>
       tryEngineCall(machine, signal, async () => {
-        const target = sshTargetOf(requireMachine(cluster, machine));
+        const target = await targetOf(cluster, machine);
         await runRepair(cluster, target, await repairCommands(cluster, target, node, faults, signal), signal);
       }),
     examine: (cluster, machines, signal) =>
       examineMachines(
         machines,
-        (id) => connections.to(cluster, id),
-        (id, request) => probeNetwork(tunnels, sshTargetOf(requireMachine(cluster, id)), request, clock, signal),
+        (id) => engineOf(cluster, id),
+        async (id, request) => probeNetwork(tunnels, await targetOf(cluster, id), request, clock, signal),
         clock,
         signal,
       ),
     mendWay: ({ cluster }, machine, entries, signal) =>
       tryEngineCall(machine, signal, async () => {
-        const target = sshTargetOf(requireMachine(cluster, machine));
+        const target = await targetOf(cluster, machine);
         const faulty = await findFaultyEntries(cluster, target, entries, signal);
         const lines = faulty.flatMap(({ namespace, address, via, is }) => {
           if (namespace === undefined) return [];

@@ -29,6 +29,8 @@ export interface SshTarget {
    * needed. Otherwise skep rejects such a host.
    */
   readonly mayUseClient?: true;
+  /** If set, ssh offers only `identityFile`. The keys of an agent would use up the host's login attempts first. */
+  readonly isOnlyIdentity?: true;
 }
 
 export const sshTargetOf = ({ line, ssh, isDeclared }: SshMachine): SshTarget => ({
@@ -148,6 +150,7 @@ export function connectionArgs(target: SshTarget, { knownHostsFile, via }: SshSe
       ? [`StrictHostKeyChecking=${acceptsNewKey ? 'accept-new' : 'yes'}`]
       : ['StrictHostKeyChecking=yes', `UserKnownHostsFile=${knownHostsFile}`, 'GlobalKnownHostsFile=/dev/null']),
     ...(identityFile === null ? [] : [`IdentityFile="${identityFile}"`]),
+    ...(target.isOnlyIdentity ? ['IdentitiesOnly=yes'] : []),
     ...aliasOptions(target),
     ...(proxy === null ? [] : [`ProxyCommand=${proxy}`]),
   ];

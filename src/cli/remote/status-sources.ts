@@ -1,0 +1,90 @@
+import { describeError } from '../../base/events.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import { type Copy, describeAbsence, findCopies } from '../../installer/find-copies.ts';
+import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
+import { SKEP } from '../../model/commands.ts';
+import { isoTime } from '../../model/iso-time.ts';
+import type { ControllerFile } from '../../model/status/fleet-status.ts';
+import { isAlive } from '../../report/status-files.ts';
+import type { CliContext, SharedState } from '../context.ts';
+import type { InstalledCluster } from './installed-clusters.ts';
+
+/** The status directory of a controller that runs elsewhere. */
+export interface RemoteStatuses {
+  /** The files' text, by name. */
+  readonly files: Readonly<Record<string, string>>;
+  /** The heartbeat, on this computer's clock where the difference is known. */
+  readonly controller: ControllerFile | null;
+  /** What the operator should know although the files could be read. */
+  readonly warning?: string;
+}
+
+export interface StatusSource {
+  /** The only cluster that this controller manages. Null if it may manage any. */
+  readonly cluster: string | null;
+  /** Returns a string with the reason if the statuses cannot be read. */
+  fetch(): Promise<RemoteStatuses | string>;
+  close(): Promise<void>;
+}
+
+/** Reads from the copies on the cluster's managers, or from the table if the controller has its own instance. */
+export async function statusSourceOf(
+  { name, document }: InstalledCluster,
+  context: CliContext,
+  signal: AbortSignal,
+): Promise<StatusSource> {
+  if (runsOnInstance(document.spec)) {
+    const { table, region } = tableOf(document.spec);
+    const source = tableSource(
+      await context.sharedState(table, controllerStack(name), region),
+      `${table} in ${region}`,
+    );
+    const warning = `The controller of ${name} is not running, so nothing heals the cluster. Auto Scaling replaces a failed instance within minutes. If this lasts: ${SKEP.doctor(name)}`;
+    return {
+      ...source,
+      cluster: name,
+      async fetch() {
+        const fetched = await source.fetch();
+        const isStopped =
+          typeof fetched !== 'string' && fetched.controller && !isAlive(fetched.controller, context.clock.now());
+        return isStopped ? { ...fetched, warning } : fetched;
+      },
+    };
+  }
+  const servers = await context.servers(document);
+  const managers = { cluster: name, machines: document.spec.spec.hosts?.machines ?? [], signal, servers };
+  return {
+    cluster: name,
+    async fetch() {
+      const found = await findCopies(managers, context);
+      const { best } = found;
+      if (!best?.report || best.report.role === 'excluded') return describeAbsence(name, found);
+      return { files: best.files, controller: controllerOf(best) };
+    },
+    close: () => servers.close(),
+  };
+}
+
+/** The statuses that an owner's controller writes to a DynamoDB table. */
+export const tableSource = (shared: SharedState, table: string): StatusSource => ({
+  cluster: null,
+  async fetch() {
+    try {
+      const files = Object.fromEntries(await shared.statuses());
+      const controller = parseJson({ parse: (value) => value as ControllerFile }, files['_controller.json'] ?? '');
+      return { files, controller };
+    } catch (error) {
+      return `The statuses in the DynamoDB table ${table} cannot be read: ${describeError(error)}`;
+    }
+  },
+  close: () => shared.close(),
+});
+
+/** The copy's heartbeat, on this computer's clock. */
+function controllerOf({ files, clockLagMs }: Copy): ControllerFile | null {
+  const shift = (value: unknown): ControllerFile => {
+    const file = value as ControllerFile;
+    return { ...file, beatAt: isoTime(Date.parse(file.beatAt) + clockLagMs) };
+  };
+  return parseJson({ parse: shift }, files['_controller.json'] ?? '');
+}

@@ -1,0 +1,85 @@
+import type { Clock } from '../../base/clock.ts';
+import { createHints } from '../../base/hints.ts';
+import { ok } from '../../base/result.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
+import type { ClusterName } from '../../model/ids.ts';
+import type { Machine } from '../../model/observed.ts';
+import { describeProblem } from '../../model/problem.ts';
+import type { ClusterRef, Infrastructure, Provider } from '../provider.ts';
+import { createNetworks } from '../remote/care/networks.ts';
+import type { Tunnels } from '../remote/ssh/tunnels.ts';
+import { instanceOf, sshTargetForInstance } from './dial-manager.ts';
+import { createNodeEngines } from './node-engines.ts';
+import type { SshAccess } from './ssh-access.ts';
+
+interface NetworkProbesOptions {
+  readonly access: Pick<SshAccess, 'loginOf'>;
+  readonly tunnels: Tunnels;
+  readonly reach: Provider['reach'];
+  readonly clock: Clock;
+}
+
+interface ProbedInfrastructure {
+  readonly infrastructure: Infrastructure;
+  readonly examineNetworks: NonNullable<Provider['examineNetworks']>;
+  close(): void;
+}
+
+/**
+ * Adds network probes and repairs over SSH, as on existing servers. Only for clusters with their own controller instance:
+ * another controller may have no route to the nodes, or one through which it should not keep sessions open.
+ */
+export function withNetworkProbes(
+  infrastructure: Infrastructure,
+  { access, tunnels, reach, clock }: NetworkProbesOptions,
+): ProbedInfrastructure {
+  const closing = new AbortController();
+  const hints = createHints<ClusterName>();
+  const engines = createNodeEngines(reach, clock);
+  /** The last observation of each cluster that is probed. */
+  const observed = new Map<ClusterName, { readonly ref: ClusterRef; readonly machines: readonly Machine[] }>();
+  const networks = createNetworks({
+    ...{ tunnels, hints, clock, closing: closing.signal, engineOf: engines.engineOf },
+    async targetOf(cluster, id) {
+      const { ref, machines = [] } = observed.get(cluster) ?? {};
+      const instance = instanceOf(id, machines.find((machine) => machine.id === id)?.address ?? null);
+      if (!ref || !instance) throw new Error(`${id} has not reported its address`);
+      const login = await access.loginOf(ref, closing.signal);
+      if (!login.ok) throw new Error(describeProblem(login.problem));
+      return sshTargetForInstance(login.value, instance);
+    },
+  });
+
+  return {
+    infrastructure: {
+      ...infrastructure,
+      mendWay: networks.mendWay,
+      repairNetwork: networks.repairNetwork,
+      async observe(ref, signal) {
+        const view = await infrastructure.observe(ref, signal);
+        if (!view.ok || !runsOnInstance(ref.spec)) return view;
+        const { machines } = view.value;
+        observed.set(ref.cluster, { ref, machines });
+        const isWatched = ref.spec.spec.care?.network !== 'Off' && !ref.isGoing;
+        if (!isWatched) networks.stop(ref.cluster);
+        const network = isWatched ? networks.of(ref.cluster, machines) : undefined;
+        return network ? ok({ ...view.value, network }) : view;
+      },
+      hints(onHint, signal) {
+        hints.subscribe(onHint, signal);
+        infrastructure.hints(onHint, signal);
+      },
+    },
+    async examineNetworks(cluster, machines, signal) {
+      if (!observed.has(cluster)) return null;
+      // A first login through the tunnel takes longer than an engine call may.
+      await Promise.all(machines.flatMap(({ id, engine }) => (engine ? engines.login(cluster, id, signal) : [])));
+      // The self-test reports why SSH fails.
+      return networks.examine(cluster, machines, signal).catch(() => null);
+    },
+    close() {
+      closing.abort(new Error('closed'));
+      engines.close();
+    },
+  };
+}
