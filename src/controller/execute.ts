@@ -154,6 +154,7 @@ async function perform(
       const { service: id, version, due, replicas } = step;
       return swarm.runJob(ref, manager, { id, version }, { due, replicas }, signal);
     }
+    case 'check-deployment':
     case 'deploy':
     case 'clean-deployment':
     case 'unpin-services':

@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path';
 import type { Authorship } from '../model/authorship.ts';
 import type { Desired } from '../model/desired.ts';
 import type { Deployment } from '../model/status/trends.ts';
-import type { Step } from '../model/step.ts';
+import { type Step, startsDeployment } from '../model/step.ts';
 import type { Reconciliation } from './reconcile-context.ts';
 
 /**
@@ -20,7 +20,7 @@ export async function stackAuthorsOf(
   if (!desired || !authorOf) return authors;
   const base = dirname(desired.source.path);
   for (const { name, compose, env } of desired.spec.spec.stacks ?? []) {
-    const hash = steps.flatMap((step) => (step.kind === 'deploy' && step.stack === name ? step.hash : [])).at(0);
+    const hash = steps.flatMap((step) => (startsDeployment(step) && step.stack === name ? step.hash : [])).at(0);
     if (hash === undefined) continue;
     const files = compose.map((path) => join(base, path));
     const directories = files.map(dirname).filter((directory) => directory !== base);

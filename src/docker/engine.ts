@@ -23,6 +23,8 @@ export interface EngineCall {
   readonly query?: Readonly<Record<string, unknown>>;
   /** JSON, or a tar as buffer or stream. */
   readonly body?: Readonly<Record<string, unknown>> | Buffer | NodeJS.ReadableStream;
+  /** Registry credentials, for the header `X-Registry-Auth`. */
+  readonly registryAuth?: object;
   readonly limitMs?: number;
 }
 
@@ -142,6 +144,7 @@ function dial<T>(docker: Docker, call: EngineCall, flags: DialFlags, prefix: str
     // The modem sends `_body` as JSON, but sends nothing for an empty object.
     options: { _query: query, _body: isTar ? {} : (body ?? {}) },
     ...(isTar ? { file: body, headers: { 'Content-Type': 'application/x-tar' } } : {}),
+    ...(call.registryAuth && { authconfig: call.registryAuth }),
     abortSignal: signal,
     statusCodes: SUCCESS,
   };

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { Engine } from './engine.ts';
+import type { Engine, EngineCall } from './engine.ts';
 
 /**
  * Consumes the progress stream of a pull or load. Returns the names of the loaded images, or the IDs of unnamed ones.
@@ -29,10 +29,20 @@ function throwIfError(line: string): void {
   if (message !== undefined) throw new Error(message);
 }
 
-/** Rejects with Docker's error message. */
-export async function pullImage(host: Engine, image: string, signal: AbortSignal): Promise<void> {
+/**
+ * Rejects with Docker's error message.
+ * @param options `limitMs` is the time for the registry's first response
+ */
+export async function pullImage(
+  host: Engine,
+  image: string,
+  signal: AbortSignal,
+  options: Pick<EngineCall, 'registryAuth' | 'limitMs'> = {},
+): Promise<void> {
   const query = { fromImage: withTag(image) };
-  await readProgress(await host.stream({ method: 'POST', path: '/images/create', query, limitMs: 120_000 }, signal));
+  await readProgress(
+    await host.stream({ method: 'POST', path: '/images/create', query, limitMs: 120_000, ...options }, signal),
+  );
 }
 
 /** Adds `latest` if there is no tag, because Docker would otherwise pull all tags. */

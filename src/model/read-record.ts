@@ -118,6 +118,23 @@ const recordSchema = z.object({
         images: z.exactOptional(z.record(z.string(), z.string())),
         notices: z.exactOptional(z.array(z.string())),
         agreed: z.exactOptional(z.string()),
+        check: z.exactOptional(
+          z.object({
+            hash: z.string(),
+            at: z.number(),
+            refusal: z.exactOptional(z.string()),
+            isOverridden: z.exactOptional(z.literal(true)),
+          }),
+        ),
+        attempt: z.exactOptional(
+          z.object({
+            hash: z.string(),
+            warnings: z.exactOptional(z.array(z.string())),
+            queued: z.exactOptional(z.array(z.string())),
+            submitted: z.exactOptional(z.record(z.string(), z.number())),
+            isSubmitting: z.exactOptional(z.literal(true)),
+          }),
+        ),
       }),
     ),
   ),

@@ -1,5 +1,7 @@
 import type { Result } from '../base/result.ts';
+import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
+import type { ServiceView } from './swarm/swarm-view.ts';
 
 /** Compose stacks that skep deploys. Elsewhere in this code, "stack" alone means a CloudFormation stack. */
 
@@ -45,6 +47,12 @@ export interface DesiredService {
   readonly job?: Pick<Schedule, 'text' | 'isCronjobs'>;
   /** True: it runs to completion once per version. */
   readonly isOneShot?: true;
+  /** True: it has no replicas and no schedule, so a deployment starts no task. */
+  readonly isIdle?: true;
+  /** The Docker names of the services under `depends_on`. Omitted if there are none. */
+  readonly dependsOn?: readonly string[];
+  /** What each task needs from its node. Omitted if any node will do. */
+  readonly needs?: Pick<ServiceView, 'constraints' | 'reservations' | 'hostPorts'> & { readonly isGlobal?: true };
   /** Omitted if the service has no data, or its data may be discarded. */
   readonly data?: DeclaredData;
   /** Omitted if nothing is known about the service's files. */
@@ -114,7 +122,13 @@ export type LiveSettings = Readonly<
 
 /** A stack operation that runs in the background. `hash` identifies the desired deployment. */
 export interface StackWork {
-  readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'unpin-services' | 'remove-deployment';
+  readonly kind:
+    | 'check-deployment'
+    | 'deploy'
+    | 'clean-deployment'
+    | 'renew-login'
+    | 'unpin-services'
+    | 'remove-deployment';
   readonly hash: string;
   /** The affected services. If omitted, the whole stack. */
   readonly services?: readonly string[];
@@ -135,6 +149,30 @@ export interface ObservedStack {
   readonly doing: StackWork | null;
   /** This controller's last operation on the stack. Null if there is none yet. */
   readonly last: (StackWork & WorkResult) | null;
+  /** The result of this controller's last check of a deployment. Omitted while a check runs, and if there was none. */
+  readonly pulled?: PulledImages & { readonly hash: string };
+}
+
+/** An image that nodes pull before a service is updated to it. */
+export interface ImagePull {
+  readonly service: string;
+  readonly image: string;
+  /** The image that the service has now, if any. */
+  readonly current?: string;
+  /** The nodes on which the service may run. `arch` is in registry notation, e.g. `amd64`. */
+  readonly nodes: readonly { readonly machine: MachineId; readonly hostname: string; readonly arch: string }[];
+}
+
+export interface PulledImages {
+  /** The nodes that cannot run a service's image. `isUnknown`: the node did not respond, so it may be able to. */
+  readonly failures: readonly {
+    readonly service: string;
+    readonly hostname: string;
+    readonly problem: string;
+    readonly isUnknown?: true;
+  }[];
+  /** Service → the variables of its current and its new image that identify the software's version, e.g. `PG_MAJOR`. */
+  readonly env: Readonly<Record<string, Partial<Record<'current' | 'pulled', Readonly<Record<string, string>>>>>>;
 }
 
 export interface WorkResult {
@@ -142,6 +180,8 @@ export interface WorkResult {
   readonly problem: string | null;
   /** Warnings that docker printed despite succeeding. */
   readonly notices?: readonly string[];
+  /** After `check-deployment`. */
+  readonly pulled?: PulledImages;
 }
 
 /** The persisted state of a deployed stack. */
@@ -173,6 +213,37 @@ export interface StackRecord {
   readonly notices?: readonly string[];
   /** The digest of the data that an operator agreed to leave behind with this deployment, if any. */
   readonly agreed?: string;
+  /** The check of files that are not deployed yet. */
+  readonly check?: DeploymentCheck;
+  /** The deployment in progress, once it has passed its checks. */
+  readonly attempt?: DeploymentAttempt;
+}
+
+export interface DeploymentCheck {
+  /** The hash of the desired deployment. */
+  readonly hash: string;
+  /** When the check started, in ms since the epoch. */
+  readonly at: number;
+  /** Why no node could run an image. Persisted, so that the stack stays Failed while the check is repeated. */
+  readonly refusal?: string;
+  /** True: an operator confirmed the deployment despite the check. */
+  readonly isOverridden?: true;
+}
+
+export interface DeploymentAttempt {
+  /** The hash of the desired deployment. */
+  readonly hash: string;
+  /** What the check found on some of the nodes. */
+  readonly warnings?: readonly string[];
+  /** In an ordered stack: the services to deploy, even if their files did not change. */
+  readonly queued?: readonly string[];
+  /**
+   * In an ordered stack: service → its version index before skep submitted it, or 0 if it did not exist. Written first,
+   * so any controller can tell from the swarm whether the update arrived.
+   */
+  readonly submitted?: Readonly<Record<string, number>>;
+  /** True until skep has seen the last submission end. */
+  readonly isSubmitting?: true;
 }
 
 export const STACK_STATES = [

@@ -4,7 +4,7 @@ import type { MachineId, NodeId } from './ids.ts';
 import type { FaultyEntry } from './network.ts';
 import type { Placement } from './policy/pinned-node.ts';
 import type { ClusterRecord } from './record.ts';
-import type { LiveSettings } from './stack.ts';
+import type { ImagePull, LiveSettings } from './stack.ts';
 import type { KnownSecurity } from './swarm/swarm-security.ts';
 import type { Availability, LiveSwarmOptions, NewSwarmOptions } from './swarm/swarm-view.ts';
 
@@ -119,6 +119,14 @@ export type Step = { readonly why: string } & (
       readonly due: string;
       readonly replicas: number;
     }
+  /** Has nodes pull the new images of a deployment. Changes no service. */
+  | {
+      readonly kind: 'check-deployment';
+      readonly stack: string;
+      readonly hash: string;
+      readonly services: readonly string[];
+      readonly pulls: readonly ImagePull[];
+    }
   | {
       readonly kind: 'deploy';
       readonly stack: string;
@@ -137,6 +145,11 @@ export type Step = { readonly why: string } & (
       readonly images?: Readonly<Record<string, string>>;
       /** The `services` whose running version first gets the pin in `kept`, in case of a rollback. */
       readonly pinFirst?: readonly string[];
+      /**
+       * The one-shot jobs among `services` → their version index as seen, or 0. A job that has been updated to the desired
+       * version since then is skipped, because it would run again.
+       */
+      readonly jobs?: Readonly<Record<string, number>>;
     }
   /** Removes the pin of a deployment from these services. Restarts no task. */
   | {
@@ -177,8 +190,20 @@ export type StepKind = Step['kind'];
 /** These steps run in the background. The next observation reports their result. */
 export type StackStep = Extract<
   Step,
-  { readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'unpin-services' | 'remove-deployment' }
+  {
+    readonly kind:
+      | 'check-deployment'
+      | 'deploy'
+      | 'clean-deployment'
+      | 'renew-login'
+      | 'unpin-services'
+      | 'remove-deployment';
+  }
 >;
+
+/** A deployment starts with its check, if it needs one. */
+export const startsDeployment = (step: Step): step is Extract<Step, { readonly kind: 'check-deployment' | 'deploy' }> =>
+  step.kind === 'check-deployment' || step.kind === 'deploy';
 
 /** The reason for a record write that only persists observed state. */
 export const OBSERVATION_ONLY_REASON = 'observed state changed';
@@ -282,6 +307,8 @@ export function describeStep(step: Step): string {
       return `rebalance service ${step.name}`;
     case 'run-job':
       return `run job ${step.name}`;
+    case 'check-deployment':
+      return `check the new version of stack ${step.stack}`;
     case 'deploy':
       return `deploy stack ${step.stack}`;
     case 'clean-deployment':

@@ -29,6 +29,8 @@ export interface StackService
   readonly forceRestart: boolean;
   /** True if the rollback version gets the same pin. */
   readonly pinsFirst?: true;
+  /** For a one-shot job: see `jobs` of the step `deploy`. */
+  readonly seenVersion?: number;
 }
 
 /** Deploys Compose stacks where no docker client can. Calls are safe to repeat. */

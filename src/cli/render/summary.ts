@@ -90,6 +90,7 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
     case 'follow-ports':
     case 'destroy-carriers':
     case 'forget-record':
+    case 'check-deployment':
     case 'deploy':
       return;
     default:

@@ -195,10 +195,12 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   };
 }
 
-/** Lists held stacks in the diff, so that the reader of a plan knows in advance what needs an operator. */
+/** Lists held and refused deployments in the diff, so that the reader of a plan knows in advance what needs an operator. */
 const heldStacks = ({ stacks = [] }: Pick<Plan, 'stacks'>): Plan['differences'] =>
-  stacks.flatMap(({ name, state, because }) =>
-    state === 'Held' ? [{ sign: '!', subject: `stack ${name}`, change: `is held: ${because}` }] : [],
+  stacks.flatMap(({ name, state, because, change }) =>
+    state === 'Held' || change !== undefined
+      ? [{ sign: '!', subject: `stack ${name}`, change: state === 'Held' ? `is held: ${because}` : because }]
+      : [],
   );
 
 const EMPTY: Plan = { batch: [], holds: [], waits: [], asDeclared: false, differences: [], drift: [] };

@@ -1,34 +1,46 @@
-import { describeProblem } from '../../model/problem.ts';
+import type { Result } from '../../base/result.ts';
+import { describeProblem, type Problem } from '../../model/problem.ts';
+import type { ImagePull, PulledImages, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { ClusterRef } from '../../providers/provider.ts';
 import type { Stacks } from '../../providers/stacks.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
+import { parseImageName } from './registry/images.ts';
 import { stackServices } from './stack-services.ts';
 
-/** Executes a stack step in a simulated swarm. Returns the error message, or null on success. */
+/** Executes a stack step in a simulated swarm. */
 export async function executeSimulatedStackStep(
   ref: ClusterRef,
   stacks: Stacks,
   step: StackStep,
   render: StackStepExecutorOptions['render'],
   signal: AbortSignal,
-): Promise<string | null> {
+): Promise<WorkResult> {
   const { cluster } = ref;
-  if (step.kind === 'renew-login') return null;
-  if (step.kind === 'unpin-services') {
-    const unpinned = await stacks.unpin(cluster, step.versions, signal);
-    return unpinned.ok ? null : describeProblem(unpinned.problem);
-  }
-  if (step.kind !== 'deploy') {
-    const names = step.kind === 'clean-deployment' ? step.services : null;
-    const removed = await stacks.remove(cluster, step.stack, names, signal);
-    return removed.ok ? null : describeProblem(removed.problem);
-  }
+  if (step.kind === 'renew-login') return { problem: null };
+  if (step.kind === 'unpin-services') return resultOf(await stacks.unpin(cluster, step.versions, signal));
+  if (step.kind === 'remove-deployment') return resultOf(await stacks.remove(cluster, step.stack, null, signal));
+  if (step.kind === 'clean-deployment')
+    return resultOf(await stacks.remove(cluster, step.stack, step.services, signal));
   const rendered = await render(ref, step.stack, signal);
-  if (!rendered?.ok) return rendered?.problem ?? 'the stack is no longer in the cluster spec';
-  if (rendered.value.desired.hash !== step.hash) return 'the stack files changed during the deployment';
+  if (!rendered?.ok) return { problem: rendered?.problem ?? 'the stack is no longer in the cluster spec' };
+  if (rendered.value.desired.hash !== step.hash) return { problem: 'the stack files changed during the deployment' };
+  if (step.kind === 'check-deployment') return { problem: null, pulled: pull(step.pulls) };
   const removedFirst = await stacks.remove(cluster, step.stack, step.first, signal);
-  if (!removedFirst.ok) return describeProblem(removedFirst.problem);
-  const deployed = await stacks.deploy(cluster, stackServices(rendered.value, step), signal);
-  return deployed.ok ? null : describeProblem(deployed.problem);
+  if (!removedFirst.ok) return resultOf(removedFirst);
+  return resultOf(await stacks.deploy(cluster, stackServices(rendered.value, step), signal));
+}
+
+const resultOf = (result: Result<void, Problem>): WorkResult => ({
+  problem: result.ok ? null : describeProblem(result.problem),
+});
+
+/** Simulated registries have every tag except `no-image`. */
+function pull(pulls: readonly ImagePull[]): PulledImages {
+  const failures = pulls
+    .filter(({ image }) => parseImageName(image).tag === 'no-image')
+    .flatMap(({ service, image, nodes }) =>
+      nodes.map(({ hostname }) => ({ service, hostname, problem: `manifest for ${image} not found` })),
+    );
+  return { failures, env: {} };
 }

@@ -7,6 +7,7 @@ import type { RunProgram } from '../../base/run-program.ts';
 import { clientArgs } from '../../docker/client-env.ts';
 import { createEngine, type Engine, segment } from '../../docker/engine.ts';
 import { openManagerSocket } from '../../docker/manager-socket.ts';
+import { durationMs } from '../../model/cluster-spec/duration.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { DesiredService, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
@@ -18,6 +19,7 @@ import { describeDockerError } from './docker-errors.ts';
 import { describeImmutableChanges, type ExistingConfigOrSecret, type ExistingNetwork } from './immutable-changes.ts';
 import { dockerWarningsIn } from './notices.ts';
 import { pinBeforeUpdate, unpinServices } from './pin-services.ts';
+import { pullImages } from './pull-images.ts';
 import { missingDigestWarnings, type RunningService, runningDigests } from './registry/images.ts';
 import { createLogins } from './registry/registry-logins.ts';
 import type { RenderedStack } from './render.ts';
@@ -28,7 +30,7 @@ import { fileToDeploy, namesIn, type StackFile, withFiles } from './stack-file.t
 
 export type StackStepExecutor = (
   ref: ClusterRef,
-  provider: Pick<Provider, 'dial'>,
+  provider: Pick<Provider, 'dial' | 'reach'>,
   step: StackStep,
   signal: AbortSignal,
 ) => Promise<WorkResult>;
@@ -75,10 +77,11 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
   async function deploy(
     ref: ClusterRef,
     step: Extract<StackStep, { readonly kind: 'deploy' }>,
-    { engine, tempDir, docker, logIn }: Client,
+    client: Client,
     signal: AbortSignal,
   ): Promise<WorkResult> {
-    const { stack, hash, services: names, kept } = step;
+    const { engine, tempDir, docker, logIn } = client;
+    const { stack, hash, kept } = step;
     const rendered = await render(ref, stack, signal);
     if (rendered === null) return failed('the stack is no longer in the cluster spec');
     if (!rendered.ok) return failed(rendered.problem);
@@ -114,6 +117,8 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
     const images = { ...runningDigests(stack, file, services, step.images !== undefined), ...step.images };
     const hasAuth = ref.spec.spec.stacks?.some(({ name, registryAuth }) => name === stack && registryAuth);
     if (hasAuth) await logIn(Object.values(file.services).flatMap(({ image }) => image ?? []));
+    const names = await withoutSubmittedJobs(engine, step, desired, signal);
+    if (names.length === 0) return SUCCEEDED;
     const auth = hasAuth ? ['--with-registry-auth'] : [];
     // With `changed`, the client keeps the running image whenever the file names the same image as last time.
     const resolveImage = names.some((name) => images[name]) ? 'always' : 'changed';
@@ -140,7 +145,9 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
       return failed(`${problem}${undeployedSuffix}`);
     }
     const deployedServices = await listStackResources<RunningService>(engine, 'services', stack, signal);
-    return { problem, notices: [...missingDigestWarnings(deployedServices), ...dockerWarningsIn(stderr, file)] };
+    const notices = [...missingDigestWarnings(deployedServices), ...dockerWarningsIn(stderr, file)];
+    const restarted = step.anew?.filter((name) => names.includes(name)) ?? [];
+    return { ...(await forceUpdateServices(restarted, client)), notices };
   }
 
   /** The Docker CLI reads configs and secrets from files. Creates decrypted copies that only skep can read. */
@@ -171,7 +178,26 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
     return stillInUse.length === 0 ? SUCCEEDED : failed(`docker still uses ${stillInUse.join(', ')}`);
   }
 
+  async function check(
+    { cluster, spec }: ClusterRef,
+    provider: Pick<Provider, 'reach'>,
+    { stack, pulls }: Extract<StackStep, { readonly kind: 'check-deployment' }>,
+    signal: AbortSignal,
+  ): Promise<WorkResult> {
+    const declared = spec.spec.stacks?.find(({ name }) => name === stack);
+    if (!declared) return failed('the stack is no longer in the cluster spec');
+    const logins = declared.registryAuth
+      ? await findLogins(
+          pulls.map(({ image }) => image),
+          signal,
+        )
+      : {};
+    const options = { cluster, provider, logins, limitMs: durationMs(declared.timeout) };
+    return { ...SUCCEEDED, pulled: await pullImages(pulls, options, signal) };
+  }
+
   return async (ref, provider, step, signal) => {
+    if (step.kind === 'check-deployment') return check(ref, provider, step, signal);
     const tempDir = await mkdtemp(join(await inMemoryTempRoot(), 'skep-'));
     const socket = await openManagerSocket((dialSignal) => provider.dial(ref.cluster, dialSignal), signal);
     const engine = createEngine({
@@ -202,7 +228,7 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
       switch (step.kind) {
         case 'deploy':
           await removeServices(engine, step.first, signal);
-          return await forceUpdateServices(await deploy(ref, step, client, signal), step.anew, client);
+          return await deploy(ref, step, client, signal);
         case 'clean-deployment':
           await removeServices(engine, step.services, signal);
           return await clean(ref, step.stack, engine, signal);
@@ -229,16 +255,30 @@ const failed = (problem: string): WorkResult => ({ problem });
  * Force-updates these services, because redeploying an unchanged service starts no tasks. They retain the registry
  * credentials from the deployment.
  */
-async function forceUpdateServices(
-  deployed: WorkResult,
-  services: readonly string[] = [],
-  { docker }: Client,
-): Promise<WorkResult> {
-  for (const name of deployed.problem === null ? services : []) {
+async function forceUpdateServices(services: readonly string[], { docker }: Client): Promise<WorkResult> {
+  for (const name of services) {
     const { problem } = await docker(['service', 'update', '--detach=true', '--force', name]);
     if (problem !== null) return failed(problem);
   }
-  return deployed;
+  return SUCCEEDED;
+}
+
+/** The step's services, except jobs that were submitted after the planner saw them, e.g. by a cancelled deployment. */
+async function withoutSubmittedJobs(
+  engine: Engine,
+  { stack, services, jobs }: Extract<StackStep, { readonly kind: 'deploy' }>,
+  desired: readonly DesiredService[],
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  if (!jobs) return services;
+  type Service = RunningService & { readonly Version: { readonly Index: number } };
+  const submitted = (await listStackResources<Service>(engine, 'services', stack, signal)).filter(
+    ({ Spec: { Name, Labels }, Version }) =>
+      Name in jobs &&
+      jobs[Name] !== Version.Index &&
+      desired.some(({ name, hash }) => name === Name && hash === Labels?.[LABEL.deployed]),
+  );
+  return services.filter((name) => !submitted.some(({ Spec }) => Spec.Name === name));
 }
 
 /**

@@ -13,6 +13,7 @@ import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
 import { labelWarnings } from './label-warnings.ts';
 import { dockerWarningsIn, ignoredOptionWarnings } from './notices.ts';
+import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { describeStackFileErrors, validateStack } from './refusals/refusals.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { stackConfig, TRANSIENT_ERRORS } from './stack-config.ts';
@@ -124,7 +125,8 @@ export function createRenderer(
     const errors = await validateStack(stack.name, withContentNames, sizes, run, signal, (spec) =>
       serviceSpecs.push(spec),
     );
-    if (errors.length > 0) return fail(redactVariableValues(describeStackFileErrors(errors, files), values));
+    const allErrors = [...errors, ...(stack.order === 'DependsOn' ? dependencyErrors(file) : [])];
+    if (allErrors.length > 0) return fail(redactVariableValues(describeStackFileErrors(allErrors, files), values));
     const notices = [
       ...warnings,
       ...config.value.notices,

@@ -6,6 +6,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { parseConfigOutput } from './config-output.ts';
 import { jobDeploy } from './job-deploy.ts';
 import { type ComposeVolume, dataOf } from './service-data.ts';
+import { startConditionsOf } from './service-needs.ts';
 import { contentOf, fieldsOf, type WrittenService } from './written-fields.ts';
 
 /** The fields of the `docker stack config` output that skep reads. All others are passed through unchanged. Pure. */
@@ -153,6 +154,7 @@ export function desiredFrom(stack: string, file: StackFile, written?: RawService
       ...(image && { image }),
       ...(job && { job: { text: job.text, isCronjobs: job.isCronjobs } }),
       ...(isOneShot(service.deploy ?? {}) && { isOneShot: true }),
+      ...startConditionsOf(stack, service),
       ...(data && { data }),
       ...(written && { fields: { ...fieldsOf(written[key] ?? []), ...fields } }),
       ...(renamed.length > 0 && { renamed }),

@@ -2,9 +2,9 @@ import { STACK_LABEL } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService } from '../../providers/stacks.ts';
-import { parseDockerSize } from './bytes.ts';
 import { parseImageName } from './registry/images.ts';
 import { mountsOf } from './service-data.ts';
+import { needsOf } from './service-needs.ts';
 import { type ComposeService, fileToDeploy, type RawServices, type StackFile } from './stack-file.ts';
 
 /** The service fields that a simulated swarm honors, in the format of `docker stack config`. */
@@ -45,19 +45,22 @@ const MODES = ['global', 'replicated-job', 'global-job'] as const;
 /** Converts a deployment into services for a simulated swarm. Pure. */
 export function stackServices(
   { file, written }: { readonly file: StackFile; readonly written?: RawServices },
-  { stack, kept, services: names, anew = [], pinFirst = [] }: Extract<StackStep, { readonly kind: 'deploy' }>,
+  {
+    stack,
+    kept,
+    services: names,
+    anew = [],
+    pinFirst = [],
+    jobs = {},
+  }: Extract<StackStep, { readonly kind: 'deploy' }>,
 ): readonly StackService[] {
   const { services } = JSON.parse(fileToDeploy(stack, file, kept, names, {}, written).replaceAll('$$', '$')) as {
     readonly services: Readonly<Record<string, Service>>;
   };
   return Object.entries(services).map(([key, { image = '', deploy = {}, volumes, ports = [] }]): StackService => {
     const { labels = {}, placement = {}, restart_policy: restart = {}, update_config: update = {} } = deploy;
-    const { cpus = 0, memory = 0 } = deploy.resources?.reservations ?? {};
+    const { constraints, reservations, hostPorts } = needsOf({ deploy, ports });
     const mode = MODES.find((candidate) => candidate === deploy.mode) ?? 'replicated';
-    const portsOf = (isHost: boolean): readonly string[] =>
-      ports.flatMap((port) =>
-        port.published && (port.mode === 'host') === isHost ? `${port.published}/${port.protocol ?? 'tcp'}` : [],
-      );
     const name = `${stack}_${key}`;
     const { volumes: namedVolumes, folders, nameless } = mountsOf(stack, { ...(volumes && { volumes }) }, file.volumes);
     return {
@@ -67,17 +70,20 @@ export function stackServices(
       replicas: mode.startsWith('global') ? null : Number(deploy.replicas ?? 1),
       labels: { ...labels, [STACK_LABEL]: stack },
       localData: [...namedVolumes, ...folders, ...nameless].sort(),
-      constraints: placement.constraints ?? [],
+      constraints,
       maxReplicasPerNode: placement.max_replicas_per_node ?? 0,
-      reservations: { nanoCpus: Math.round(Number(cpus) * 1e9), memoryBytes: parseDockerSize(String(memory)) },
-      hostPorts: portsOf(true),
-      ports: portsOf(false),
+      reservations,
+      hostPorts,
+      ports: ports.flatMap(({ published, protocol = 'tcp', mode }) =>
+        published && mode !== 'host' ? `${published}/${protocol}` : [],
+      ),
       restart: (['none', 'on-failure'] as const).find((candidate) => candidate === restart.condition) ?? 'any',
       restartMaxAttempts: restart.max_attempts ?? 0,
       updateOrder: update.order === 'start-first' ? 'start-first' : 'stop-first',
       rollsBack: update.failure_action === 'rollback',
       failure: FAILURES[simulatedFailureOf(image, labels) ?? '']?.(image) ?? null,
       forceRestart: anew.includes(name),
+      ...(jobs[name] !== undefined && { seenVersion: jobs[name] }),
       ...(pinFirst.includes(name) && { pinsFirst: true }),
     };
   });

@@ -78,6 +78,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
   const hints = createHints<ClusterName>();
   const running = new Map<string, RunningStackWork>();
   const results = new Map<string, NonNullable<ObservedStack['last']>>();
+  const checks = new Map<string, NonNullable<ObservedStack['pulled']>>();
   const gate = createGate(MAX_PARALLEL_STACK_STEPS);
   const keyOf = (cluster: ClusterName, stack: string): string => `${cluster} ${stack}`;
 
@@ -125,8 +126,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
     step: StackStep,
     signal: AbortSignal,
   ): Promise<WorkResult> {
-    if (provider.stacks)
-      return { problem: await executeSimulatedStackStep(ref, provider.stacks, step, renderNow, signal) };
+    if (provider.stacks) return executeSimulatedStackStep(ref, provider.stacks, step, renderNow, signal);
     client ??= loadClient();
     return (await client)(ref, provider, step, signal);
   }
@@ -143,6 +143,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       rendererOf(ref.spec).forget(key);
       followed?.forget(key);
     }
+    const pulled = checks.get(key);
     const desired = rendered?.ok ? ok(rendered.value.desired) : rendered;
     const { notices = [], updateGaps = [], specs: declared } = rendered?.ok ? rendered.value : {};
     return {
@@ -153,6 +154,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       ...(declared && { specs: declared }),
       doing: running.get(key)?.work ?? null,
       last: results.get(key) ?? null,
+      ...(pulled && { pulled }),
     };
   }
 
@@ -170,6 +172,8 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       const stop = new AbortController();
       const combinedSignal = AbortSignal.any([signal, stop.signal]);
       results.delete(key);
+      // A check is valid only until its deployment is over.
+      if (step.kind !== 'deploy') checks.delete(key);
       const services = step.kind === 'remove-deployment' ? {} : { services: step.services };
       const work: StackWork = { kind: step.kind, hash: step.hash, ...services };
       const finished = (previous?.finished ?? Promise.resolve())
@@ -179,6 +183,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
           if (running.get(key)?.stop === stop) running.delete(key);
           if (combinedSignal.aborted) return;
           results.set(key, { ...work, ...result });
+          if (result.pulled) checks.set(key, { hash: step.hash, ...result.pulled });
           hints.notify(ref.cluster);
         });
       running.set(key, { work, stop, finished });

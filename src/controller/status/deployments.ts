@@ -1,7 +1,7 @@
 import { isoTime } from '../../model/iso-time.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { type Deployment, MAX_DEPLOYMENTS } from '../../model/status/trends.ts';
-import type { Step } from '../../model/step.ts';
+import { type StackStep, startsDeployment } from '../../model/step.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
@@ -10,7 +10,7 @@ type Input = Pick<StatusInput, 'before' | 'done' | 'stackAuthors'> & { readonly 
 /** The recent deployments, newest first. A result is set only from a later observation of the stack. */
 export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<ClusterStatus, 'deployments'> {
   const { before, done = [], observed } = input;
-  const started = done.filter((step) => step.kind === 'deploy');
+  const started = done.filter(startsDeployment);
   const settled = (before?.status.deployments ?? []).map((deployment, _, all) => {
     const isLatest = all.find(({ stack }) => stack === deployment.stack) === deployment;
     const stack = stacks.find(({ name }) => name === deployment.stack);
@@ -37,7 +37,7 @@ function withResult(deployment: Deployment, stack: Stack | undefined, now: numbe
 
 function withStarted(
   all: readonly Deployment[],
-  { stack, hash, why }: Extract<Step, { kind: 'deploy' }>,
+  { stack, hash, why }: StackStep,
   { observed, stackAuthors }: Input,
 ): Deployment[] {
   const previous = all.find((deployment) => deployment.stack === stack);

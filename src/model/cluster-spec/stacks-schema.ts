@@ -23,6 +23,12 @@ export const stacksSchema = z.array(
       .array(z.string().min(1))
       .default([])
       .describe('Stacks of this cluster that must be healthy before this one is deployed'),
+    order: z
+      .enum(['Parallel', 'DependsOn'])
+      .optional()
+      .describe(
+        'Parallel (the default): update all services at once. DependsOn: update a service once those in its depends_on are healthy or complete',
+      ),
     registryAuth: z
       .boolean()
       .default(false)

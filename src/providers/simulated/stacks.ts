@@ -66,8 +66,10 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
 
 /** Like `docker stack deploy`: a service whose mode changes is recreated, and `forceUpdate` is preserved. */
 function upsertService(world: World, swarm: WorldSwarm, request: StackService, isActive: boolean): void {
-  const { rollsBack, failure, forceRestart, pinsFirst, ...rest } = request;
+  const { rollsBack, failure, forceRestart, pinsFirst, seenVersion, ...rest } = request;
   const existing = swarm.services.find(({ name, mode }) => name === request.name && mode === request.mode);
+  const isSubmitted = existing?.labels[LABEL.deployed] === request.labels[LABEL.deployed];
+  if (seenVersion !== undefined && isSubmitted && existing?.version !== seenVersion) return;
   const program = sha256(canonicalJson([request.labels[LABEL.deployed] ?? null])).slice(0, 16);
   const service = worldService({
     ...(rest as unknown as Partial<WorldService>), // cloned by `worldService`, so no state is shared

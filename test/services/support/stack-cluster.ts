@@ -17,7 +17,10 @@ export const failing = (kind: string, deploy: object = {}) => ({
 });
 
 /** A simulated cluster `demo` with the stack `shop`, in virtual time. The volume `data` is declared. */
-export async function aStackCluster(wrap: (services: Services) => Services = (services) => services) {
+export async function aStackCluster(
+  wrap: (services: Services) => Services = (services) => services,
+  stack: object = {},
+) {
   let text = '';
   const renderer = {
     async render() {
@@ -38,9 +41,14 @@ export async function aStackCluster(wrap: (services: Services) => Services = (se
   };
   const sim = createSimulatedController();
   const { clock, provider } = sim;
-  const stacks = createStacks({ specs: '/', env: {}, run: () => Promise.reject(new Error()), renderer });
-  Object.assign(sim.ports, { stacks });
-  sim.declare({ workers: { web: 2 }, spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'], timeout: '20s' }] } });
+  const newStacks = () => createStacks({ specs: '/', env: {}, run: () => Promise.reject(new Error()), renderer });
+  /** Forgets what a controller knows only in memory. */
+  const restartController = () => void Object.assign(sim.ports, { stacks: newStacks() });
+  restartController();
+  sim.declare({
+    workers: { web: 2 },
+    spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'], timeout: '20s', ...stack }] },
+  });
   const services = wrap(provider.services as Services);
 
   async function reconcileFor(ms: number, stepMs = 2_000): Promise<void> {
@@ -66,6 +74,7 @@ export async function aStackCluster(wrap: (services: Services) => Services = (se
     sim,
     clock,
     during,
+    restartController,
     reconcileFor,
     signal: new AbortController().signal,
     status: () => sim.status().status,

@@ -149,42 +149,49 @@ export function capacityAfterPlacing(
 interface NodeFilter {
   readonly isMet: (capacity: NodeCapacity, service: ServiceView) => boolean;
   /** The explanation if no node passes the filter. */
-  readonly explain: (service: ServiceView) => string;
+  readonly explain: (service: ServiceView, other: string) => string;
 }
 
 /** The scheduler's node filters (swarmkit, scheduler/filter.go), most informative first. */
 const NODE_FILTERS: readonly NodeFilter[] = [
   {
     isMet: ({ member }, { constraints }) => meetsConstraints(constraints, member),
-    explain: ({ constraints }) => `no other schedulable node satisfies ${constraints.join(' and ')}`,
+    explain: ({ constraints }, other) => `no ${other}schedulable node satisfies ${constraints.join(' and ')}`,
   },
   {
     isMet: ({ free }, { reservations }) =>
       free === null || (reservations.nanoCpus <= free.nanoCpus && reservations.memoryBytes <= free.memoryBytes),
-    explain: ({ reservations }) => `no other eligible node has ${describeResources(reservations)} available`,
+    explain: ({ reservations }, other) => `no ${other}eligible node has ${describeResources(reservations)} available`,
   },
   {
     isMet: ({ hostPorts }, service) => service.hostPorts.every((port) => !hostPorts.has(port)),
-    explain: ({ hostPorts }) => `host port ${hostPorts.join(', ')} is in use on every other eligible node`,
+    explain: ({ hostPorts }, other) => `host port ${hostPorts.join(', ')} is in use on every ${other}eligible node`,
   },
   {
     isMet: ({ tasks }, { id, maxReplicasPerNode }) =>
       maxReplicasPerNode === 0 || (tasks.get(id) ?? 0) < maxReplicasPerNode,
-    explain: ({ maxReplicasPerNode }) =>
-      `every other eligible node has reached the limit of ${maxReplicasPerNode} (max_replicas_per_node)`,
+    explain: ({ maxReplicasPerNode }, other) =>
+      `every ${other}eligible node has reached the limit of ${maxReplicasPerNode} (max_replicas_per_node)`,
   },
 ];
 
 export const canPlace = (capacity: NodeCapacity, service: ServiceView): boolean =>
   NODE_FILTERS.every(({ isMet }) => isMet(capacity, service));
 
-/** Returns why none of these nodes can run a task of this service, or null if one can. */
-export function unschedulableReason(service: ServiceView, capacities: readonly NodeCapacity[]): string | null {
-  if (capacities.length === 0) return 'no other node is schedulable';
+/**
+ * Returns why none of these nodes can run a task of this service, or null if one can.
+ * @param other empty if the task is not leaving a node
+ */
+export function unschedulableReason(
+  service: ServiceView,
+  capacities: readonly NodeCapacity[],
+  other: 'other ' | '' = 'other ',
+): string | null {
+  if (capacities.length === 0) return `no ${other}node is schedulable`;
   let remaining = capacities;
   for (const { isMet, explain } of NODE_FILTERS) {
     remaining = remaining.filter((capacity) => isMet(capacity, service));
-    if (remaining.length === 0) return explain(service);
+    if (remaining.length === 0) return explain(service, other);
   }
   return null;
 }

@@ -72,6 +72,8 @@ function digestInputOf(step: Step): string {
       return `spread service ${step.name} anew`;
     case 'run-job':
       return `run job ${step.name}`;
+    case 'check-deployment':
+      return `check stack ${step.stack}`;
     case 'deploy':
       return `deploy stack ${step.stack}`;
     case 'clean-deployment':

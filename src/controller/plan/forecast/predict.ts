@@ -344,6 +344,11 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
     case 'restart-service':
     case 'rebalance-service':
       return withService(observed, step.service, ({ forceUpdate }) => ({ forceUpdate: forceUpdate + 1 }));
+    case 'check-deployment': {
+      const pulled = { hash: step.hash, failures: [], env: {} };
+      const stacks = (observed.stacks ?? []).map((stack) => (stack.name === step.stack ? { ...stack, pulled } : stack));
+      return { ...observed, stacks };
+    }
     case 'deploy':
     case 'clean-deployment':
     case 'unpin-services':

@@ -85,6 +85,15 @@ export function growthFor(pools: readonly PoolProgress[], situation: LiveSituati
   return { additionalNodes, pendingTasks, eligiblePools };
 }
 
+/** Whether an autoscaled pool can add a node on which a task of this service fits. */
+export const canScaleUpFor = (service: ServiceView, situation: LiveSituation): boolean =>
+  situation.desired.pools.some((pool) => {
+    if (pool.range === null || pool.count >= pool.range.max) return false;
+    const poolNodes = situation.nodes.filter(({ machine }) => machine.pool === pool.name);
+    const progress = { pool, poolNodes, joining: [], missing: 0, isOverdue: false };
+    return emptyNodes(progress, 0, 1, situation).some((capacity) => fitsOnNode(capacity, service));
+  });
+
 export const totalTasks = (tasks: TaskCounts): number => [...tasks.values()].reduce((total, count) => total + count, 0);
 
 /** Excludes global services, which follow their nodes. */
@@ -116,7 +125,7 @@ function fitsOnNode(capacity: NodeCapacity, service: ServiceView): boolean {
   );
 }
 
-const registryArch = (arch: string): string => ({ x86_64: 'amd64', aarch64: 'arm64' })[arch] ?? arch;
+export const registryArch = (arch: string): string => ({ x86_64: 'amd64', aarch64: 'arm64' })[arch] ?? arch;
 
 /** First-fit decreasing bin packing. `used` is the number of nodes up to and including the last one used. */
 function pack(

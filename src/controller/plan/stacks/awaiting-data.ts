@@ -36,7 +36,9 @@ function waitingState(
   { liveServices, situation, observed, desired }: StackSituation,
   { state }: StackPlan,
 ): Partial<StackPlan> {
-  const isDeployed = situation.record.deployments?.[observed.name]?.hash === desired.hash;
+  const { hash, attempt } = situation.record.deployments?.[observed.name] ?? {};
+  // In an ordered stack, later waves wait for a service that awaits its restore.
+  const isDeployed = hash === desired.hash || (attempt?.hash === desired.hash && attempt.queued !== undefined);
   if (!isDeployed || state === 'Held') return {};
   const { operation } = situation.record.backups ?? {};
   const requested = [

@@ -153,7 +153,7 @@ export function imagesToRestore(
 }
 
 /** The files named the same image at the last deployment. */
-function wasDeployedWith(declared: DesiredService, { labels }: ServiceView, stack: StackSituation): boolean {
+export function wasDeployedWith(declared: DesiredService, { labels }: ServiceView, stack: StackSituation): boolean {
   const image = canonicalImage(declaredImage(declared, stack));
   const labelledImages = [labels[LABEL.image], labels[STACK_IMAGE_LABEL]];
   return (

@@ -7,8 +7,9 @@ import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { LiveSituation } from '../situation.ts';
 import { inheritedDrift, inheritedDriftHold, refreshBaseline } from './baseline.ts';
 import { differingFields, isComparable, servicePairsOf } from './comparison.ts';
-import { deploy, isScheduledJobRunning } from './deploying.ts';
+import { isScheduledJobRunning } from './deploying.ts';
 import { servicesOf } from './differences.ts';
+import { deployNextWave } from './order.ts';
 import { backoffKeyOf, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /** Services that differ from their files although the files did not change. */
@@ -94,8 +95,8 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
   const dueMs = remainingBackoffMs(observed.name, desired.hash, situation);
   if (dueMs > 0)
     return driftedPlan(`skep redeploys the stack at ${formatUtcTime(situation.now + dueMs)}${hint}`, dueMs);
-  const correction = deploy(stack, names, description, stackRecord);
-  if (correction.state === 'Held') return { ...correction, drift: report(description, 'the correction is held') };
+  const correction = deployNextWave(stack, names, description, stackRecord);
+  if (!correction.steps) return { ...correction, drift: report(description, 'the correction is held') };
   return { ...correction, isAgain: true, drift: report(description, `skep redeploys the stack${hint}`) };
 }
 

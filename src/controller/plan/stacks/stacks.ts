@@ -10,9 +10,9 @@ import { withRestoreGate } from './awaiting-data.ts';
 import { refreshBaseline } from './baseline.ts';
 import { unverifiedServiceNotices } from './comparison.ts';
 import { evaluateDeployedStack, renewLogin } from './deployed.ts';
-import { evaluatePendingDeployment, servicesToRetry } from './deploying.ts';
 import { changedServices, servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
+import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
 import { evaluateRemovedStack } from './removed.ts';
 import {
   backoffKeyOf,
@@ -54,7 +54,11 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       : { running: 0, declared: 0 };
     const commit = records[observed.name]?.commit ?? null;
     const hash = observed.desired?.ok ? filesHashOf(observed.desired.value) : null;
-    const notices = [...(observed.notices ?? []), ...(records[observed.name]?.notices ?? []), ...(plan.notices ?? [])];
+    const notices = [
+      ...(observed.notices ?? []),
+      ...(records[observed.name]?.attempt?.warnings ?? records[observed.name]?.notices ?? []),
+      ...(plan.notices ?? []),
+    ];
     const rolledBack = isLive(situation)
       ? rolledBackIn(servicesOf(observed.name, situation.swarm), records[observed.name])
       : [];
@@ -122,7 +126,7 @@ function evaluateStack(
     return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS };
   }
   const recorded = situation.record.deployments?.[observed.name];
-  const stackRecord = recorded && refreshBaseline(stack, recorded);
+  const stackRecord = recorded && refreshBaseline(stack, withoutStaleCheck(recorded, stack.desired.hash));
   const plan =
     stackRecord?.hash === stack.desired.hash
       ? evaluateUnchangedStack(stack, stackRecord, earlierStacks)
@@ -132,6 +136,10 @@ function evaluateStack(
     ...withRestoreGate(stack, plan),
     notices: unverifiedServiceNotices(stack),
   };
+}
+
+function withoutStaleCheck({ check, ...rest }: StackRecord, hash: string): StackRecord {
+  return check?.hash === hash ? { ...rest, check } : rest;
 }
 
 /** The services that skep has stopped for a data operation, or null. */

@@ -72,3 +72,12 @@ export function confirmation(
     isConfirmed: record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change),
   };
 }
+
+/** The record of a stack that skep has not deployed yet. */
+export const emptyRecord = ({ now }: Situation): StackRecord => ({
+  hash: '',
+  at: now,
+  commit: null,
+  services: {},
+  isClean: false,
+});

@@ -74,7 +74,7 @@ export async function dryRunRendered(
   const step = { kind: 'deploy', stack: name, hash, services: names, kept: {}, first: [], why: '' } as const;
   const { problem } = await createStackStepExecutor({ run, env: {}, decrypt, render })(
     refWithoutStacks,
-    fakeSwarm,
+    { dial: fakeSwarm.dial, reach: fakeSwarm.dial },
     step,
     signal,
   );

@@ -1,0 +1,122 @@
+import { SKEP } from '../../../model/commands.ts';
+import type { DeploymentCheck, ImagePull, PulledImages, StackRecord } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { Stage } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
+import { explainTaskError } from './health.ts';
+import {
+  confirmation,
+  emptyRecord,
+  remainingBackoffMs,
+  retryRequestedAt,
+  STACK_RECHECK_MS,
+  type StackPlan,
+  type StackSituation,
+} from './verdict.ts';
+
+/**
+ * The first phase of a deployment, which changes no service: every changed service must fit on a node, and a node on
+ * which it may run must have its image.
+ */
+
+export type CheckResult =
+  | { readonly plan: StackPlan }
+  /** The deployment may start. `record` includes an operator's override. */
+  | { readonly record: StackRecord | undefined; readonly warnings: readonly string[] };
+
+/** @param reason what the deployment changes */
+export function checkDeployment(stack: StackSituation, previous: StackRecord | undefined, reason: string): CheckResult {
+  const { observed, desired, liveServices, situation } = stack;
+  const { hash } = desired;
+  const known = previous?.check?.hash === hash ? previous.check : undefined;
+  // A new stack has no task to protect, and repairs and retries deploy files that were checked before.
+  const isExempt = liveServices.length === 0 || previous?.hash === hash || previous?.attempt?.hash === hash;
+  if (isExempt || known?.isOverridden) return { record: previous, warnings: [] };
+  const changed = desired.services.filter(
+    (declared) => liveServices.find(({ name }) => name === declared.name)?.labels[LABEL.deployed] !== declared.hash,
+  );
+  const unplaceable = firstUnplaceable(changed, stack);
+  const pulls = unplaceable === null ? imagePullsOf(changed, stack) : [];
+  if (unplaceable === null && pulls.length === 0) return { record: previous, warnings: [] };
+
+  const withCheck = (fields: Partial<DeploymentCheck> = {}): StackRecord => ({
+    ...(previous ?? emptyRecord(situation)),
+    check: { hash, at: known?.at ?? situation.now, ...fields },
+  });
+  const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${hash} unchecked`);
+  if (isConfirmed) return { record: withCheck({ isOverridden: true }), warnings: [] };
+  const refused = (problem: string): StackPlan => ({
+    state: 'Failed',
+    because: `${problem}; no service was changed; correct the files, or run ${SKEP.confirm('NAME', change)} to deploy anyway`,
+    change,
+  });
+  const services = pulls.map(({ service }) => service);
+  const step = { kind: 'check-deployment', stack: observed.name, hash, services, pulls, why: reason } as const;
+
+  if (unplaceable !== null) {
+    const plan = isAddingCapacity(situation)
+      ? ({
+          ...refused(`waiting for new nodes, because ${unplaceable}`),
+          state: 'Waiting',
+          waitsFor: 'Cluster',
+        } as const)
+      : refused(unplaceable);
+    // The step has nothing to pull, but it starts the deployment's entry in the history.
+    return { plan: { ...plan, note: withCheck(), steps: known ? [] : [step] } };
+  }
+  const isRetry = known?.refusal !== undefined && retryRequestedAt(situation) > known.at;
+  const lastRefusal = isRetry ? undefined : known?.refusal;
+  const pulling: StackPlan = {
+    ...(lastRefusal
+      ? refused(lastRefusal)
+      : { state: 'Deploying', because: `nodes are pulling the images of ${services.join(', ')}` }),
+    recheckMs: STACK_RECHECK_MS,
+  };
+  if (observed.doing?.kind === 'check-deployment' && observed.doing.hash === hash) return { plan: pulling };
+  const start = (refusal: string | undefined): StackPlan => ({
+    ...(refusal ? refused(refusal) : pulling),
+    recheckMs: STACK_RECHECK_MS,
+    steps: [step],
+    isAgain: refusal !== undefined,
+    note: withCheck({ at: situation.now, ...(refusal && { refusal }) }),
+  });
+  const isLast = observed.last?.kind === 'check-deployment' && observed.last.hash === hash;
+  const error = isLast ? observed.last?.problem : null;
+  // A check that a placement problem cut short has pulled nothing.
+  const isComplete = observed.pulled?.hash === hash && !(isLast && observed.last?.services?.length === 0);
+  if (!known || isRetry || !(error || isComplete)) return { plan: start(lastRefusal) };
+  const { refusal = error, warnings } = evaluatePulls(pulls, observed.pulled?.failures ?? [], stack);
+  if (!refusal) return { record: previous, warnings };
+  // A pipeline may push the image after the commit, so the check is repeated.
+  const dueMs = known.refusal === undefined ? STACK_RECHECK_MS : remainingBackoffMs(observed.name, hash, situation);
+  if (dueMs <= 0) return { plan: start(refusal) };
+  return { plan: { ...refused(refusal), recheckMs: dueMs, note: withCheck({ refusal }) } };
+}
+
+function evaluatePulls(
+  pulls: readonly ImagePull[],
+  failures: PulledImages['failures'],
+  { declared }: StackSituation,
+): { readonly refusal?: string; readonly warnings: readonly string[] } {
+  const warnings: string[] = [];
+  const hostnames = (list: typeof failures): string => list.map(({ hostname }) => hostname).join(', ');
+  for (const { service, nodes } of pulls) {
+    const own = failures.filter((failure) => failure.service === service);
+    const [failed, unknown] = [own.filter(({ isUnknown }) => !isUnknown), own.filter(({ isUnknown }) => isUnknown)];
+    const cause = explainTaskError(failed[0]?.problem ?? '', declared);
+    if (nodes.every((node) => failed.some(({ hostname }) => hostname === node.hostname)))
+      return { refusal: `no node can run the image of ${service}: ${cause}`, warnings };
+    if (failed.length > 0) warnings.push(`${hostnames(failed)} cannot run the image of ${service}: ${cause}`);
+    if (unknown.length > 0)
+      warnings.push(`the image of ${service} was not checked on ${hostnames(unknown)}: ${unknown[0]?.problem}`);
+  }
+  return { warnings };
+}
+
+const STARTING_STAGES: readonly Stage[] = ['booting', 'outside', 'joining', 'unsettled'];
+
+/** One commit may add a pool or a node label together with the service that needs it. */
+const isAddingCapacity = ({ desired, nodes }: LiveSituation): boolean =>
+  nodes.some(({ stage }) => STARTING_STAGES.includes(stage)) ||
+  desired.pools.some(({ name, count }) => nodes.filter(({ machine }) => machine.pool === name).length < count);

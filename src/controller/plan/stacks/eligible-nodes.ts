@@ -1,0 +1,74 @@
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import type { DesiredService, ImagePull } from '../../../model/stack.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { type Member, PLAIN_SERVICE, type ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { acceptsTasks, capacitiesOf, unschedulableReason } from '../drains/placement.ts';
+import { HOLD_BACK, intentOf } from '../nodes.ts';
+import { canScaleUpFor, registryArch } from '../pools/pending-tasks.ts';
+import { wasDeployedWith } from './baseline.ts';
+import { declaredImage, imageDifference } from './comparison.ts';
+import type { StackSituation } from './verdict.ts';
+
+/** The nodes on which the new version of a service could run. */
+
+const liveServiceOf = ({ name }: DesiredService, { liveServices }: StackSituation): ServiceView | undefined =>
+  liveServices.find((service) => service.name === name);
+
+/** The nodes that accept tasks. A deployment keeps a service with local data on its current nodes, if its files allow. */
+function candidatesFor(declared: DesiredService, stack: StackSituation) {
+  const { swarm } = stack.situation;
+  const members = swarm.members.filter((member) => acceptsTasks(member) || intentOf(member) === HOLD_BACK);
+  const service = liveServiceOf(declared, stack);
+  const current = declared.data && service ? nodesRunning(service, swarm) : [];
+  const withData = members.filter((member) => current.includes(member.hostname) && isAllowed(declared, member));
+  return { members: withData.length > 0 ? withData : members, isPinned: withData.length > 0 };
+}
+
+const isAllowed = ({ needs }: DesiredService, member: Member): boolean =>
+  meetsConstraints(needs?.constraints ?? [], member);
+
+/** The new images of these services, each with the nodes that may have to run it. */
+export function imagePullsOf(services: readonly DesiredService[], stack: StackSituation): readonly ImagePull[] {
+  return services.flatMap((declared) => {
+    const service = liveServiceOf(declared, stack);
+    if (!declared.image || declared.isIdle) return [];
+    if (service && (wasDeployedWith(declared, service, stack) || !imageDifference(declared, service, stack))) return [];
+    const { members } = candidatesFor(declared, stack);
+    const nodes = stack.situation.nodes.flatMap(({ machine, member }) =>
+      member && members.some(({ id }) => id === member.id) && isAllowed(declared, member)
+        ? { machine: machine.id, hostname: member.hostname, arch: registryArch(member.platform.arch) }
+        : [],
+    );
+    const digest = service?.deployment?.spec?.digest;
+    const current = service?.image && (digest ? `${service.image}@${digest}` : service.image);
+    const pull = { service: declared.name, image: declaredImage(declared, stack), ...(current && { current }), nodes };
+    return nodes.length > 0 ? pull : [];
+  });
+}
+
+/** Describes the first of these services whose new version fits on no node, or returns null. */
+export function firstUnplaceable(services: readonly DesiredService[], stack: StackSituation): string | null {
+  const { swarm } = stack.situation;
+  // The tasks that the deployment replaces free their resources.
+  const replaced = services.flatMap((declared) => liveServiceOf(declared, stack)?.id ?? []);
+  const remaining = { ...swarm, tasks: swarm.tasks.filter(({ serviceId }) => !replaced.includes(serviceId)) };
+  for (const declared of services) {
+    const { name, needs, isIdle } = declared;
+    const service = liveServiceOf(declared, stack);
+    // A new global service may be meant for nodes that join later.
+    if (!needs || isIdle || (service ? !needsMore(needs, service) : needs.isGlobal)) continue;
+    const { members, isPinned } = candidatesFor(declared, stack);
+    const next: ServiceView = { ...PLAIN_SERVICE, ...needs, id: '', name };
+    const reason = unschedulableReason(next, capacitiesOf(members, remaining), '');
+    if (reason === null || (!isPinned && !needs.isGlobal && canScaleUpFor(next, stack.situation))) continue;
+    const suffix = isPinned ? ` (its data is on ${members.map(({ hostname }) => hostname).join(', ')})` : '';
+    return `${name} would fit on no node: ${reason}${suffix}`;
+  }
+  return null;
+}
+
+const needsMore = (needs: NonNullable<DesiredService['needs']>, service: ServiceView): boolean =>
+  needs.constraints.some((constraint) => !service.constraints.includes(constraint)) ||
+  needs.hostPorts.some((port) => !service.hostPorts.includes(port)) ||
+  needs.reservations.nanoCpus > service.reservations.nanoCpus ||
+  needs.reservations.memoryBytes > service.reservations.memoryBytes;

@@ -1,0 +1,162 @@
+import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { isScheduled } from '../../../model/jobs/schedule.ts';
+import type { DeploymentAttempt, DesiredService, StackRecord } from '../../../model/stack.ts';
+import type { StackStep } from '../../../model/step.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { recheckAfter } from '../situation.ts';
+import { lastRestoredAt } from './awaiting-data.ts';
+import { deploy } from './deploying.ts';
+import { firstHealthProblem } from './health.ts';
+import { firstFailedJob, firstRunningJob } from './one-shot.ts';
+import { evaluateStoppedUpdates, retryHint, rollbackReasonsOf } from './stopped-updates.ts';
+import { emptyRecord, retryRequestedAt, type StackPlan, type StackSituation } from './verdict.ts';
+
+/**
+ * With `order: DependsOn`, a deployment runs in waves. Each wave has the queued services whose dependencies, direct or
+ * indirect, are healthy or complete.
+ */
+
+export const isOrdered = ({ declared }: StackSituation): boolean => declared.order === 'DependsOn';
+
+/** The attempt to deploy the current files, if it has started. */
+export const attemptOf = (
+  { desired }: StackSituation,
+  record: StackRecord | undefined,
+): DeploymentAttempt | undefined => (record?.attempt?.hash === desired.hash ? record.attempt : undefined);
+
+/** Whether the swarm shows that this attempt's update of the service has arrived, whatever became of it. */
+export function isSubmitted(name: string, stack: StackSituation, record: StackRecord | undefined): boolean {
+  const versionBefore = attemptOf(stack, record)?.submitted?.[name];
+  const service = stack.liveServices.find((candidate) => candidate.name === name);
+  if (!service || versionBefore === undefined || service.version === versionBefore) return false;
+  return hasDesiredVersion(service, stack) || service.deployment?.stopped === 'rolled back';
+}
+
+const hasDesiredVersion = ({ name, labels }: ServiceView, { desired }: StackSituation): boolean =>
+  desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]);
+
+/** Queues these services again and marks the retry request as handled, so that each request reruns a job only once. */
+export function withRetryQueued(stack: StackSituation, record: StackRecord, names: readonly string[]): StackRecord {
+  const { queued = [], submitted = {}, ...attempt } = attemptOf(stack, record) ?? { hash: stack.desired.hash };
+  return {
+    ...record,
+    hash: '',
+    askedAt: retryRequestedAt(stack.situation),
+    ...(record.mismatches && {
+      mismatches: Object.fromEntries(Object.keys(record.mismatches).map((name) => [name, 0])),
+    }),
+    attempt: {
+      ...attempt,
+      queued: [...new Set([...queued, ...names])],
+      submitted: Object.fromEntries(Object.entries(submitted).filter(([name]) => !names.includes(name))),
+    },
+  };
+}
+
+/**
+ * Deploys these services: all at once, or the next wave of an ordered stack.
+ * @param extras unhealthy services whose files did not change, which are redeployed with the first wave
+ */
+export function deployNextWave(
+  stack: StackSituation,
+  names: readonly string[],
+  reason: string,
+  previous: StackRecord | undefined,
+  extras: readonly string[] = [],
+): StackPlan {
+  if (!isOrdered(stack)) return deploy(stack, [...names, ...extras], reason, previous);
+  const { desired, liveServices, situation } = stack;
+  const record = previous ?? emptyRecord(situation);
+  const current = attemptOf(stack, record);
+  const liveOf = (name: string) => liveServices.find((service) => service.name === name);
+  // What a superseded attempt has submitted must still become healthy.
+  const inherited = Object.entries(record.attempt?.submitted ?? {}).filter(([name]) => {
+    const service = liveOf(name);
+    return service && hasDesiredVersion(service, stack) && !extras.includes(name);
+  });
+  const hasFailedBefore = (name: string) =>
+    liveOf(name)?.deployment?.stopped || record.attempt?.submitted?.[name] !== undefined;
+  const queued = current ? names : [...new Set([...names, ...extras.filter(hasFailedBefore)])];
+  const submitted = current?.submitted ?? Object.fromEntries(inherited);
+  const blocks = ({ name, job, isIdle }: DesiredService): boolean => {
+    if (job || isIdle) return false;
+    const service = liveOf(name);
+    if (!service || queued.includes(name)) return true;
+    const isWatched = name in submitted || service.deployment?.job !== undefined;
+    return isWatched && obstacleOf([service], stack, record) !== null;
+  };
+  const blockersOf = (name: string) => dependenciesOf(name, desired.services).filter(blocks);
+  const wave = queued.filter((name) => blockersOf(name).length === 0);
+  if (wave.length === 0) {
+    const blockers = queued.flatMap(blockersOf).map(({ name }) => name);
+    const services = liveServices.filter(({ name }) => blockers.includes(name) && !queued.includes(name));
+    const obstacle = obstacleOf(services, stack, record) ?? { state: 'Failed', because: `${blockers[0]} is missing` };
+    return { ...obstacle, because: `${obstacle.because}; not deployed yet: ${queued.join(', ')}` };
+  }
+  const selected = current ? wave : [...wave, ...extras.filter((name) => !queued.includes(name))];
+  // Holds apply to all queued services, so that none stops the deployment after a migration has run.
+  const plan = deploy(stack, [...queued, ...selected], reason, previous);
+  if (!plan.steps || !plan.note) return plan;
+  const attempt: DeploymentAttempt = {
+    ...(plan.note.attempt ?? { hash: desired.hash }),
+    queued: [...new Set([...(current?.queued ?? []), ...queued])],
+    submitted: { ...submitted, ...Object.fromEntries(wave.map((name) => [name, liveOf(name)?.version ?? 0])) },
+    isSubmitting: true,
+  };
+  const steps = plan.steps.map((step) => limitTo(selected, step, stack));
+  return { ...plan, steps, note: { ...plan.note, at: situation.now, attempt } };
+}
+
+function dependenciesOf(name: string, services: readonly DesiredService[]): readonly DesiredService[] {
+  const found = new Set([name]);
+  for (const next of found)
+    for (const dependency of services.find((service) => service.name === next)?.dependsOn ?? []) found.add(dependency);
+  return services.filter((service) => service.name !== name && found.has(service.name));
+}
+
+/** Why these dependencies are not healthy or complete, or null if they are. */
+function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: StackRecord): StackPlan | null {
+  const { declared, situation } = stack;
+  const services = all.filter(({ labels }) => !isScheduled(labels));
+  const rolledBack = Object.entries(rollbackReasonsOf(stack, record)).filter(([name]) =>
+    services.some((service) => service.name === name),
+  );
+  const stopped = evaluateStoppedUpdates(stack, services, {
+    rolledBack: Object.fromEntries(rolledBack),
+    services: Object.fromEntries(services.map(({ name, deployment }) => [name, deployment?.specHash ?? ''])),
+  });
+  if (stopped !== null) return stopped;
+  const failedJob = firstFailedJob(services, declared);
+  if (failedJob !== null) return { state: 'Failed', because: failedJob };
+  // A job's result belongs to its current version, so there is no need to wait for Docker to start an update.
+  const others = services.filter(({ deployment }) => !deployment?.job);
+  const healthProblem = others.length > 0 ? firstHealthProblem(others, record.at, stack) : null;
+  const problem = healthProblem ?? firstRunningJob(services, declared, situation.swarm);
+  if (problem === null) return null;
+  const elapsedMs = situation.now - Math.max(record.at, lastRestoredAt(stack));
+  const recheckMs = recheckAfter(elapsedMs);
+  if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: problem, recheckMs };
+  return {
+    state: 'Failed',
+    because: `not healthy after ${declared.timeout}: ${problem}; ${retryHint(declared)}`,
+    recheckMs,
+  };
+}
+
+function limitTo(wave: readonly string[], step: StackStep, { desired, liveServices }: StackSituation): StackStep {
+  if (step.kind !== 'deploy') return step;
+  const inWave = (names: readonly string[] = []) => names.filter((name) => wave.includes(name));
+  const ports = desired.services.flatMap((service) => (wave.includes(service.name) ? service.ports : []));
+  const holdsPort = (name: string): boolean =>
+    liveServices.some((service) => service.name === name && service.ports?.some((port) => ports.includes(port)));
+  const { services, anew, pinFirst, missing, first } = step;
+  return {
+    ...step,
+    services: inWave(services),
+    anew: inWave(anew),
+    pinFirst: inWave(pinFirst),
+    missing: inWave(missing),
+    first: first.filter(holdsPort),
+  };
+}
