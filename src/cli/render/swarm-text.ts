@@ -41,15 +41,19 @@ export function swarmText(
     return [
       ...wrapWithPrefix(`${sign} `, printable(saw), width).map((line) => paint(tone, line)),
       ...(effect === undefined ? [] : wrapWithPrefix('    ', printable(effect), width)),
-      ...cures.flatMap(({ description: to, command }) => {
-        const description =
-          to === ''
+      ...cures.flatMap(({ description, command }) => {
+        const descriptionLines =
+          description === ''
             ? []
-            : wrapWithPrefix('    → ', printable(localizeCommands(`${to}${command === undefined ? '' : ':'}`)), width);
+            : wrapWithPrefix(
+                '    → ',
+                printable(localizeCommands(`${description}${command === undefined ? '' : ':'}`)),
+                width,
+              );
         // A command stays on one line, so that it can be copied.
         return command === undefined
-          ? description
-          : [...description, `        ${printable(localizeCommands(command))}`];
+          ? descriptionLines
+          : [...descriptionLines, `        ${printable(localizeCommands(command))}`];
       }),
     ];
   };

@@ -53,12 +53,14 @@ export async function inspectServers(
   );
   const addresses = probed.flatMap(({ info }) => (info.ok ? info.value.address : []));
   return Promise.all(
-    probed.map(async ({ target: way, info }): Promise<FreeServer> => {
-      const { ssh } = way;
+    probed.map(async ({ target, info }): Promise<FreeServer> => {
+      const { ssh } = target;
       if (!info.ok) return { ssh, error: detailOf(info.problem), engine: null };
       const others = addresses.filter((address) => address !== info.value.address);
       const script = portsScript(others.flatMap((address) => PORTS.map((port) => ({ address, port }))));
-      const output = await tryEngineCall(ssh, signal, () => tunnels.runAsUser(way, script, PROBE_TIMEOUT_MS, signal));
+      const output = await tryEngineCall(ssh, signal, () =>
+        tunnels.runAsUser(target, script, PROBE_TIMEOUT_MS, signal),
+      );
       return {
         ssh,
         error: null,

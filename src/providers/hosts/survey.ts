@@ -84,7 +84,7 @@ export async function surveySwarm(
     if (managerSurvey.ok) return managerSurvey;
   }
   if (!initial.value.ok) return initial.value;
-  const { swarm, self, managedBy: keptBy } = initial.value.value;
+  const { swarm, self, managedBy } = initial.value.value;
 
   /** Returns null if the address reaches the expected member. */
   async function checkAddress(member: Member, destination: string, settings: SshSettings): Promise<string | null> {
@@ -107,7 +107,7 @@ export async function surveySwarm(
   }
 
   const members = swarm.members.filter(({ id, state }) => !isQuick || id === self || state === 'ready');
-  return ok({ swarm, self, managedBy: keptBy, ...(await findSshRoutes({ ...options, members, self }, probeMember)) });
+  return ok({ swarm, self, managedBy, ...(await findSshRoutes({ ...options, members, self }, probeMember)) });
 }
 
 /** Failures that occur before SSH authentication: the address may be mistyped or blocked. */

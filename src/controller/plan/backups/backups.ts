@@ -47,11 +47,11 @@ const RESULTS = { max: 30, maxAgeMs: 86_400_000 };
 export function planBackups(situation: Situation): BackupsPlan | null {
   const declared = situation.desired.spec.spec.backups;
   if (situation.data === undefined || (!declared && !situation.record.backups) || !isLive(situation)) return null;
-  const { steps, note, requeueAfterMs: lookAgainMs } = decide(currentBackupsRecord(situation), situation);
-  if (declared) return { steps, note, states: statesOf(note, declared, situation), requeueAfterMs: lookAgainMs };
+  const { steps, note, requeueAfterMs } = decide(currentBackupsRecord(situation), situation);
+  if (declared) return { steps, note, states: statesOf(note, declared, situation), requeueAfterMs };
   const isBusy = note.operation || note.work || isMoveInProgress(note.move);
   const isDamaged = Object.values(note.services).some(({ halfSwappedOn }) => halfSwappedOn !== undefined);
-  return { steps, note: isBusy || isDamaged ? note : null, states: [], requeueAfterMs: isBusy ? lookAgainMs : null };
+  return { steps, note: isBusy || isDamaged ? note : null, states: [], requeueAfterMs: isBusy ? requeueAfterMs : null };
 }
 
 /** The recorded state, with one entry for each service that is backed up now. */

@@ -140,7 +140,7 @@ export function triage(situation: Situation): Triage {
         .filter((p) => !startable.includes(p) && (!due.includes(p) || breakerReset.includes(p)))
         .map((unhealthy) => ({ unhealthy, hold: replacementHold(unhealthy, checked, situation) })),
       situation,
-    ).map(({ unhealthy: patient, hold }) => waitFor(patient, situation, hold === null)),
+    ).map(({ unhealthy, hold }) => waitFor(unhealthy, situation, hold === null)),
   };
 }
 

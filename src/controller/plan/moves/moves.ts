@@ -119,14 +119,14 @@ function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
   // A canceled move leaves only copies on the destination.
   const effectiveMove = move.phase === 'tidy' && move.isFresh ? { ...move, from: move.to, to: move.from } : move;
   const isOldDataRenamed = (move.phase === 'aside' || effectiveMove !== move) && result?.problem === null;
-  const { note, requeueAfterMs: lookAgainMs } = recordPhase(next, situation);
+  const { note, requeueAfterMs } = recordPhase(next, situation);
   const outdated = isOldDataRenamed
     ? { outdated: outdatedVolumesAfter(effectiveMove, situation.record.backups?.outdated) }
     : {};
   return {
     steps: [...steps, ...standbysFor(next, situation)],
     note: { ...note, ...outdated },
-    requeueAfterMs: lookAgainMs,
+    requeueAfterMs,
   };
 }
 

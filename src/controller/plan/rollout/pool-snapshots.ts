@@ -32,8 +32,8 @@ export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]
   const byPool = new Map<string, Node[]>(desired.pools.map((pool) => [pool.name, []]));
   for (const node of nodes) byPool.get(node.machine.pool)?.push(node);
   const poolStates = desired.pools.map((pool) => {
-    const here = byPool.get(pool.name) ?? [];
-    return { pool, poolNodes: here, outdated: new Set(here.filter((node) => isOutdated(node.machine, pool, record))) };
+    const poolNodes = byPool.get(pool.name) ?? [];
+    return { pool, poolNodes, outdated: new Set(poolNodes.filter((node) => isOutdated(node.machine, pool, record))) };
   });
   // Use the same evaluation as the scale-down decision in sizes.ts.
   const oversizedPools = poolStates.filter(
@@ -41,12 +41,12 @@ export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]
   );
   const idle = findIdleNodes(
     oversizedPools
-      .map(({ pool, poolNodes: here }) => ({ pool, poolNodes: here, maxRemovals: here.length - pool.count }))
+      .map(({ pool, poolNodes }) => ({ pool, poolNodes, maxRemovals: poolNodes.length - pool.count }))
       .reverse(),
     situation,
   );
-  return poolStates.map(({ pool, poolNodes: here, outdated }) => {
-    const available = new Set(here.filter((node) => isAvailable(node)));
+  return poolStates.map(({ pool, poolNodes, outdated }) => {
+    const available = new Set(poolNodes.filter((node) => isAvailable(node)));
     const holds: Hold[] = [];
     const replaceable: Node[] = [];
     for (const node of sortByRemovalOrder([...outdated], outdated)) {
@@ -56,19 +56,19 @@ export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]
       else replaceable.push(node);
     }
     const excess =
-      idleExcess(pool, here, idle.get(pool.name)) ??
-      excessOf(pool, sortByRemovalOrder(here, outdated), outdated, swarm);
+      idleExcess(pool, poolNodes, idle.get(pool.name)) ??
+      excessOf(pool, sortByRemovalOrder(poolNodes, outdated), outdated, swarm);
     const hasGood = [...available].some((node) => !outdated.has(node));
-    return { pool, poolNodes: here, available, outdated, replaceable, holds, excess, hasUpToDateNode: hasGood };
+    return { pool, poolNodes, available, outdated, replaceable, holds, excess, hasUpToDateNode: hasGood };
   });
 }
 
 /** The nodes to remove from an autoscaled pool. Null if the pool has no range or would still exceed its maximum. */
 const idleExcess = (
   { range }: DesiredPool,
-  here: readonly Node[],
+  poolNodes: readonly Node[],
   idle: IdleNodes | undefined,
-): readonly Node[] | null => (range && idle && here.length - idle.nodes.length <= range.max ? idle.nodes : null);
+): readonly Node[] | null => (range && idle && poolNodes.length - idle.nodes.length <= range.max ? idle.nodes : null);
 
 /** Nodes beyond the declared count. Held nodes are picked last, because they would block the removal of the others. */
 function excessOf(

@@ -55,16 +55,12 @@ export function observeRestarts(situation: Situation, pools: readonly PoolSnapsh
   };
 }
 
-function pendingRestartOf(
-  node: Node,
-  pool: PoolSnapshot,
-  { desired, record, now: snapshot }: Situation,
-): PendingRestart | null {
+function pendingRestartOf(node: Node, pool: PoolSnapshot, { desired, record, now }: Situation): PendingRestart | null {
   const { id, signs = [] } = node.machine;
   const lastRestart = record.restarts?.find(({ machine }) => machine === id);
   const request = record.intents.findLast(({ kind, machines }) => kind === 'reboot' && machines?.includes(id));
   const isRequestPending =
-    request && (request.until === null || snapshot < request.until) && (lastRestart?.at ?? 0) < request.at;
+    request && (request.until === null || now < request.until) && (lastRestart?.at ?? 0) < request.at;
   const rebootCondition = signs.find(({ sign }) => sign === 'RebootNeeded');
   const candidate = { node, pool, ...(rebootCondition && { needed: rebootCondition.what }) };
   if (isRequestPending) return { ...candidate, reason: `${request.by} requested a reboot`, isRequested: true };
@@ -74,7 +70,7 @@ function pendingRestartOf(
     isRebootFutile(rebootCondition, lastRestart)
   )
     return null;
-  if (lastRestart && snapshot - lastRestart.at < MIN_AUTO_REBOOT_INTERVAL_MS) return null;
+  if (lastRestart && now - lastRestart.at < MIN_AUTO_REBOOT_INTERVAL_MS) return null;
   return {
     ...candidate,
     reason: `a reboot is required${rebootCondition.what ? ` for ${rebootCondition.what}` : ''}`,
@@ -223,10 +219,10 @@ const removalFor = (node: Node, restart: Restart): LeavingNode => ({
 function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[], restart: Restart): RestartPlan {
   const pool = pools.find(({ poolNodes }) => poolNodes.some(({ machine }) => machine.id === restart.machine));
   const node = pool?.poolNodes.find(({ machine }) => machine.id === restart.machine);
-  const { record, desired, now: snapshot } = situation;
+  const { record, desired, now } = situation;
   const finished: RestartPlan = {
     ...NO_RESTARTS,
-    notes: restartsWith(situation, { ...restart, state: 'over', at: snapshot }),
+    notes: restartsWith(situation, { ...restart, state: 'over', at: now }),
   };
   if (restart.state === 'drains' || (node && isRefused(node, restart))) {
     const isStillRequired = restart.isAsked || desired.spec.spec.care?.reboot === 'WhenNeeded';
@@ -245,7 +241,7 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
     restart.state === 'drains' &&
     drainOf(situation, node, restart).kind === 'over' &&
     (!node.member?.manager || quorumWait(situation) === null);
-  const notes = isDrained ? { notes: restartsWith(situation, { ...restart, state: 'restarts', at: snapshot }) } : {};
+  const notes = isDrained ? { notes: restartsWith(situation, { ...restart, state: 'restarts', at: now }) } : {};
   return { ...NO_RESTARTS, leavers: [removalFor(node, restart)], ...notes };
 }
 
@@ -272,14 +268,10 @@ function isRestartAbandoned(node: Node | undefined, restart: Restart, { nodes, d
   return isDown && record.intents.some(({ kind, at: retriedAt }) => kind === 'retry' && retriedAt > dueAt);
 }
 
-function drainOf(
-  { swarm, facts, now: snapshot }: LiveSituation,
-  { machine, member, pool }: Node,
-  { why }: Restart,
-): Drain {
+function drainOf({ swarm, facts, now }: LiveSituation, { machine, member, pool }: Node, { why }: Restart): Drain {
   if (!member || !pool) return { kind: 'over' };
   const drainOptions = { comesBack: true, maySpare: true, intent: 'replace' } as const;
-  return planDrain({ machine, member, swarm, pool, now: snapshot, term: facts.term, why, ...drainOptions });
+  return planDrain({ machine, member, swarm, pool, now, term: facts.term, why, ...drainOptions });
 }
 
 /** The engine can start containers again and the swarm lists the node as healthy. */

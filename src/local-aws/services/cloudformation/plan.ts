@@ -57,7 +57,7 @@ export function planStack(
   const isChecked = !record.stack || record.wanted.template.text !== template.text;
   const {
     resolved,
-    errors: complaints,
+    errors: templateErrors,
     remarks,
   } = resolveTemplate(template.text, {
     context,
@@ -70,7 +70,7 @@ export function planStack(
   });
   const existingResources = all.flatMap(({ stack }) => stack?.resources ?? []);
   const missingProviders = missing(resolved?.resources ?? [], url, existingResources);
-  const errors = [...complaints, ...validateNestedTemplates(template, isMade), ...missingProviders];
+  const errors = [...templateErrors, ...validateNestedTemplates(template, isMade), ...missingProviders];
   if (!resolved || errors.length > 0) return fail(errors);
   // A stack that was never created successfully has no state to roll back to.
   const stack = record.stack

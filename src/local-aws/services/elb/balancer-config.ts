@@ -63,8 +63,7 @@ export function targetsOf({ ref, port, staticTargets }: Pool, context: BalancerC
 
 export function configOf(balancer: StackResource, context: BalancerContext): BalancerConfig {
   const listeners = listenersOf(balancer, context.resources).filter(({ protocol }) => protocol !== 'UDP');
-  const endpointsOf = (pool: Pool): readonly string[] =>
-    targetsOf(pool, context).map(({ endpoint: context }) => context);
+  const endpointsOf = (pool: Pool): readonly string[] => targetsOf(pool, context).map(({ endpoint }) => endpoint);
   // Classic balancers refuse connections when no target is healthy.
   const asksAll = balancer.type !== CLASSIC;
   const routeOf = ({ pools, reply }: Routing): Route => ({ targets: pools.flatMap(endpointsOf), reply });

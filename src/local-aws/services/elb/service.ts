@@ -27,10 +27,10 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
     const balancers = resources.filter((balancer) => isBalancer(balancer) && routesToPool(balancer));
     const healthy = await Promise.all(balancers.map((balancer) => forwarders.healthy(nameOf(balancer), signal)));
     const healthOf = (endpoint: string) => (healthy.flat().includes(endpoint) ? 'healthy' : 'unhealthy');
-    return targetsOf(pool, context).map(({ id, port, endpoint: context }) => ({
+    return targetsOf(pool, context).map(({ id, port, endpoint }) => ({
       id,
       port,
-      health: balancers.length > 0 ? healthOf(context) : 'unused',
+      health: balancers.length > 0 ? healthOf(endpoint) : 'unused',
     }));
   }
 
