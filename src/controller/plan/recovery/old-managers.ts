@@ -1,8 +1,9 @@
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { type Hold, isSwarmWideHold } from '../../../model/hold.ts';
 import { MANAGERS, type MachineId } from '../../../model/ids.ts';
-import type { InfrastructureView } from '../../../model/observed.ts';
-import { usesExistingMachines } from '../../../model/provider-traits.ts';
+import type { InfrastructureView, Machine } from '../../../model/observed.ts';
+import { traitsOf, usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import { isRecoveryStarted } from '../../../model/recovery.ts';
 import type { Step } from '../../../model/step.ts';
@@ -44,14 +45,31 @@ export function splitBrainRisks(
   });
 }
 
-/** Until the swarm responds without them, machines approved for removal are only stopped, and retain their disks. */
+/**
+ * Whether a manager can only be terminated. Auto Scaling keeps listing an instance that EC2 has lost, and skep can neither
+ * stop nor start it.
+ */
+export const canOnlyBeTerminated = ({ engine, unhealthy, leaving }: Machine, spec: ClusterSpec): boolean =>
+  !traitsOf(spec).hasDiskAccess && engine === null && (unhealthy === true || leaving?.cause === 'terminating');
+
+/**
+ * Until the swarm responds without them, machines approved for removal are only stopped, and retain their disks. Where
+ * skep cannot stop a machine, it removes it at once, as the operator confirmed.
+ */
 export const stopStepsFor = (
   formerManagers: readonly Node[],
   approvedRemovals: readonly MachineId[],
+  spec: ClusterSpec,
 ): readonly Step[] =>
   formerManagers.flatMap(({ machine: { id, state } }) =>
     approvedRemovals.includes(id) && state !== 'stopped'
-      ? [{ kind: 'stop-machine', machine: id, why: 'it would return as a manager with the old swarm state' }]
+      ? [
+          {
+            kind: traitsOf(spec).hasDiskAccess ? 'stop-machine' : 'remove-machine',
+            machine: id,
+            why: 'it would return as a manager with the old swarm state',
+          },
+        ]
       : [],
   );
 

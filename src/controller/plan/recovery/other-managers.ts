@@ -5,7 +5,7 @@ import type { MachineId } from '../../../model/ids.ts';
 import type { ClusterView, Machine } from '../../../model/observed.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { isExpired, nodesOf } from '../nodes.ts';
-import { oldManagers, splitBrainRisks } from './old-managers.ts';
+import { canOnlyBeTerminated, oldManagers, splitBrainRisks } from './old-managers.ts';
 import { unreachableManagerAdvice } from './unreachable-swarm.ts';
 
 export interface RecoveryRefusal {
@@ -51,9 +51,11 @@ export function planOtherManagers(
     declaredLost,
   );
   if (error !== null) return { refusal: error };
-  const removes = formerManagers.flatMap(({ machine: { id, state } }) =>
-    state === 'stopped' || id === addressHolder || declaredLost.includes(id) ? [id] : [],
-  );
+  const removes = formerManagers.flatMap(({ machine }) => {
+    const { id, state } = machine;
+    const isDown = state === 'stopped' || canOnlyBeTerminated(machine, record.spec);
+    return isDown || id === addressHolder || declaredLost.includes(id) ? [id] : [];
+  });
   const risks = splitBrainRisks(formerManagers, removes, usesExistingMachines(record.spec.spec.provider));
   if (risks.length > 0)
     return splitBrainRefusal(
@@ -67,6 +69,10 @@ export function planOtherManagers(
     if (declaredLost.includes(id))
       return [
         `${id} is declared lost: if it ever returns, skep removes it from its old swarm, and it rejoins as a new node`,
+      ];
+    if (canOnlyBeTerminated(machine, record.spec))
+      return [
+        `before anything else, skep terminates ${id} with its disk and all data on it, because Auto Scaling reports it as unhealthy or terminating. If the instance is only stopped, start it instead`,
       ];
     if (removes.includes(id))
       return [

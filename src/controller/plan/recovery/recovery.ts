@@ -106,6 +106,7 @@ export function planRecovery(situation: Situation): OverridePlan | null {
   const stops = stopStepsFor(
     isUserProvided ? formerManagers.filter(({ machine }) => machine.engine !== null) : formerManagers,
     recovery.removes,
+    desired.spec,
   );
   if (stops.length > 0) return planWithSteps(stops);
   switch (recovery.how) {

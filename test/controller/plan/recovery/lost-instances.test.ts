@@ -1,0 +1,39 @@
+import { describe, expect, it } from 'vitest';
+import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
+import { proposeNewSwarm } from '../../../../src/controller/plan/recovery/propose.ts';
+import type { Machine } from '../../../../src/model/observed.ts';
+import { anAwsSpec } from '../../../support/aws/an-aws-spec.ts';
+import { anInfrastructure, START } from '../../../support/planner/builders.ts';
+import { silent, withRecord } from '../../../support/planner/guard-rows.ts';
+import { aSituation, FACTS, seen, withMachine } from '../../../support/planner/worlds.ts';
+
+const MANAGER = 'demo-managers-0001';
+const onAws = aSituation(
+  { managers: 1, web: 1 },
+  { workers: { web: 1 }, spec: { provider: 'aws', aws: anAwsSpec().spec.aws } },
+);
+
+function propose(manager: Partial<Machine>) {
+  const at = withMachine(onAws, MANAGER, { engine: null, ...manager });
+  const infrastructure = anInfrastructure(at.machines);
+  return { at, proposal: proposeNewSwarm({ record: at.record, infrastructure, ...silent }) };
+}
+
+describe('a manager that Auto Scaling still lists, and whose agent does not report', () => {
+  it.each<Partial<Machine>>([{ unhealthy: true }, { leaving: { cause: 'terminating', at: null } }])(
+    'is terminated before a new swarm is created if it is %j, as the prompt says',
+    (manager) => {
+      const { at, proposal } = propose(manager);
+      if ('refusal' in proposal) throw new Error(proposal.refusal);
+      expect(proposal.steps.join('\n')).toContain(`skep terminates ${MANAGER} with its disk`);
+      const { recovery } = proposal;
+      const intent = { id: 'r', kind: 'recover', by: 'ann', at: START, reason: null, until: null, recovery } as const;
+      const { batch } = planCluster(at.declared, seen(withRecord(at, { intents: [intent] }), silent), FACTS);
+      expect(batch).toMatchObject([{ kind: 'remove-machine', machine: MANAGER }]);
+    },
+  );
+
+  it('prevents the recovery while it is healthy, because its engine may still run the old swarm', () => {
+    expect(propose({}).proposal).toMatchObject({ refusal: expect.stringContaining('split brain') });
+  });
+});
