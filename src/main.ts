@@ -111,6 +111,13 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       return runSkep(options, { ...deps, pid: process.pid, lease }, signal, onPage);
     },
     async runAgent(options, signal) {
+      if (options.selfTest) {
+        const { runInstanceSelfTest } = await import('./main/run-self-test.ts');
+        stdout.write(
+          `${JSON.stringify(await runInstanceSelfTest(options.selfTest, options, { ...deps, env }, signal))}\n`,
+        );
+        return EXIT.success;
+      }
       const { runSkepAgent } = await import('./main/run-agent.ts');
       const { AGENT_TIMES } = await import('./agent/agent-options.ts');
       const times = { ...AGENT_TIMES, ...overrides.agent };

@@ -28,6 +28,8 @@ const documentSchema = z.object({
 
 /** The launch template of a pool sets this tag. */
 const HASH_TAG = 'skep:machine-hash';
+/** Auto Scaling sets this tag on its instances (Auto Scaling User Guide, "Tag Auto Scaling groups and instances"). */
+export const GROUP_TAG = 'aws:autoscaling:groupName';
 const DOCUMENT = 'dynamic/instance-identity/document';
 
 export async function readIdentity(metadata: Metadata, signal: AbortSignal): Promise<Result<Identity, Problem>> {

@@ -30,8 +30,10 @@ const SERVICE_NAME = 'the instance metadata service';
 /** The result of one attempt: a final response, or a retryable error. */
 type AttemptResult = Result<string | null, Problem> | { readonly again: string };
 
-export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions): Metadata {
-  const base = `${endpoint.replace(/\/+$/, '')}/latest`;
+export const metadataUrlOf = (endpoint = ENDPOINT): string => `${endpoint.replace(/\/+$/, '')}/latest`;
+
+export function createMetadata({ clock, endpoint }: MetadataOptions): Metadata {
+  const base = metadataUrlOf(endpoint);
   let token: string | null = null;
 
   async function request(path: string, init: RequestInit, signal: AbortSignal) {

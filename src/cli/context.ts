@@ -6,6 +6,7 @@ import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
 import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
 import type { RunOptions } from '../model/run-options.ts';
+import type { InstanceRole } from '../model/self-test.ts';
 import type { SimulatedCluster, SimulationRequest } from '../model/status/simulation-report.ts';
 import type { HostPreflight } from '../providers/host-preflight.ts';
 import type { ClusterDocument, NodeConnector, Provider } from '../providers/provider.ts';
@@ -93,4 +94,8 @@ export interface SharedState {
 export interface AgentRunOptions {
   readonly cluster: string;
   readonly table: string;
+  /** Prints the results of this instance's share of the self-test instead. */
+  readonly selfTest?: InstanceRole;
+  /** For the self-test: the controller's bucket. */
+  readonly bucket?: string;
 }

@@ -1,6 +1,6 @@
 import { runAgent } from '../agent/agent.ts';
 import type { AgentTimes } from '../agent/agent-options.ts';
-import { type Identity, readIdentity, readTag } from '../agent/identity.ts';
+import { GROUP_TAG, type Identity, readIdentity, readTag } from '../agent/identity.ts';
 import { createMetadata, type Metadata } from '../agent/metadata.ts';
 import { createLocalNode } from '../agent/own-node.ts';
 import { createTermination } from '../agent/termination/termination.ts';
@@ -33,8 +33,6 @@ export interface AgentRunDeps extends Pick<RunDeps, 'clock' | 'random' | 'failpo
 /** Delay before retrying unresponsive instance metadata. Each read itself retries for 5 s. */
 const METADATA_RETRY_MS = 5_000;
 
-/** Auto Scaling sets this tag on its instances (Auto Scaling User Guide, "Tag Auto Scaling groups and instances"). */
-const GROUP_TAG = 'aws:autoscaling:groupName';
 const NO_GROUP = `instance metadata has no tag ${GROUP_TAG}: termination cannot be delayed while this instance drains`;
 
 /** `skep agent`: builds the agent's dependencies and runs it until it is stopped. Returns the exit code. */

@@ -26,6 +26,8 @@ const CHECKS = [
   'data',
   'servers',
   'rebuild',
+  // The self-test on AWS:
+  'aws',
 ] as const;
 
 const LEVELS = ['ok', 'warning', 'trouble'] as const;
@@ -40,6 +42,10 @@ const finding = z.strictObject({
   saw: z.string().describe('What was observed, or why it is unknown'),
   cure: z.string().nullable().describe('Remediation; null when the level is ok'),
   effect: z.string().optional().describe('User-visible impact, for findings about a swarm'),
+  assumption: z
+    .strictObject({ id: z.string(), outcome: z.enum(['passed', 'failed', 'not-checked']) })
+    .optional()
+    .describe('For the check aws: the assumption about AWS, and whether it holds'),
 });
 export type Finding = z.output<typeof finding>;
 

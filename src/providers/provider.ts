@@ -13,6 +13,7 @@ import type { InfrastructureView, Machine, UnmanagedResource } from '../model/ob
 import type { Placement } from '../model/policy/pinned-node.ts';
 import type { AsyncResult } from '../model/problem.ts';
 import type { ClusterRecord, LostManager } from '../model/record.ts';
+import type { CheckResult } from '../model/self-test.ts';
 import type { MachineRequest } from '../model/step.ts';
 import type { KnownSecurity } from '../model/swarm/swarm-security.ts';
 import type { Availability, LiveSwarmOptions, NewSwarmOptions, SwarmView } from '../model/swarm/swarm-view.ts';
@@ -414,6 +415,8 @@ export interface Provider {
   ): Promise<readonly ShownHostKey[]>;
   /** Undefined if the provider runs no controller on an instance of its own. */
   controllerInstance?(document: ClusterDocument): ControllerInstance;
+  /** Checks skep's assumptions about AWS on this cluster, for `skep doctor`. Changes nothing. */
+  selfTest?(ref: ClusterRef, signal: AbortSignal): AsyncResult<readonly CheckResult[]>;
   /** Closes all connections. */
   close(): Promise<void>;
 }

@@ -1,9 +1,6 @@
+import { Option } from 'commander';
 import type { AddCommand } from '../command.ts';
-
-interface Flags {
-  readonly cluster: string;
-  readonly table: string;
-}
+import type { AgentRunOptions } from '../context.ts';
 
 export const addAgent: AddCommand = ({ program, context, action }) => {
   program
@@ -13,5 +10,8 @@ export const addAgent: AddCommand = ({ program, context, action }) => {
     )
     .requiredOption('--cluster <name>', 'the cluster of this node')
     .requiredOption('--table <name>', 'the DynamoDB table that the node shares with the controller')
-    .action(action((flags: Flags) => context.runAgent({ cluster: flags.cluster, table: flags.table }, context.signal)));
+    // skep doctor uses these two over SSH.
+    .addOption(new Option('--self-test <role>').choices(['node', 'controller']).hideHelp())
+    .addOption(new Option('--bucket <name>').hideHelp())
+    .action(action((flags: AgentRunOptions) => context.runAgent(flags, context.signal)));
 };

@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import { EXIT } from '../../base/exit.ts';
+import { CliError, EXIT } from '../../base/exit.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { ClusterDocument } from '../../providers/provider.ts';
@@ -51,6 +51,8 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
         return printResult(await diagnoseSwarm(surveyOptions, flags, context), flags, context);
       }
       const spec = target.kind === 'cluster' ? target.located.document.spec : null;
+      if (target.kind === 'cluster' && spec?.spec.aws)
+        return printResult(await diagnoseAws({ spec, path: target.located.file.path }, flags, context), flags, context);
       if (target.kind === 'cluster' && spec)
         return printResult(
           await diagnoseSwarm({ spec, path: target.located.file.path }, flags, context),
@@ -87,6 +89,32 @@ async function diagnoseSwarm(
   return {
     findings: asFindings(report.findings, cluster),
     render: (width, paint) => swarmText(report, { survey: surveyOptions, cluster, width, paint }),
+  };
+}
+
+/** Checks the swarm, and then skep's assumptions about AWS, which may be why the swarm does not respond. */
+async function diagnoseAws(document: ClusterDocument, flags: Flags, context: CliContext): Promise<DoctorResult> {
+  const [{ runSelfTest }, { doctorText }] = await Promise.all([
+    import('../doctor/self-test.ts'),
+    import('../render/doctor-text.ts'),
+  ]);
+  const cluster = document.spec.metadata.name;
+  const swarm = await diagnoseSwarm(document, flags, context).catch((error: unknown): DoctorResult => {
+    if (!(error instanceof CliError)) throw error;
+    const findings = [{ check: 'members', level: 'trouble', cluster, saw: error.message, cure: null }] as const;
+    return { findings, render: (width, paint) => doctorText(findings, width, paint) };
+  });
+  const checks = await runSelfTest(document, pathsOf(flags, context), context);
+  const unlabeled = checks.map((finding) => ({ ...finding, cluster: null }));
+  return {
+    findings: [...swarm.findings, ...checks],
+    render: (width, paint) => [
+      ...swarm.render(width, paint),
+      '',
+      "Self-test of skep's assumptions about AWS:",
+      '',
+      ...doctorText(unlabeled, width, paint),
+    ],
   };
 }
 

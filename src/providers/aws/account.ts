@@ -1,4 +1,5 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
+import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import { ok } from '../../base/result.ts';
@@ -49,6 +50,7 @@ export interface Account {
   readonly lastView: AgentPoller['lastView'];
   readonly table: Table;
   readonly autoscaling: AutoScalingClient;
+  readonly cloudformation: CloudFormationClient;
   readonly secret: Images['secret'];
   readonly sweep: (signal: AbortSignal) => ReturnType<ReturnType<typeof createSweeps>['read']>;
   readonly hints: Infrastructure['hints'];
@@ -134,6 +136,7 @@ export function createAccount(
     lastView: poller.lastView,
     table,
     autoscaling,
+    cloudformation,
     secret: images.secret,
     sweep,
     hints: (onHint, signal) => {

@@ -2,7 +2,7 @@ import type { Failpoint } from '../../base/failpoint.ts';
 import { ok } from '../../base/result.ts';
 import { INSTANCE_VARIABLE } from '../../model/aws-controller.ts';
 import type { UnmanagedResource } from '../../model/observed.ts';
-import type { Provider } from '../provider.ts';
+import type { ClusterRef, Provider } from '../provider.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { type AccountOptions, createAccount } from './account.ts';
 import { createAccounts } from './accounts.ts';
@@ -43,6 +43,12 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
   return {
     kind: 'aws',
     infrastructure: probed.infrastructure,
+    ...accounts.routed((account) => ({
+      async selfTest(ref: ClusterRef, signal: AbortSignal) {
+        const { selfTest } = await import('./self-test/self-test.ts');
+        return selfTest(ref, { account, access, tunnels, variable: options.variable }, signal);
+      },
+    })),
     examineNetworks: probed.examineNetworks,
     controllerInstance: (document) => controllerInstanceOf({ account: defaultAccount, access, tunnels }, document),
     swarm: { ...accounts.routed(({ swarm }) => swarm), place: overSsh.place },

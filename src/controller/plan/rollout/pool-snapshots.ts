@@ -104,7 +104,8 @@ const maxConcurrentReplacements = ({ rollout }: DesiredPool): number => rollout.
 /** Returns the hold that prevents replacing a node regardless of the rollout's state, or null. */
 function nodeReplacementHold({ machine, member }: Node, pool: DesiredPool, swarm: SwarmView): Hold | null {
   const hold = operatorHold({ machine, member }, 'replace');
-  if (hold !== null || member === null) return hold;
+  if (hold) return hold;
+  if (member === null) return null;
   // With surge, the new node provides capacity for the tasks.
   const projectedSwarm = pool.rollout.maxSurge > 0 ? withSurgeNode(member, swarm) : swarm;
   return drainSafetyHold({ machine, member, swarm: projectedSwarm, pool, intent: 'replace' });
