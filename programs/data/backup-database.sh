@@ -1,9 +1,23 @@
 # Streams a dump of the task's database server into a snapshot.
 #
-# SKEP_TAGS  the snapshot's tags, separated by commas
+# SKEP_TAGS        the snapshot's tags, separated by commas
+# SKEP_MOUNTS      the task's mounts, longest path first. Per line: "persistent" or "volatile", a space, and the path
+# SKEP_COUNT_ROWS  if set, the server's rows are counted after the dump
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
 . "${0%/*}/database.sh"
+
+# Reports a data directory that does not outlive the task.
+check_data_directory() {
+  local directory lifetime mount
+  directory=$(in_task query_data_directory </dev/null) && [ -n "$directory" ] || return 0
+  while read -r lifetime mount; do
+    case ${directory%/}/ in "${mount%/}"/*) break ;; esac
+  done <<END
+$SKEP_MOUNTS
+END
+  [ "$lifetime" = persistent ] || report volatileDirectory "$(json_string "${directory%/}")"
+}
 
 open_repository create
 follow_task
@@ -22,4 +36,11 @@ if [ $code != 0 ]; then
   exit $code
 fi
 for_each "$(sed -n 's/^caveat: //p' "$TMPDIR/client-errors")" caveat
+if [ -n "${SKEP_COUNT_ROWS-}" ]; then
+  progress 'counting the rows'
+  : >"$TMPDIR/client-errors"
+  in_task count_rows <"$SCRIPTS/postgres-count.sql" >"$TMPDIR/rows" || fail "could not count the rows: $(client_error)"
+  report_rows <"$TMPDIR/rows"
+fi
+check_data_directory
 list_snapshots

@@ -19,6 +19,12 @@ follow_task() {
 # get the pipes to the twin.
 in_task() { sh "$SCRIPTS/database-task.sh" "$@" 2>>"$TMPDIR/client-errors" 6>&- 7>&- 8<&-; }
 
+# Reports the output of count_rows, on standard input, as DataResult.proof.
+report_rows() {
+  report proof "$(awk -F : '{ count += $NF; tables = tables (NR > 1 ? "," : "") $0 }
+    END { printf "{\"of\":\"rows\",\"count\":%.0f,\"tables\":{%s}}", count, tables }')"
+}
+
 # Clients print the cause first, followed by hints and consequences.
 client_error() {
   grep -m 1 -E 'ERROR|FATAL|[Ee]rror' "$TMPDIR/client-errors" || tail -n 1 "$TMPDIR/client-errors"

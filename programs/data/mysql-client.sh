@@ -48,6 +48,33 @@ is_superuser() { [ "$user" = root ]; }
 
 list_databases() { query --execute="$USER_DATABASES"; }
 
+# identifier EXPRESSION: prints an SQL expression that quotes the value as an identifier.
+identifier() { echo "CONCAT('\`', REPLACE($1, '\`', '\`\`'), '\`')"; }
+
+# table_with SCHEMA PATTERN COLUMN: prints the first system table that matches and has the column, which differs by version.
+table_with() {
+  query --execute="SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.columns
+    WHERE table_schema = '$1' AND UPPER(table_name) LIKE UPPER('$2') AND UPPER(column_name) = UPPER('$3') ORDER BY 1 LIMIT 1"
+}
+
+# Prints the table that lists MySQL's general tablespaces. It was renamed in 8.0, and 5.6 has none.
+tablespaces_table() { table_with information_schema 'innodb%tablespaces' space_type; }
+
+# for_each_table PARTS: runs one statement for each of the user's tables, concatenated from the SQL expressions PARTS.
+for_each_table() {
+  local statements
+  statements=$(query --execute="SELECT CONCAT($1, $(identifier table_schema), '.', $(identifier table_name), ';') FROM information_schema.tables
+    WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND engine NOT IN ('FEDERATED', 'SPIDER', 'CONNECT') AND table_schema IN ($USER_DATABASES)") &&
+    printf '%s\n' "$statements" | query
+}
+
+# Prints one line for each table: "database.table":rows
+count_rows() {
+  for_each_table "'SELECT CONCAT(CONVERT(x''', HEX(JSON_QUOTE(CONCAT(table_schema, '.', table_name))), ''' USING utf8mb4), '':'', COUNT(*)) FROM '"
+}
+
+query_data_directory() { query --execute='SELECT @@datadir'; }
+
 dump_supports() { "$mysqldump" --help | grep -q -e "$1"; }
 
 # Prints the option that includes the history of MariaDB's system-versioned tables, if the dump can contain it.
@@ -66,9 +93,11 @@ history_option() {
 
 # mysqldump refers to InnoDB's general tablespaces, but does not create them.
 dump_tablespaces() {
-  query --execute="SELECT CONCAT('CREATE TABLESPACE \`', REPLACE(name, '\`', '\`\`'), '\` ADD DATAFILE ',
+  local table
+  table=$(tablespaces_table) || return
+  [ -z "$table" ] || query --execute="SELECT CONCAT('CREATE TABLESPACE \`', REPLACE(name, '\`', '\`\`'), '\` ADD DATAFILE ',
       QUOTE(TRIM(LEADING './' FROM file_name)), IF(zip_page_size, CONCAT(' FILE_BLOCK_SIZE = ', zip_page_size), ''), ';')
-    FROM information_schema.innodb_tablespaces JOIN information_schema.files ON file_id = space
+    FROM $table JOIN information_schema.files ON file_id = space
     WHERE space_type = 'General' AND name <> 'mysql'"
 }
 

@@ -26,6 +26,20 @@ list_databases() {
   echo "SELECT datname FROM pg_database WHERE datname !~ '^template[01]\$|($REPLACED|$STAGED)\$' AND datconnlimit <> -2" | query
 }
 
+# in_each_database: runs the SQL on standard input in every database.
+in_each_database() {
+  local sql names
+  sql=$(cat) && names=$(list_databases) || return
+  printf '%s\n' "$names" | while IFS= read -r name; do
+    [ -z "$name" ] || printf '%s\n' "$sql" | PGDATABASE=$name query || exit
+  done
+}
+
+# Standard input is postgres-count.sql.
+count_rows() { in_each_database; }
+
+query_data_directory() { echo 'SHOW data_directory' | query; }
+
 # Prints SQL that recreates the accounts. Standard input is postgres-accounts.sql.
 export_accounts() { query; }
 

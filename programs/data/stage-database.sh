@@ -6,6 +6,7 @@
 # SKEP_TASK            if a task of the service runs on this node: see database.sh
 # SKEP_STAGED          and, except in a restore test, SKEP_JOURNAL: see staging.sh
 # SKEP_DROP_DATABASES  if set, the restore does not refuse to leave databases or accounts behind
+# SKEP_IS_UPGRADE      if set, the dump has the final state of the stopped service, so the live server is not consulted
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
 . "${0%/*}/database.sh"
@@ -25,9 +26,9 @@ refuse() {
 # has_link ROOT RELATIVE: whether the path leads through a symbolic link, which could point out of the mount.
 has_link() { [ "$2" != . ] && { [ -L "$1/$2" ] || has_link "$1" "$(dirname "$2")"; }; }
 
-# locate PATH: sets area, relative, staged and live for a path in the twin. Fails unless the path is on a staged mount.
+# locate PATH: sets target, area, relative, staged and live for a path in the twin. Fails unless the path is on a staged mount.
 locate() {
-  local path="${1%/}" target live_root
+  local path="${1%/}" live_root
   case $path/ in */../*) return 1 ;; esac
   while IFS=$TAB read -r target area live_root; do
     case $path/ in "$target"/*) ;; *) continue ;; esac
@@ -73,6 +74,7 @@ read_live_server() {
 }
 
 check_live_server() {
+  [ -z "${SKEP_IS_UPGRADE-}" ] || return 0
   if ! read_live_server; then
     rm -f "$TMPDIR/live-databases"
     refuse "cannot read the current accounts and databases ($(client_error | cut -c 1-110)). Start the server, or add --drop-databases to restore only those of the backup"
@@ -94,11 +96,33 @@ not_on_a_volume() {
   fail "$1 is not on a volume or bind mount that skep can replace. Load the dump manually: restic dump $(printf %.8s "$SKEP_SNAPSHOT") $dump_path | skep exec $SKEP_CLUSTER $SKEP_SERVICE -- CLIENT"
 }
 
+# Sets live_data and live_directory, its path in the twin, if the mount of the data directory has data on this node.
+# That data is elsewhere in the mount if it is of another major version of PostgreSQL, whose image has another layout.
+find_live_data() {
+  local mount="$target" directory candidates="$data_directory"
+  if [ "$SKEP_WAY" = postgres ]; then
+    candidates="$candidates$NEWLINE$mount$NEWLINE$mount/data"
+    for directory in "${live%/"$relative"}"/[0-9]*/docker; do
+      directory=${directory%/docker}
+      candidates="$candidates$NEWLINE$mount/${directory##*/}/docker"
+    done
+  fi
+  while IFS= read -r directory; do
+    if locate "$directory" && [ "$target" = "$mount" ] && is_data_directory "$live"; then
+      live_data=$live live_directory=$directory
+      return
+    fi
+  done <<END
+$candidates
+END
+}
+
 # Prints the directories in which the twin or the live server stores data, as paths in the twin, parents first.
 storage_directories() {
   local link
   {
     echo "$data_directory"
+    echo "$live_directory"
     from_twin directories
     for link in "$live_data"/pg_tblspc/*; do
       if [ -L "$link" ] && locate "$(readlink "$link")" && [ -d "$live" ]; then readlink "$link"; fi
@@ -116,7 +140,7 @@ replace_directory() {
   [ -d "$staged" ] || copy_directory_attributes "$live" "$staged" || return
   echo "$relative" >>"$SKEP_JOURNAL/${area##*/}.dirs"
   for entry in "$live"/* "$live"/.[!.]*; do
-    if [ ! -e "$entry" ] || is_server_file "$entry" || { [ "$1" = "$data_directory" ] && is_small_file "$entry"; }; then continue; fi
+    if [ ! -e "$entry" ] || is_server_file "$entry" || { [ "$1" = "$live_directory" ] && is_small_file "$entry"; }; then continue; fi
     case "$directories/" in *"$1/${entry##*/}"[/"$NEWLINE"]*) continue ;; esac
     printf '%s\n' "$relative/${entry##*/}" >>"$SKEP_JOURNAL/${area##*/}.keep"
   done
@@ -135,11 +159,14 @@ step initialize
   caveat 'An init script failed in the temporary server, so server settings that init scripts write may be missing.'
 
 data_directory=$(from_twin data-directory | sed 's|/*$||')
-live_data=/nonexistent
+live_data=/nonexistent live_directory=$data_directory
 if locate "$data_directory"; then
   staged_data=$staged
+  # An image's VOLUME below the service's mount hides that part of the mount.
+  is_data_directory "$staged_data" ||
+    fail "the data directory is on an anonymous volume, which Docker deletes with each task. Mount a named volume at $data_directory"
   require_space "${dump_bytes:-0}" "${area##*/}"
-  ! is_data_directory "$live" || live_data=$live
+  find_live_data
 elif is_restore; then
   not_on_a_volume "$data_directory"
 fi
@@ -162,14 +189,18 @@ if [ -d "$live_data" ]; then
   check_live_server
   check_databases
 fi
-if [ -e "$TMPDIR/live-accounts" ]; then cat "$TMPDIR/live-accounts"; else from_twin "$initial_accounts"; fi >&6 || exit
+if [ -e "$TMPDIR/live-accounts" ]; then
+  cat "$TMPDIR/live-accounts"
+elif [ -z "${SKEP_IS_UPGRADE-}" ]; then
+  from_twin "$initial_accounts"
+fi >&6 || exit
 progress 'stopping the temporary database server'
 step apply_accounts
 step stop
 disconnect_twin
 if [ -d "$live_data" ]; then
-  locate "$data_directory" || not_on_a_volume "$data_directory"
-  copy_configuration "$live" "$staged" || exit
+  { locate "$live_directory" && locate "$data_directory"; } || not_on_a_volume "$data_directory"
+  copy_configuration "$live_data" "$staged" || exit
 fi
 
 if is_restore; then
@@ -179,5 +210,4 @@ if is_restore; then
   for_each "$directories" replace_directory
   seal_staging || exit
 fi
-report proof "$(from_twin rows | awk -F : '{ count += $NF; tables = tables (NR > 1 ? "," : "") $0 }
-  END { printf "{\"of\":\"rows\",\"count\":%.0f,\"tables\":{%s}}", count, tables }')"
+from_twin rows | report_rows

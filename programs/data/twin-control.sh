@@ -1,8 +1,10 @@
 # The data container's side of twin.sh. Source common.sh first.
 #
 # SKEP_TWIN_COMMAND  the service's command, quoted for the shell
+# SKEP_IGNORE_ERRORS if set, the load continues after SQL errors
 
 EXCHANGE=/skep-twin
+MAX_LISTED_ERRORS=20
 
 # Provides the twin's scripts, and waits until the twin has opened the pipes.
 connect_twin() {
@@ -14,6 +16,7 @@ connect_twin() {
   # A pipe that is open for reading and writing never blocks its peer.
   exec 7<>$EXCHANGE/steps 9<>$EXCHANGE/done
   exec 8<$EXCHANGE/done 6>$EXCHANGE/accounts
+  [ -z "${SKEP_IGNORE_ERRORS-}" ] || : >$EXCHANGE/ignore-errors
   : >$EXCHANGE/ready
   until [ -e $EXCHANGE/started ]; do
     [ $((attempts += 1)) -le 300 ] || twin_failed
@@ -51,6 +54,15 @@ is_complete() {
     grep -aqE '^-- (PostgreSQL database cluster dump complete|Dump completed)|^/\*M?![0-9]+ SET (SQL_NOTES|NOTE_VERBOSITY)=@OLD_'
 }
 
+report_load_errors() {
+  local line lines=''
+  from_twin load-errors >"$TMPDIR/load-errors" && [ -s "$TMPDIR/load-errors" ] || return 0
+  while IFS= read -r line; do lines="$lines,$(json_string "$line")"; done <<END
+$(head -n $MAX_LISTED_ERRORS "$TMPDIR/load-errors")
+END
+  report loadErrors "{\"count\":$(wc -l <"$TMPDIR/load-errors"),\"lines\":[${lines#,}]}"
+} 2>/dev/null
+
 # load_dump SNAPSHOT PATH: streams the dump into the twin's client. Exits unless all of it was loaded.
 load_dump() {
   local is_loaded=true pid
@@ -63,9 +75,10 @@ load_dump() {
   # A dump that ends early also causes SQL errors, so report the cause instead.
   if $is_loaded || [ -e "$TMPDIR/download-code" ]; then
     wait $pid
-    [ -e "$TMPDIR/delivered" ] || twin_failed
+    [ -e "$TMPDIR/delivered" ] || { report_load_errors; twin_failed; }
     [ "$(cat "$TMPDIR/download-code")" = 0 ] || exit 1
     is_complete "$TMPDIR/dump-end" || fail 'the dump in this backup is truncated. Choose another backup with --at'
   fi
+  report_load_errors
   $is_loaded || twin_failed
 }

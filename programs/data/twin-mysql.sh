@@ -3,9 +3,16 @@
 . "${0%/*}/mysql-client.sh"
 
 STOP_SIGNAL=TERM
-# No binary log, no replication and no events. A data directory that holds the certificates is still empty at first.
+# No binary log, no replication and no events.
 SAFE_OPTIONS='--skip-log-bin --loose-skip-slave-start --loose-skip-replica-start --loose-wsrep-on=OFF --event-scheduler=OFF
-  --read-only=OFF --loose-super-read-only=OFF --loose-skip-ssl --loose-require-secure-transport=OFF'
+  --read-only=OFF --loose-super-read-only=OFF --loose-require-secure-transport=OFF'
+
+# entrypoint_options ARGS...: MariaDB does not start without its certificates, and a data directory that holds them is
+# still empty at first. Otherwise TLS stays on, because the entrypoint's client may require it.
+entrypoint_options() {
+  { my_print_defaults --mysqld 2>/dev/null; printf '%s\n' "$@"; } | sed -nE 's/^--ssl[-_](ca|cert|key)=(.)/\2/p' |
+    while IFS= read -r file; do [ -e "$file" ] || echo --loose-skip-ssl; done
+}
 
 # MariaDB's entrypoint sets a hashed root password after the init scripts. Until then, root has no password.
 may_skip_init_scripts() { [ -z "${MARIADB_ROOT_PASSWORD_HASH-}${MARIADB_ROOT_PASSWORD_HASH_FILE-}" ]; }
@@ -15,7 +22,7 @@ print_data_directory() { run_server --verbose --help | sed -n 's/^datadir  *//p'
 sql() { query --execute="$1"; }
 
 start() {
-  local app_user
+  local app_user tablespaces=
   unset MYSQL_HOST MARIADB_HOST
   # The dump replaces the account tables, but the server keeps using the accounts that it read at startup.
   options=--no-defaults user=skep_restore socket=$EXCHANGE/mysql.sock flavor=mysql
@@ -32,20 +39,18 @@ start() {
   app_user=${MARIADB_USER:-${MYSQL_USER:-$(cat "${MARIADB_USER_FILE:-${MYSQL_USER_FILE:-/dev/null}}")}}
   must 'read the initial accounts' print_passwords "$app_user" >"$EXCHANGE/initial-passwords"
   must 'remove the initial databases' run_generated "SELECT CONCAT('DROP DATABASE ', $(identifier schema_name), ';') FROM ($USER_DATABASES) d"
-  [ $flavor = mariadb ] || must 'remove the initial tablespaces' run_generated \
-    "SELECT CONCAT('DROP TABLESPACE ', $(identifier name), ';') FROM information_schema.innodb_tablespaces WHERE space_type = 'General' AND name <> 'mysql'"
+  [ $flavor = mariadb ] || tablespaces=$(tablespaces_table)
+  [ -z "$tablespaces" ] || must 'remove the initial tablespaces' run_generated \
+    "SELECT CONCAT('DROP TABLESPACE ', $(identifier name), ';') FROM $tablespaces WHERE space_type = 'General' AND name <> 'mysql'"
 }
 
 start_own_server() {
-  start_server --skip-networking "--socket=$socket" "--init-file=$EXCHANGE/init.sql"
+  start_server --skip-networking --loose-skip-ssl "--socket=$socket" "--init-file=$EXCHANGE/init.sql"
   # SET PERSIST takes precedence over the command line. The twin shares the node's memory with the live server.
   must 'configure the server' sql 'SET GLOBAL event_scheduler = OFF, GLOBAL read_only = OFF, GLOBAL max_allowed_packet = 1073741824,
     GLOBAL general_log = OFF, GLOBAL slow_query_log = OFF, GLOBAL autocommit = ON /*!50708 , GLOBAL max_execution_time = 0 */ /*M!100101 , GLOBAL max_statement_time = 0 */'
   must 'configure the server' run_generated "SELECT 'SET GLOBAL innodb_buffer_pool_size = 1073741824;' FROM dual WHERE @@innodb_buffer_pool_size > 1073741824"
 }
-
-# identifier EXPRESSION: prints an SQL expression that quotes the value as an identifier.
-identifier() { echo "CONCAT('\`', REPLACE($1, '\`', '\`\`'), '\`')"; }
 
 # run_generated QUERY: runs the statements that the query returns.
 run_generated() {
@@ -76,11 +81,8 @@ unexpected_errors() {
     if [ "$flavor" = mariadb ]; then grep -avE "^ERROR 1044 .* user '$user'@'localhost' to database"; else cat; fi
 }
 
-# for_each_table PARTS: runs one statement for each of the user's tables, concatenated from the SQL expressions PARTS.
-for_each_table() {
-  run_generated "SELECT CONCAT($1, $(identifier table_schema), '.', $(identifier table_name), ';') FROM information_schema.tables
-    WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND engine NOT IN ('FEDERATED', 'SPIDER', 'CONNECT') AND table_schema IN ($USER_DATABASES)"
-}
+# Errors that are not the dump's fault: a lost connection, a full disk, or a lack of memory.
+FATAL_LOAD_ERRORS='^ERROR (20[0-9][0-9]|1021|1037|1041|1053|1114) |No space left|error 28 '
 
 analyze() {
   must 'list the databases' list_databases >"$EXCHANGE/databases"
@@ -88,20 +90,30 @@ analyze() {
 }
 
 count() {
-  must 'count the rows' for_each_table \
-    "'SELECT CONCAT(CONVERT(x''', HEX(JSON_QUOTE(CONCAT(table_schema, '.', table_name))), ''' USING utf8mb4), '':'', COUNT(*)) FROM '" >"$EXCHANGE/rows"
+  must 'count the rows' count_rows >"$EXCHANGE/rows"
   must 'list the storage directories' print_directories >"$EXCHANGE/directories"
   # The twin would have added a master key to its scratch copy of the keyring.
-  [ "$flavor" = mariadb ] || [ -z "$(sql "SELECT 1 FROM information_schema.innodb_tablespaces WHERE encryption = 'Y'")" ] ||
+  [ "$flavor" = mariadb ] || [ -z "$(encrypted_tables)" ] ||
     fail 'the dump has encrypted tables, whose new key cannot be added to the keyring of the service. Load the dump manually with "restic dump"'
+}
+
+encrypted_tables() {
+  sql "SELECT 1 FROM information_schema.tables WHERE create_options REGEXP 'ENCRYPTION=.Y'
+    /*!80013 UNION SELECT 1 FROM information_schema.innodb_tablespaces WHERE encryption = 'Y' */"
 }
 
 # The directories outside the data directory that hold logs, tablespaces, or tables with a DATA DIRECTORY clause.
 print_directories() {
-  # MySQL scans innodb_directories at startup, and fails on a tablespace that is left over from the replaced data.
-  local files="SELECT file_name FROM information_schema.files; SELECT REPLACE(CONCAT(@@innodb_directories, '/'), ';', CONCAT('/', CHAR(10)))"
-  [ "$flavor" = mysql ] || files='SELECT filename FROM information_schema.innodb_sys_tablespaces'
-  sql "$files; SELECT CONCAT(@@innodb_log_group_home_dir, '/'); /*M!100520 SELECT CONCAT(@@aria_log_dir_path, '/') */" >"$EXCHANGE/files" &&
+  local files
+  if [ "$flavor" = mariadb ]; then
+    # Before 10.6, the paths are in a table of their own.
+    files='SELECT path FROM information_schema.innodb_sys_datafiles'
+    [ -n "$(table_with information_schema innodb_sys_datafiles path)" ] || files='SELECT filename FROM information_schema.innodb_sys_tablespaces'
+  else
+    # MySQL scans innodb_directories at startup, and fails on a tablespace that is left over from the replaced data.
+    files="SELECT file_name FROM information_schema.files; /*!80004 SELECT REPLACE(CONCAT(@@innodb_directories, '/'), CHAR(59), CONCAT('/', CHAR(10))) */"
+  fi
+  sql "SELECT CONCAT(@@innodb_log_group_home_dir, '/') /*M!100520 UNION SELECT CONCAT(@@aria_log_dir_path, '/') */; $files" >"$EXCHANGE/files" &&
     find "$(cat "$EXCHANGE/data-directory")" -mindepth 2 -type l -exec readlink {} + >>"$EXCHANGE/files" &&
     sed -n 's|^\(/.*\)/[^/]*$|\1|p' "$EXCHANGE/files"
 }
@@ -113,10 +125,10 @@ apply_accounts() {
 }
 
 stop() {
-  if [ "$flavor" = mariadb ]; then
-    must 'remove the temporary account' sql "DELETE FROM mysql.global_priv WHERE user = '$user'"
-  else
-    must 'remove the temporary account' sql "DELETE FROM mysql.user WHERE user = '$user'; DELETE FROM mysql.global_grants WHERE user = '$user'"
-  fi
+  local table=mysql.user
+  # Since MariaDB 10.4, mysql.user is a view.
+  [ -z "$(table_with mysql global_priv priv)" ] || table=mysql.global_priv
+  must 'remove the temporary account' sql "DELETE FROM $table WHERE user = '$user'"
+  [ -z "$(table_with mysql global_grants priv)" ] || must 'remove the temporary account' sql "DELETE FROM mysql.global_grants WHERE user = '$user'"
   stop_server
 }

@@ -9,6 +9,8 @@ STOP_SIGNAL=INT
 SAFE_OPTIONS='-c archive_mode=off -c synchronous_standby_names= -c max_worker_processes=0 -c autovacuum=off
   -c shared_buffers=128MB -c huge_pages=off -c ssl=off -c logging_collector=off -c log_destination=stderr'
 
+entrypoint_options() { :; }
+
 may_skip_init_scripts() { true; }
 
 # -C must be the first argument.
@@ -42,9 +44,10 @@ SQL
 
 # Since PostgreSQL 16, only the bootstrap superuser can be the grantor of a role without holding it, so the dump's first
 # grantor is the bootstrap superuser of its server. A dump of another service may have a different one.
+# Memberships without an INHERIT option are from an older server, where any role could be the grantor.
 adopt_bootstrap_name() {
   local grantor
-  grantor=$(sed -n 's/^GRANT .* TO .* GRANTED BY \(.*\);$/\1/p' "$EXCHANGE/head" | head -n 1)
+  grantor=$(sed -n 's/^GRANT .* TO .* WITH .*INHERIT .* GRANTED BY \(.*\);$/\1/p' "$EXCHANGE/head" | head -n 1)
   [ -n "$grantor" ] || return 0
   PGUSER=$(echo "UPDATE pg_authid SET rolname = (parse_ident(:'grantor'))[1] WHERE oid = 10 RETURNING rolname" | query --set "grantor=$grantor")
 }
@@ -56,8 +59,27 @@ create_tablespace_directories() {
   done
 }
 
+# Whether the dump is from before PostgreSQL 16 and names grantors, which a newer server rejects.
+has_outdated_grantors() {
+  grep -a '^GRANT .* TO .* GRANTED BY .*;$' "$EXCHANGE/head" | grep -aqv ' WITH .*INHERIT ' &&
+    [ "$(echo 'SHOW server_version_num' | query)" -ge 160000 ]
+}
+
+# Omits the grantors of roles, as the pg_dumpall of the newer version does. The databases pass through unchanged.
+without_grantors() {
+  local line
+  while IFS= read -r line; do
+    case $line in 'GRANT '*' TO '*' GRANTED BY '*';') line="${line% GRANTED BY *};" ;; esac
+    printf '%s\n' "$line"
+    case $line in '\connect '*) break ;; esac
+  done
+  cat
+}
+
+load_dump() { if has_outdated_grantors; then without_grantors | run_dump; else run_dump; fi; }
+
 # TimescaleDB requires this setting while its catalog is loaded. A server without the extension ignores it.
-load_dump() {
+run_dump() {
   PGOPTIONS="$PGOPTIONS -c timescaledb.restoring=on" LANGUAGE=C \
     psql --no-psqlrc --no-password --quiet --set VERBOSITY=terse --dbname=postgres --file=-
 }
@@ -67,20 +89,17 @@ unexpected_errors() {
   grep -aE '^psql:[^ ]* (ERROR|FATAL|PANIC|error):' | grep -avF "ERROR:  role \"$PGUSER\" already exists" | sed 's/^psql:<stdin>:/line /'
 }
 
-# in_each_database FILE: runs the SQL in every database.
-in_each_database() {
-  local name
-  while IFS= read -r name; do PGDATABASE=$name query <"$1" || return; done <"$EXCHANGE/databases"
-}
+# Errors that are not the dump's fault: a lost connection, a full disk, or a lack of memory.
+FATAL_LOAD_ERRORS='(FATAL|PANIC):|No space left on device|ERROR:  out of (shared )?memory'
 
 analyze() {
   must 'list the databases' list_databases >"$EXCHANGE/databases"
   echo ANALYZE >"$EXCHANGE/analyze.sql"
-  must 'analyze the tables' in_each_database "$EXCHANGE/analyze.sql"
+  must 'analyze the tables' in_each_database <"$EXCHANGE/analyze.sql"
 }
 
 count() {
-  must 'count the rows' in_each_database "$EXCHANGE/postgres-count.sql" >"$EXCHANGE/rows"
+  must 'count the rows' count_rows <"$EXCHANGE/postgres-count.sql" >"$EXCHANGE/rows"
   {
     echo "SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%'" | must 'list the tablespaces' query &&
       { readlink "$(cat "$EXCHANGE/data-directory")/pg_wal" || true; }

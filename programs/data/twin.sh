@@ -10,6 +10,8 @@ EXCHANGE=${0%/*}
 # Init scripts may import large files.
 MAX_INIT_SECONDS=3600
 MAX_START_SECONDS=300
+# How long an entrypoint may run without changing a file, before its init scripts start.
+MAX_IDLE_SECONDS=120
 MAX_INITIAL_STOP_SECONDS=90
 # Indexes make a database larger than its dump, and the live server may be writing to the same disk.
 MIN_FREE_KB=500000
@@ -84,13 +86,26 @@ stop_initial_server() {
   done
 }
 
+watch_activity() { : >"$EXCHANGE/activity" && idle_deadline=$(($(date +%s) + MAX_IDLE_SECONDS)); }
+
+# An entrypoint may wait forever for a server that it cannot reach. An init script may legitimately write nothing.
+entrypoint_is_done() {
+  ! entrypoint_has_finished || return 0
+  if [ "$(date +%s)" -lt "$idle_deadline" ] || grep -aq docker-entrypoint-initdb.d/ "$EXCHANGE/server.log"; then return 1; fi
+  [ -n "$(find / \( -path /proc -o -path /sys -o -path /dev -o -path "$EXCHANGE" \) -prune -o -newer "$EXCHANGE/activity" -print 2>/dev/null | head -n 1)" ] ||
+    fail "the image's entrypoint made no progress for $((MAX_IDLE_SECONDS / 60)) minutes on empty volumes: $(first_error "$EXCHANGE/server.log")"
+  watch_activity
+  return 1
+}
+
 run_entrypoint() {
   # shellcheck disable=SC1091 # written by stage-database.sh: sets the arguments to the service's command
   . "$EXCHANGE/command"
-  # shellcheck disable=SC2086 # one argument per option
-  "$@" $SAFE_OPTIONS >"$EXCHANGE/server.log" 2>&1 &
+  # shellcheck disable=SC2046,SC2086 # one argument per option
+  "$@" $SAFE_OPTIONS $(entrypoint_options "$@") >"$EXCHANGE/server.log" 2>&1 &
   entrypoint_pid=$!
-  await $entrypoint_pid entrypoint_has_finished $MAX_INIT_SECONDS "$EXCHANGE/server.log"
+  watch_activity
+  await $entrypoint_pid entrypoint_is_done $MAX_INIT_SECONDS "$EXCHANGE/server.log"
 }
 
 # as_server COMMAND...: runs the command as the server's user.
@@ -144,7 +159,8 @@ stop_server() {
   wait "$job_pid" || fail "the database server did not shut down cleanly: $(first_error "$EXCHANGE/server.log")"
 }
 
-# Step: the server's own client reads the dump, unchanged. Stops at the first error that is not expected.
+# Step: the server's own client reads the dump. Stops at the first error that is not expected, unless the file
+# "ignore-errors" exists. Writes the errors of the dump's statements to "load-errors".
 load() {
   local client_pid
   load_dump <"$EXCHANGE/dump" >/dev/null 2>"$EXCHANGE/load.log" &
@@ -161,7 +177,14 @@ load() {
 
 check_load_errors() {
   local error
-  error=$(unexpected_errors <"$EXCHANGE/load.log" | head -n 1 | cut -c 1-400)
+  unexpected_errors <"$EXCHANGE/load.log" | cut -c 1-400 >"$EXCHANGE/errors-so-far"
+  error=$(grep -aE -m 1 "$FATAL_LOAD_ERRORS" "$EXCHANGE/errors-so-far")
+  if [ -z "$error" ]; then
+    cat "$EXCHANGE/errors-so-far" >"$EXCHANGE/load-errors"
+    [ -e "$EXCHANGE/ignore-errors" ] || error=$(head -n 1 "$EXCHANGE/load-errors")
+  else
+    : >"$EXCHANGE/load-errors"
+  fi
   [ -z "$error" ] || fail "could not load the dump: $error"
 }
 

@@ -1,37 +1,23 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createDatabase } from '../support/databases/database.ts';
-import { type DatabaseBench, databaseBench, type Version } from '../support/databases/database-bench.ts';
+import { type DatabaseBench, databaseBench } from '../support/databases/database-bench.ts';
+import { releasedProvider } from '../support/databases/released-provider.ts';
 import { isPostgres } from '../support/databases/servers.ts';
 
-const VERSION_0_6 = 'c8a07c68';
 const SERVERS = ['postgres-17', 'mariadb-11', 'mysql-8.4'] as const;
-const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Runs the provider of skep 0.6 from the git history. */
 describe('data from skep 0.6', () => {
   let bench: DatabaseBench;
-  let directory: string;
-  let old: Version;
+  let old: Awaited<ReturnType<typeof releasedProvider>>;
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'skep-0.6-'));
-    const unpack = `git archive ${VERSION_0_6} src package.json | tar -x -C "$0"`;
-    execFileSync('sh', ['-ec', unpack, directory], { cwd: root });
-    symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
-    old = {
-      ...(await import(join(directory, 'src/docker/engine.ts'))),
-      ...(await import(join(directory, 'src/providers/swarm/data/service-data.ts'))),
-    };
+    old = await releasedProvider();
     bench = await databaseBench('db-upgrade', SERVERS);
   });
   afterAll(async () => {
     await bench?.down();
-    rmSync(directory, { recursive: true, force: true });
+    old?.remove();
   });
 
   it.each(SERVERS)('can be restored, and its restores can be undone: %s', async (server) => {

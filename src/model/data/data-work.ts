@@ -26,6 +26,8 @@ export type DataAction =
        * Pause the containers that use the files during a final incremental copy. They resume without the controller.
        */
       readonly freeze?: true;
+      /** For a database: count the live server's rows after the dump, and return them as `proof`. */
+      readonly countRows?: true;
     }
   /** The restore test: does what `stage` does, with the same code, and then removes the staged data. */
   | { readonly kind: 'prove'; readonly way: BackupMethodName; readonly backup: string }
@@ -68,6 +70,18 @@ export interface Stage {
   readonly mark: string;
   /** Do not refuse when the live server has databases that the dump lacks. They remain in the replaced data. */
   readonly dropDatabases?: true;
+  /** Continue loading a dump after SQL errors, and return them as `loadErrors`. */
+  readonly ignoreErrors?: true;
+  /**
+   * Load the final dump of the stopped service into this image instead of the service's. `targets` has the new paths of
+   * mounts, by source, and `dataDirectory` the new PGDATA, if the service sets one. The dump's accounts stay as they are.
+   * The swap replaces the old version's data directory even if its path differs.
+   */
+  readonly upgrade?: {
+    readonly image: string;
+    readonly targets?: Readonly<Record<string, string>>;
+    readonly dataDirectory?: string;
+  };
 }
 
 /**
@@ -176,6 +190,13 @@ export interface DataResult {
   readonly copied?: { readonly id: string; readonly bytes: number };
   /** With `prove` and `stage`: what the restored data contained. */
   readonly proof?: RestoreTestCounts;
+  /**
+   * With `prove` and `stage`: the statements of the dump that failed, and the first 20 of their errors. A load that
+   * stopped at an error has only those seen so far.
+   */
+  readonly loadErrors?: { readonly count: number; readonly lines: readonly string[] };
+  /** With a `backup` of a database: its data directory, if that is on no named volume or bind mount. */
+  readonly volatileDirectory?: string;
   /** The service's snapshots in the repository, oldest first. Omitted if the repository did not list them. */
   readonly backups?: readonly Snapshot[];
 }

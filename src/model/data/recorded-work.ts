@@ -18,6 +18,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
     sources: z.exactOptional(sources),
     marks: z.exactOptional(z.array(z.string()).readonly()),
     freeze: flag,
+    countRows: flag,
   }),
   z.object({ kind: z.literal('prove'), way: z.enum(BACKUP_METHODS), backup: z.string() }),
   z.object({
@@ -28,6 +29,14 @@ export const actionSchema = z.discriminatedUnion('kind', [
     sources,
     mark: z.string(),
     dropDatabases: flag,
+    ignoreErrors: flag,
+    upgrade: z.exactOptional(
+      z.object({
+        image: z.string(),
+        targets: z.exactOptional(z.record(z.string(), z.string())),
+        dataDirectory: z.exactOptional(z.string()),
+      }),
+    ),
   }),
   z.object({ kind: z.literal('swap'), sources, mark: z.string(), undoes: z.exactOptional(z.string()) }),
   z.object({ kind: z.literal('discard'), sources, mark: z.string() }),

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { eventually } from '../engine/docker-oracle.ts';
-import { imageOf, isPostgres, type Server, volumeOf } from './servers.ts';
+import { imageOf, isMariadb, isPostgres, type Server, volumeOf } from './servers.ts';
 import type { SwarmNode } from './swarm-node.ts';
 
 /** A database service on a swarm of one node. */
@@ -36,6 +36,8 @@ export interface DatabaseOptions {
   readonly args?: readonly string[];
   /** More volumes and bind mounts, by their path in the task. */
   readonly mounts?: Readonly<Record<string, string>>;
+  /** Where the data volume is mounted, instead of where the image expects it. */
+  readonly volumePath?: string;
   /** The text of an SQL init script. */
   readonly initScript?: string;
   readonly replicas?: 0;
@@ -56,7 +58,7 @@ export async function createDatabase(
   const postgres = isPostgres(server);
   const port = (postgres ? 5432 : 3306) + (options.hasDefaultAddress ? 0 : 1);
   const socket = `--socket=/run/mysqld/${options.hasDefaultAddress ? 'mysqld' : 'other'}.sock`;
-  const mounts = { [volumeOf(server)]: `${service}_data`, ...options.mounts };
+  const mounts = { [options.volumePath ?? volumeOf(server)]: `${service}_data`, ...options.mounts };
   await pipe(password, 'secret', 'create', service, '-');
   if (initScript) await pipe(initScript, 'config', 'create', service, '-');
   const env = postgres
@@ -79,7 +81,7 @@ export async function createDatabase(
     ...(postgres ? [] : [`--port=${port}`, socket, '--performance-schema=OFF']),
   );
 
-  const program = server === 'mariadb-11' ? 'mariadb' : 'mysql';
+  const program = isMariadb(server) ? 'mariadb' : 'mysql';
   const login = `--user=${rootSetting ? 'shop' : 'root'} ${socket} --default-character-set=utf8mb4 --max-allowed-packet=64M`;
   const client = postgres
     ? `psql -X -qAt -v ON_ERROR_STOP=1 -U ${user} -d shop`
@@ -114,7 +116,7 @@ export async function createDatabase(
         );
       const flags = `--routines --events --skip-dump-date ${server === 'mariadb-11' ? '--dump-history' : ''}`;
       return exec(`echo 'SHOW DATABASES' | ${client} | grep -vE '^(mysql|sys|.*_schema|#.*|.*_before_2026.*)$' |
-        xargs -d '\\n' ${server === 'mariadb-11' ? 'mariadb-dump' : 'mysqldump'} ${login} ${flags} --databases >/tmp/dump; ${shorten}`);
+        xargs -d '\\n' ${isMariadb(server) ? 'mariadb-dump' : 'mysqldump'} ${login} ${flags} --databases >/tmp/dump; ${shorten}`);
     },
     async ready() {
       await eventually(`${service} answers`, 240_000, async () => {

@@ -6,9 +6,11 @@ import type { SwarmNode } from './swarm-node.ts';
 const script = fileURLToPath(new URL('../../env/database-image', import.meta.url));
 
 export const SERVERS = ['postgres-15', 'postgres-17', 'postgres-18', 'mysql-8.4', 'mysql-9', 'mariadb-11'] as const;
-export type Server = (typeof SERVERS)[number];
+export type Server = (typeof SERVERS)[number] | 'postgres-13' | 'mysql-5.7' | 'mysql-8.0' | 'mariadb-10.5';
 
 export const isPostgres = (server: Server): boolean => server.startsWith('postgres');
+
+export const isMariadb = (server: Server): boolean => server.startsWith('mariadb');
 
 /** The name of the official image, by which skep recognizes a database. */
 export const imageOf = (server: Server): string => server.replace('-', ':');
@@ -33,7 +35,7 @@ export async function importServer(node: Pick<SwarmNode, 'importImage'>, server:
         'STOPSIGNAL SIGINT',
         'CMD ["postgres"]',
       ]
-    : ['ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin', `CMD ["${server === 'mariadb-11' ? 'mariadbd' : 'mysqld'}"]`];
+    : ['ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin', `CMD ["${isMariadb(server) ? 'mariadbd' : 'mysqld'}"]`];
   const changes = [...settings, 'ENTRYPOINT ["docker-entrypoint.sh"]', `VOLUME ${volumeOf(server)}`];
   await node.importImage(tar, imageOf(server), changes);
 }

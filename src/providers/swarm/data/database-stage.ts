@@ -35,7 +35,7 @@ export async function loadDumpJob(
   context: JobContext,
 ): Promise<Job> {
   const { engine, service, signal } = context;
-  const template = await readTemplate(context);
+  const template = upgraded(await readTemplate(context), action.kind === 'stage' ? action.upgrade : undefined);
   const serviceMounts = template.ContainerSpec.Mounts ?? [];
   const task = await runningTask(engine, service, signal);
   const layout =
@@ -67,10 +67,26 @@ export async function loadDumpJob(
       SKEP_AREAS: asLines(areaLines),
       SKEP_TWIN_COMMAND: command.map(shellQuote).join(' '),
       ...(action.kind === 'stage' && action.dropDatabases && { SKEP_DROP_DATABASES: '1' }),
+      ...(action.kind === 'stage' && action.upgrade && { SKEP_IS_UPGRADE: '1' }),
+      ...(action.kind === 'stage' && action.ignoreErrors && { SKEP_IGNORE_ERRORS: '1' }),
     },
     mounts: [...layout.mounts, EXCHANGE],
     hostConfig: TASK_ACCESS,
   };
+}
+
+/** The task template that the service will have after a major upgrade. */
+function upgraded(template: TaskTemplate, upgrade: Stage['upgrade']): TaskTemplate {
+  if (!upgrade) return template;
+  const Mounts = (template.ContainerSpec.Mounts ?? []).map((mount) => ({
+    ...mount,
+    Target: upgrade.targets?.[mount.Source ?? ''] ?? mount.Target,
+  }));
+  const Env = [
+    ...(template.ContainerSpec.Env ?? []).filter((entry) => !entry.startsWith('PGDATA=')),
+    ...(upgrade.dataDirectory === undefined ? [] : [`PGDATA=${upgrade.dataDirectory}`]),
+  ];
+  return { ...template, ContainerSpec: { ...template.ContainerSpec, Image: upgrade.image, Env, Mounts } };
 }
 
 /**

@@ -7,13 +7,12 @@ import { runScript } from './script-container.ts';
 import { readDataMounts, type ServiceMount } from './service-mounts.ts';
 import { mountsInTags } from './snapshots.ts';
 import { type MountSet, mapSources } from './source-mapping.ts';
-import { isBind, pathOf } from './sources.ts';
+import { isAnonymousVolume, isBind, pathOf } from './sources.ts';
 import { createStaging, isInside, STAGED } from './staging.ts';
 
 /** `stage` and `prove` for snapshots of files. Both run programs/data/stage-files.sh. */
 
 const SCRIPT = 'stage-files.sh';
-const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
 
 /** From `restic ls --json`. */
 const snapshotSchema = z.object({
@@ -116,7 +115,7 @@ async function inspectSnapshot(id: string, target: MountSet, context: JobContext
     service: snapshot.hostname,
     bytes: snapshot.summary?.total_bytes_processed ?? 0,
     mounts: outermost(mounts)
-      .filter(({ source }) => !ANONYMOUS_VOLUME.test(source) && ['dir', 'file'].includes(typeOf(source) ?? ''))
+      .filter(({ source }) => !isAnonymousVolume(source) && ['dir', 'file'].includes(typeOf(source) ?? ''))
       .map((mount) => ({ ...mount, isFile: typeOf(mount.source) === 'file' })),
   };
 }

@@ -26,6 +26,8 @@ const reportSchema = z.object({
   caveat: z.string().exactOptional(),
   replaced: z.array(z.string()).exactOptional(),
   proof: proofSchema.exactOptional(),
+  loadErrors: z.object({ count: z.int(), lines: z.array(z.string()) }).exactOptional(),
+  volatileDirectory: z.string().exactOptional(),
 });
 const errorSchema = z.union([
   z.object({ message_type: z.literal('exit_error'), message: z.string() }).transform(({ message }) => message),

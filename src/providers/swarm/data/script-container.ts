@@ -27,6 +27,15 @@ const CLEANUP_TIMEOUT_MS = 30_000;
 /** How long a script gets to remove its repository lock before it is killed. */
 const STOP_SECONDS = 10;
 
+/**
+ * A listing takes about 1 kB per snapshot. Docker adds the `log-opts` of daemon.json that are not set here: `compress`
+ * is invalid with one file, and the `non-blocking` mode may drop the lines that carry the result.
+ */
+const LOG_CONFIG = {
+  Type: 'json-file',
+  Config: { 'max-size': '64m', 'max-file': '1', compress: 'false', mode: 'blocking' },
+} as const;
+
 /** A running container whose standard input is still open. */
 export interface WaitingScript {
   readonly id: string;
@@ -167,8 +176,7 @@ function containerSpec(
     HostConfig: {
       // The repository must be reachable regardless of the node's Docker networks.
       NetworkMode: job.isOffline ? 'none' : 'host',
-      // A listing takes about 1 kB per snapshot.
-      LogConfig: { Type: 'json-file', Config: { 'max-size': '64m', 'max-file': '1' } },
+      LogConfig: LOG_CONFIG,
       // SELinux would deny access to the files of other containers.
       SecurityOpt: ['label=disable'],
       Mounts: job.mounts ?? [],

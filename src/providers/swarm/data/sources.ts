@@ -6,6 +6,8 @@ import { SERVICE_NAME_LABEL } from './task-container.ts';
 /** A source is a volume name or the absolute path of a bind mount. */
 export const isBind = (source: string): boolean => source.startsWith('/');
 
+export const isAnonymousVolume = (source: string): boolean => /^[0-9a-f]{64}$/.test(source);
+
 /** The path of a source in the data container, and so in snapshots. It is the same on every node. */
 export const pathOf = (source: string): string => (isBind(source) ? `/data${source}` : `/data/${source}`);
 
