@@ -6,7 +6,7 @@ export const RULES = {
   S1: 'A manager is promoted, demoted or removed only as the quorum allows.',
   S2: 'Managers change one at a time. A manager leaves raft before its machine is removed, and leaves no entry behind.',
   S3: 'A cluster never gets a second swarm.',
-  S4: 'A working node is removed only after it is drained, or after `drainTimeout` with `onDrainTimeout: Force`.',
+  S4: 'A working node is removed, rebooted or upgraded only after its tasks have stopped, global ones included, or after `drainTimeout` with `onDrainTimeout: Force`.',
   S5: 'skep never makes more nodes of a pool unavailable than its rollout allows, counting nodes that are already down.',
   S6: 'Nothing is removed based on an observation that failed, was partial, or is from an earlier reconciliation.',
   S7: 'Self-healing removes no node while more nodes of its pool are unhealthy than `maxUnhealthy` allows.',

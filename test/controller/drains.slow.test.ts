@@ -58,6 +58,16 @@ describe('a drain in a simulated cluster', () => {
     expect(running(await sim.world(), 'db')).toBe(6);
   });
 
+  it.each([
+    ['waits until a global service has stopped', {}, true],
+    ['does not wait for a global service that is labelled skip', { 'skep.drain': 'skip' }, false],
+  ])('%s', async (_, labels, waits) => {
+    const sim = await shrinking({ name: 'proxy', replicas: 'global', stopMs: 20_000, labels });
+    const start = sim.clock.now();
+    expect((await watched(sim)).at(-1)?.machines).toHaveLength(3);
+    expect(sim.clock.now() - start >= 20_000).toBe(waits);
+  });
+
   it('waits for jobs to finish, schedules no new ones on the node, and then drains', async () => {
     const sim = await shrinking({ name: 'sums', replicas: 6, job: true, jobMs: 20_000 });
     const seen = await watched(sim);

@@ -39,6 +39,20 @@ describe('a real swarm managed from a spec file', () => {
     for (let i = 0; i < 12; i++) expect(await ask()).not.toBe('');
   };
 
+  /** A global service that exits with 42 five seconds after SIGTERM. Returns each node's future exit code. */
+  async function startSlowlyStoppingTasks(nodes: readonly string[]): Promise<readonly Promise<string>[]> {
+    const options = '--detach --no-resolve-image --name shipper --mode global --stop-grace-period 1m --entrypoint sh';
+    const command = [SERVICE_IMAGE, '-c', 'trap "sleep 5; exit 42" TERM; sleep 100000 & wait'];
+    await c.swarm('service', 'create', ...options.split(' '), '--constraint', 'node.labels.tier==web', ...command);
+    const exitCodes: Promise<string>[] = [];
+    for (const node of nodes) {
+      const container = () => c.engine.inNode(node, 'ps', '--quiet', '--filter', 'name=shipper');
+      await expect.poll(container, { timeout: 30_000 }).not.toBe('');
+      exitCodes.push(c.engine.inNode(node, 'wait', await container()).catch(() => 'cut off'));
+    }
+    return exitCodes;
+  }
+
   beforeAll(async () => {
     c = await startRealCluster('life', 1, overrides(2));
     imageId = await c.engine.docker('image', 'inspect', '-f', '{{.Id}}', SERVICE_IMAGE);
@@ -134,7 +148,7 @@ describe('a real swarm managed from a spec file', () => {
     await forward.end();
   });
 
-  it('scales up with the preloaded images, and scales down except for a node with a standalone container', async () => {
+  it('scales up with the preloaded images, and scales down once standalone containers and global tasks are gone', async () => {
     await c.commit(overrides(4, { batch: 1 }));
     await c.untilReady(8);
     for (const node of await c.nodes()) expect(await c.engine.inNode(node, 'images', '-q', SERVICE_IMAGE)).not.toBe('');
@@ -144,8 +158,11 @@ describe('a real swarm managed from a spec file', () => {
     const { status } = await c.until('held', (f) => f.status.holds.some(({ reason }) => reason === 'LocalDataHeld'));
     expect(status.holds.find(({ reason }) => reason === 'LocalDataHeld')?.why).toContain('container mydb');
     expect(await c.nodes('web')).toHaveLength(4);
+    const exitCodes = await startSlowlyStoppingTasks(await c.nodes('web'));
     for (const node of await c.nodes('web')) await c.engine.inNode(node, 'rm', '--force', 'mydb');
     await c.untilReady(5);
+    await c.swarm('service', 'rm', 'shipper');
+    expect(await Promise.all(exitCodes)).toEqual(['42', '42', '42', '42']);
     expect(await runningTasks(c.engine, await c.node('managers'), 'hello')).toHaveLength(2);
   });
 

@@ -71,7 +71,7 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null, detail: 'task: non-zero exit (137)' });
     recordTaskExit(machineOfNode(world, task.node), service, bootedAt);
   }
-  if (task.state === 'running' && !isDesired(task)) task.changesAt ??= world.at + TASK_STOP_MS;
+  if (task.state === 'running' && !isDesired(task)) task.changesAt ??= world.at + (service.stopMs ?? TASK_STOP_MS);
   if (task.changesAt === null || task.changesAt > world.at) return;
   task.changesAt = null;
   if (task.state === 'starting' && task.broken) {

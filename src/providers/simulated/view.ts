@@ -141,7 +141,7 @@ function viewManager(swarm: WorldSwarm, node: NodeId): Member['manager'] {
 }
 
 export function viewService(swarm: WorldSwarm, service: WorldService): ServiceView {
-  const { jobMs: _, broken: _b, paused: _p, ingressPorts, stack, update, ...fields } = service;
+  const { jobMs: _, stopMs: _s, broken: _b, paused: _p, ingressPorts, stack, update, ...fields } = service;
   const deployment = stack ? viewStackFacts(swarm, service, stack.program) : undefined;
   const mode =
     isScheduled(service.labels) || hasOneShotLabel(service.labels) ? JOB_MODE_OF[service.mode] : service.mode;

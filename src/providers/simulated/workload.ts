@@ -24,6 +24,8 @@ export interface WorldService {
   forceUpdate: number;
   /** Run time of a job's task, in ms. */
   jobMs: number;
+  /** The time that a task needs to stop, within its `stop_grace_period`. Default: `TASK_STOP_MS`. */
+  stopMs?: number;
   /** Tasks created from the current spec fail to start. */
   broken?: true;
   /**

@@ -16,14 +16,14 @@ const violation = (invariant: string, { at, cluster }: Change, why: string): Vio
 const beforeOf = ({ hosts }: Change, { id }: WorldMachine): WorldMachine | undefined =>
   hosts?.before.find((host) => host.id === id);
 
+export const hostsStoppedBy = (change: Change): readonly WorldMachine[] =>
+  (change.hosts?.after ?? []).filter((host) => host.state !== 'running' && beforeOf(change, host)?.state === 'running');
+
 /** S18: skep stops a manager's engine while the others lack a quorum without it, or during a role change. */
 export const S18: Invariant = (trace) =>
   changesOf(trace, 'remake-machine', 'restart-machine').flatMap((change) => {
     if (isBeingDeleted(change) || isBeingRecovered(change)) return [];
-    const stopped = (change.hosts?.after ?? []).filter(
-      (host) => host.state !== 'running' && beforeOf(change, host)?.state === 'running',
-    );
-    return stopped.flatMap(({ id }) => {
+    return hostsStoppedBy(change).flatMap(({ id }) => {
       const faults = snapshotsOf(change).map((snapshot) => quorumRiskOf(snapshot, id));
       const [first] = faults;
       return first && faults.every((fault) => fault !== null) ? [violation('S18', change, first)] : [];
@@ -118,11 +118,7 @@ const isGivenUp = (rebootAt: number, change: Change): boolean =>
 export const S25: Invariant = (trace) => {
   const restarted = new Map<string, number>();
   return changesOf(trace, 'restart-machine').flatMap((change) => {
-    const rebooting = (change.hosts?.after ?? []).filter(
-      ({ state, id }) =>
-        state !== 'running' && change.hosts?.before.some((host) => host.id === id && host.state === 'running'),
-    );
-    return rebooting.flatMap(({ id, host }) => {
+    return hostsStoppedBy(change).flatMap(({ id, host }) => {
       const swarms = change.before ? swarmsIn(change.before) : [];
       const member = swarms.flatMap(({ members }) => members).find(({ hostname }) => hostname === id);
       const downHosts = (change.hosts?.before ?? []).filter(

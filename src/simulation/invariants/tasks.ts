@@ -1,31 +1,46 @@
 import type { DesiredPool } from '../../model/desired.ts';
 import { expand } from '../../model/desired.ts';
 import { memberOn, removedBy, type Snapshot, snapshotsOf } from '../snapshot.ts';
-import { type Change, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
+import { type Change, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
+import { hostsStoppedBy } from './hosts.ts';
 
 /**
- * S4: a ready node is terminated with tasks on it, before its drain finishes or `drainTimeout` expires under `Force`.
+ * S4: a ready node is terminated, rebooted or upgraded while tasks run or stop on it, before `drainTimeout` expires
+ * under `Force`.
  */
-export const S4: Invariant = (trace) =>
-  removals(trace, (snapshot, id, change) => {
-    const member = memberOf(snapshot, id);
-    if (member?.state !== 'ready') return null;
-    const pool = poolOf(snapshot, id);
-    const since = Number(member.labels['skep.since'] || Number.NaN);
-    const overdueMs =
-      (change.reconcile?.observed.now ?? change.before?.at ?? 0) - since - (pool?.rollout.drainTimeoutMs ?? 0);
-    const isTimedOut = member.availability === 'drain' && overdueMs >= 0;
-    const awaited = (snapshot.swarm?.services ?? []).filter((service) => {
-      const drainMode = service.labels['skep.drain'];
-      const isForced = drainMode === 'force' || (drainMode !== 'wait' && pool?.rollout.onDrainTimeout === 'Force');
-      return service.mode === 'replicated' && drainMode !== 'skip' && !(isForced && isTimedOut);
-    });
-    const tasks = (snapshot.swarm?.tasks ?? []).filter(
-      (task) => task.nodeId === member.id && task.state === 'running' && awaited.some((s) => s.id === task.serviceId),
-    );
-    // An undeclared pool is checked against the spec that is still on the record.
-    return tasks.length === 0 || pool === null ? null : `S4 ${id} is terminated with ${tasks.length} tasks on it`;
+export const S4: Invariant = (trace) => [
+  ...removals(trace, (snapshot, id, change) => {
+    const count = awaitedTaskCount(snapshot, id, change);
+    return count === 0 ? null : `S4 ${id} is terminated with ${count} tasks on it`;
+  }),
+  ...changesOf(trace, 'restart-machine', 'remake-machine').flatMap((change) =>
+    (isBeingDeleted(change) || isBeingRecovered(change) ? [] : hostsStoppedBy(change))
+      .filter(({ id }) => snapshotsOf(change).every((snapshot) => awaitedTaskCount(snapshot, id, change) > 0))
+      .map(({ id }) => ({
+        invariant: 'S4',
+        at: change.at,
+        why: `${change.cluster}: ${id} is stopped with tasks on it`,
+      })),
+  ),
+];
+
+function awaitedTaskCount(snapshot: Snapshot, id: string, change: Change): number {
+  const member = memberOf(snapshot, id);
+  const pool = poolOf(snapshot, id);
+  // An undeclared pool is checked against the spec that is still on the record.
+  if (member?.state !== 'ready' || pool === null) return 0;
+  const since = Number(member.labels['skep.since'] || Number.NaN);
+  const overdueMs = (change.reconcile?.observed.now ?? change.before?.at ?? 0) - since - pool.rollout.drainTimeoutMs;
+  const isTimedOut = member.availability === 'drain' && overdueMs >= 0;
+  const awaited = (snapshot.swarm?.services ?? []).filter((service) => {
+    const drainMode = service.labels['skep.drain'];
+    const isForced = drainMode === 'force' || (drainMode !== 'wait' && pool.rollout.onDrainTimeout === 'Force');
+    return !service.mode.endsWith('-job') && drainMode !== 'skip' && !(isForced && isTimedOut);
   });
+  return (snapshot.swarm?.tasks ?? []).filter(
+    (task) => task.nodeId === member.id && task.state === 'running' && awaited.some((s) => s.id === task.serviceId),
+  ).length;
+}
 
 type RemovalCheck = (snapshot: Snapshot, id: string, change: Change) => string | null;
 

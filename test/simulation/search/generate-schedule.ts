@@ -161,6 +161,7 @@ export function drawServices({ pick, chance }: Dice, least = 0): readonly NewSer
     return {
       name: `service-${i + 1}`,
       replicas: isGlobal ? 'global' : pick([1, 2, 3, 4]),
+      ...(isGlobal ? { stopMs: 15_000 } : {}),
       ...(chance(0.15) ? { localData: ['data'] } : {}),
       ...(chance(0.15) ? { labels: pick(LABELS) } : {}),
       ...(chance(0.1) ? { constraints: [`node.labels.tier==${pick(['a', 'b'])}`] } : {}),

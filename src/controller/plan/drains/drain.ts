@@ -15,13 +15,20 @@ import { leftBehindHold } from './left-behind.ts';
 import { localDataHold } from './local-data.ts';
 import { drainModeOf, isJob } from './placement.ts';
 import { planSurge } from './surge.ts';
-import { allowsDowntime, degradedServices, servicesAwaitedOn, taskCountsLabel, withHeldBack } from './task-counts.ts';
+import {
+  allowsDowntime,
+  degradedServices,
+  globalServicesAwaitedOn,
+  servicesAwaitedOn,
+  taskCountsLabel,
+  withHeldBack,
+} from './task-counts.ts';
 import { unplaceable } from './unplaceable.ts';
 
 /**
  * Node drains (safety.md 5). Before starting, skep reports any service that the drain would stop permanently. The node
  * is paused until jobs, updating services and start-first services have left it, and is then drained. The drain
- * completes when every service is back to its previous number of running tasks.
+ * completes when its tasks have stopped and every service is back to its previous number of running tasks.
  */
 
 export type Drain =
@@ -59,19 +66,8 @@ export function planDrain(request: DrainRequest): Drain {
   const { member, swarm } = request;
   const intent = intentOf(member);
   const isManagedDrain = intent === 'remove' || intent === 'replace';
-  if (isManagedDrain && member.availability === 'drain') {
-    const remaining = servicesAwaitedOn(member, swarm).map((service) => ({
-      service,
-      what: describeRemainingTasks(service),
-    }));
-    return waitUntilTimeout(
-      request,
-      remaining.length > 0 ? remaining : degradedServices(member, swarm, request.maySpare),
-      {
-        kind: 'over',
-      },
-    );
-  }
+  if (isManagedDrain && member.availability === 'drain')
+    return waitUntilTimeout(request, pendingAfterDrain(request), { kind: 'over' });
   if (request.isUrgent) return { kind: 'begin', step: drainStep(request, 'drain', member.labels[LABEL.strength]) };
   const hold = drainSafetyHold(request);
   if (hold) return { kind: 'held', hold };
@@ -125,6 +121,14 @@ function pendingBeforeDrain(
       ? describeRemainingTasks(service)
       : `${service.name} is being updated`;
   return [...mustLeaveFirst.map((service) => ({ service, what: describePending(service) })), ...degraded];
+}
+
+/** What must finish on a drained node: its tasks stop, and those of replicated services run on other nodes. */
+function pendingAfterDrain({ member, swarm, maySpare, isUrgent }: DrainRequest): readonly AwaitedService[] {
+  const stillRunning = (service: ServiceView): AwaitedService => ({ service, what: describeRemainingTasks(service) });
+  const moving = servicesAwaitedOn(member, swarm).map(stillRunning);
+  const stopping = isUrgent ? [] : globalServicesAwaitedOn(member, swarm).map(stillRunning);
+  return [...(moving.length > 0 ? moving : degradedServices(member, swarm, maySpare)), ...stopping];
 }
 
 /** Waits for these services as long as the pool's policy and each service's label require, then returns `next`. */

@@ -8,16 +8,24 @@ import { unplaceable } from './unplaceable.ts';
 /** Counts a service's running tasks, and finds the services that still have tasks on a draining node. */
 
 /**
- * The services on this node that a drain waits for, sorted by name. Excludes global services, which follow their nodes,
- * and services labelled `skep.drain=skip`. Empty for a down node, whose tasks Docker lists as running for a day.
+ * The services on this node that a drain waits for, sorted by name. Excludes services labelled `skep.drain=skip`. Empty
+ * for a down node, whose tasks Docker lists as running for a day.
  */
-export function servicesAwaitedOn(member: Member, swarm: SwarmView): readonly ServiceView[] {
+function awaitedOn(member: Member, swarm: SwarmView): readonly ServiceView[] {
   if (member.state === 'down') return [];
   const servicesOnNode = new Set(tasksOn(member.id, swarm).flatMap((t) => (t.state === 'running' ? t.serviceId : [])));
   return swarm.services
-    .filter((service) => servicesOnNode.has(service.id) && service.mode !== 'global' && drainModeOf(service) !== 'skip')
+    .filter((service) => servicesOnNode.has(service.id) && drainModeOf(service) !== 'skip')
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
+
+/** The awaited services whose tasks must move to other nodes, or complete if they are jobs. */
+export const servicesAwaitedOn = (member: Member, swarm: SwarmView): readonly ServiceView[] =>
+  awaitedOn(member, swarm).filter(({ mode }) => mode !== 'global');
+
+/** The awaited services whose tasks do not move, but need their `stop_grace_period` once the node is drained. */
+export const globalServicesAwaitedOn = (member: Member, swarm: SwarmView): readonly ServiceView[] =>
+  awaitedOn(member, swarm).filter(({ mode }) => mode === 'global');
 
 /**
  * Counts a service's tasks whose actual and desired state is running, on Ready nodes that are not drained. Docker's

@@ -28,6 +28,14 @@ const busy = (at: Situation, member = `n-${W1}`): Situation => ({
   ...at,
   swarm: { ...at.swarm, services: [aService('hello')], tasks: [aTask('hello', member)] },
 });
+const stoppingGlobal = (at: Situation): Situation => ({
+  ...at,
+  swarm: {
+    ...at.swarm,
+    services: [aService('proxy', { mode: 'global', replicas: null })],
+    tasks: [{ ...aTask('proxy', `n-${W1}`), desired: 'shutdown' }],
+  },
+});
 const busyData = (at: Situation, id: string): Situation => {
   const { swarm } = busy(at, `n-${id}`);
   return { ...at, swarm: { ...swarm, services: [aService('hello', { localData: ['pg'] })] } };
@@ -66,6 +74,12 @@ const ROWS: readonly Row[] = [
     at: busy(drained),
     never: 'remove-machine',
     waits: /tasks of hello/,
+  },
+  {
+    guard: 'S4: a drain is incomplete while the task of a global service stops',
+    at: stoppingGlobal(drained),
+    never: 'remove-machine',
+    waits: /tasks of proxy/,
   },
   {
     guard: 'S4: a drain is incomplete while a service has fewer tasks than before',
