@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, realpath } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { badInput } from '../../base/exit.ts';
@@ -14,13 +14,18 @@ export interface ComposeService {
   /** Its key under `services`. */
   readonly key: string;
   readonly written: WrittenService;
-  /** The top-level `volumes` of its file. */
-  readonly volumes: unknown;
+  /** The top-level sections of its file that services refer to. */
+  readonly definitions: Readonly<Record<'volumes' | 'networks' | 'configs' | 'secrets', unknown>>;
+  /** The directory of the stack's first compose file, against which Docker resolves relative paths. */
+  readonly directory: string;
   /** Absolute, like `envPath`. */
   readonly path: string;
   readonly text: string;
   readonly envPath: string | null;
 }
+
+/** A missing file keeps its path. */
+export const resolveLinks = (path: string): Promise<string> => realpath(path).catch(() => path);
 
 /** The stacks of a spec, with absolute paths. Empty if the spec has errors. */
 export const stackFilesOf = ({ file, document }: LocatedSpec) =>
@@ -46,10 +51,16 @@ export async function readComposeServices(place: LocatedSpec): Promise<readonly 
       const compose = readCompose(text, path);
       const all = Object.entries(compose.services());
       if (all.length === 0 && compose.errors.length > 0) throw badInput(compose.errors.join('\n'));
-      const volumes: unknown = parse(text, { merge: true, logLevel: 'silent', maxAliasCount: -1 })?.volumes;
-      services.push(
-        ...all.map(([key, written]) => ({ name: `${stack}_${key}`, key, written, volumes, path, text, envPath })),
-      );
+      const { volumes, networks, configs, secrets } =
+        parse(text, { merge: true, logLevel: 'silent', maxAliasCount: -1 }) ?? {};
+      const file = {
+        definitions: { volumes, networks, configs, secrets },
+        directory: dirname(paths[0] ?? path),
+        path,
+        text,
+        envPath,
+      };
+      services.push(...all.map(([key, written]) => ({ name: `${stack}_${key}`, key, written, ...file })));
     }
   return services;
 }

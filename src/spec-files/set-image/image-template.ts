@@ -52,3 +52,19 @@ export function solveFor(
 /** Replaces the default of a reference that has one. */
 export const withFallback = (template: string, { end, fallback }: VariableReference, value: string): string =>
   template.slice(0, end - 1 - (fallback ?? '').length) + value + template.slice(end - 1);
+
+/** The image without its tag and digest. */
+export const repositoryOf = (image: string): string => image.replace(/(:\w[\w.-]*)?(@.*)?$/, '');
+
+/**
+ * Rewrites the literal text after the last variable so that the template yields `image`, as in
+ * `${REGISTRY}/shop/web:1.4.2`. Null if the variables' values are not part of `image` in the same role.
+ */
+export function withLiteralEnd(template: string, values: Values, image: string): string | null {
+  const head = template.slice(0, referencesIn(template).at(-1)?.end);
+  const [oldEnd, prefix] = [template.slice(head.length), interpolate(head, values)];
+  const newEnd = image.slice(prefix.length);
+  const isSameRepository = repositoryOf(image) === repositoryOf(prefix + oldEnd);
+  const keepsRole = oldEnd !== '' && oldEnd[0] === newEnd[0] && (prefix !== '' || isSameRepository);
+  return keepsRole && interpolate(head + newEnd, values) === image ? head + newEnd : null;
+}

@@ -7,7 +7,8 @@ import { suggestService } from '../../model/service/suggest-service.ts';
 import { setInText } from '../../yaml-edit/yaml-text.ts';
 import type { ComposeService } from './compose-services.ts';
 import { withVariable } from './env-edit.ts';
-import { interpolate, referencesIn, solveFor, withFallback } from './image-template.ts';
+import { interpolate, referencesIn, repositoryOf, solveFor, withFallback, withLiteralEnd } from './image-template.ts';
+import { NO_SIDE_EFFECTS, type SideEffects, sideEffectsOf } from './side-effects.ts';
 
 export interface ImageEdit {
   /** The image before the edit. */
@@ -18,8 +19,7 @@ export interface ImageEdit {
   readonly envPath?: string;
   /** The variable that is set in an env file, if any. */
   readonly variable: string | null;
-  /** Other services that use that variable. */
-  readonly alsoAffects: readonly string[];
+  readonly sideEffects: SideEffects;
 }
 
 /** Computes the smallest edit after which the service has this image. Writes nothing. */
@@ -37,21 +37,23 @@ export async function planImageEdit(
   const service = entries.findLast(({ written }) => written.image !== undefined);
   if (!service) throw badInput(`${name} has no image in its compose files`);
   const template = String(service.written.image);
-  const unchanged = { file: null, variable: null, alsoAffects: [] };
+  const unchanged = { file: null, variable: null, sideEffects: NO_SIDE_EFFECTS };
   const inCompose = (value: string) => {
     const { key, path, text } = service;
     const whole = { start: 0, end: text.length, name: null };
     return { path, text: setInText(text, whole, ['services', key, 'image'], value).text };
   };
-  if (referencesIn(template).length === 0)
-    return { ...unchanged, before: template, file: template === image ? null : inCompose(image) };
-
-  const env = await readEnv(service, template);
+  const hasVariables = referencesIn(template).length > 0;
+  const env = hasVariables ? await readEnv(service, template) : null;
   const values = env?.values ?? {};
   const before = interpolate(template, values);
   const isFromEnv = referencesIn(template).some((used) => used.name in values);
   if (before === image) return { ...unchanged, before, ...(env && isFromEnv && { envPath: env.path }) };
+  refuseBareVersion(image, before);
+  if (!hasVariables) return { ...unchanged, before, file: inCompose(image) };
   const solution = solveFor(template, values, image);
+  const literal = solution ? null : withLiteralEnd(template, values, image);
+  if (literal !== null) return { ...unchanged, before, file: inCompose(literal) };
   if (!solution)
     throw badInput(`${name} has the image ${template}, and changing one variable cannot make that ${image}`);
   const { reference, value } = solution;
@@ -78,21 +80,22 @@ export async function planImageEdit(
     throw badInput(
       `${inVolumes.path} also uses ${variable} in volumes, so a service could start with an empty volume: give the image its own variable`,
     );
-  const affected = services.filter(
-    (other) =>
-      other.name !== name &&
-      other.envPath === env.path &&
-      referencesIn(JSON.stringify(other.written)).some((used) => changed.includes(used.name)),
-  );
-  return {
-    before,
-    file: { path: env.path, text },
-    variable,
-    alsoAffects: [...new Set(affected.map((other) => other.name))],
-  };
+  const sideEffects = await sideEffectsOf(services, name, env.path, changed);
+  return { before, file: { path: env.path, text }, variable, sideEffects };
 }
 
-const volumesTextOf = ({ written, volumes }: ComposeService): string => JSON.stringify([written.volumes, volumes]);
+/** Docker would take `1.4.2` for the name of an image, and stop the service's tasks before it fails to pull that. */
+function refuseBareVersion(image: string, before: string): void {
+  const repository = repositoryOf(before);
+  if (/^sha256:[0-9a-f]{64}$/.test(image))
+    throw badInput(`"${image}" is only a digest: give the whole image, such as ${repository}@${image}`);
+  if (/[/:@]/.test(image)) return;
+  if (image === repository) throw badInput(`"${image}" has no tag: give the whole image, such as ${image}:latest`);
+  throw badInput(`"${image}" looks like a tag: give the whole image, such as ${repository}:${image}`);
+}
+
+const volumesTextOf = ({ written, definitions }: ComposeService): string =>
+  JSON.stringify([written.volumes, definitions.volumes]);
 
 /** Null if the stack has no env file. */
 async function readEnv({ name, envPath: path }: ComposeService, template: string) {

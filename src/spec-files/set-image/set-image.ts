@@ -1,4 +1,3 @@
-import { realpath } from 'node:fs/promises';
 import { relative } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
@@ -9,8 +8,9 @@ import type { Paths } from '../../model/paths.ts';
 import { nameList } from '../../report/words.ts';
 import { findClusterSpec } from '../find-spec.ts';
 import { allLocatedSpecs, readSpecDirectory } from '../spec-files.ts';
-import { readComposeServices, stackFilesOf } from './compose-services.ts';
+import { readComposeServices, resolveLinks, stackFilesOf } from './compose-services.ts';
 import { planImageEdit } from './plan-edit.ts';
+import type { SideEffects } from './side-effects.ts';
 
 export interface SetImageRequest {
   readonly cluster: string;
@@ -38,7 +38,7 @@ export async function setImage(
   const place = await findClusterSpec(cluster, paths);
   if (place.document.spec === null)
     throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(place.file.path)}`);
-  const { before, file, envPath, variable, alsoAffects } = await planImageEdit(
+  const { before, file, envPath, variable, sideEffects } = await planImageEdit(
     cluster,
     await readComposeServices(place),
     service,
@@ -59,16 +59,21 @@ export async function setImage(
   await replaceFile(file.path, file.text);
   return [
     `${service}: ${before} → ${image} (${variable ? `${variable} in ` : ''}${shown})`,
-    ...(alsoAffects.length > 0 ? [`This also changes ${nameList(alsoAffects)}, through the same variable.`] : []),
+    ...describeSideEffects(sideEffects),
   ];
 }
+
+const describeSideEffects = ({ services, loaders, fields }: SideEffects): readonly string[] => [
+  ...(services.length > 0 ? [`This also changes ${services.join(', ')}, through the same variable.`] : []),
+  ...(loaders.length > 0 ? [`This also restarts ${loaders.join(', ')}, whose env_file is the same file.`] : []),
+  ...(fields.length > 0 ? [`This also changes these fields: ${fields.join(', ')}.`] : []),
+];
 
 /**
  * The stacks that the file's content reaches in another cluster or under another name. Stacks of one cluster that share
  * only an env file count once, because the output names their affected services.
  */
 async function stacksUsing(path: string, { specs }: Paths): Promise<readonly string[]> {
-  const resolveLinks = (other: string): Promise<string> => realpath(other).catch(() => other);
   const target = await resolveLinks(path);
   const users = new Set<string>();
   for (const place of allLocatedSpecs(await readSpecDirectory(specs)))

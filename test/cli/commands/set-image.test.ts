@@ -80,6 +80,26 @@ describe('skep set-image', () => {
     expect(output).toContain('This also changes shop_worker, through');
   });
 
+  it.each([
+    ['${REGISTRY}/shop/web:1', 'REGISTRY=r.io:5000\n', 'r.io:5000/shop/web:2'],
+    ['${REGISTRY:-r.io}/shop/web:1', 'A=1\n', 'r.io/shop/web:2'],
+    ['${REGISTRY-}shop/web:1', 'A=1\n', 'shop/web:2'],
+  ])('edits the literal tag of %s, and keeps the variable', async (written, env, image) => {
+    const result = await setImage({ 'shop.yml': withImage(written), 'shop.env': env }, WITH_ENV, 'shop_web', image);
+    expect([result.code, result.changed]).toEqual([0, { 'shop.yml': withImage(written.replace(/1$/, '2')) }]);
+  });
+
+  it('names the services that load the env file, and the other fields that use the variable', async () => {
+    const web = `${withImage('web:$V')}    environment: [PGDATA=/data/$V, A=1]\n    command: run $V\n`;
+    const others = '  db: {image: db:1, env_file: ./shop.env}\n  cache: {image: cache:1, env_file: [other.env]}\n';
+    const files = { 'shop.yml': `${web}${others}configs: {app: {file: app-$V.conf}}\n`, 'shop.env': 'V=1\n' };
+    expect((await setImage(files, WITH_ENV, 'shop_web', 'web:2')).output.split('\n').slice(1)).toEqual([
+      'This also restarts shop_db, whose env_file is the same file.',
+      'This also changes these fields: environment.PGDATA, command, configs.app.',
+      '',
+    ]);
+  });
+
   it('changes nothing if the service already has the image', async () => {
     const files = { 'shop.yml': withImage('web:$TAG'), 'shop.env': 'TAG=1\n' };
     expect(await setImage(files, WITH_ENV, 'shop_web', 'web:1')).toEqual({
@@ -105,6 +125,11 @@ describe('skep set-image', () => {
     ['is not an image reference', plain, 'shop_web', 'web:'],
     ['is not an image reference', plain, 'shop_web', 'web:2\nprivileged: true'],
     ['is not an image reference', plain, 'shop_web', 'web:$(id)'],
+    ['such as r.io:5000/web:1.4.2', { 'shop.yml': withImage('r.io:5000/web:1') }, 'shop_web', '1.4.2'],
+    ['such as web:latest', { 'shop.yml': withImage('$IMAGE'), 'shop.env': 'IMAGE=web:1\n' }, 'shop_web', 'latest'],
+    ['has no tag', plain, 'shop_web', 'web'],
+    ['such as web@sha256:', plain, 'shop_web', `sha256:${'a'.repeat(64)}`],
+    ['cannot make that', { 'shop.yml': withImage('$R/web:1'), 'shop.env': 'R=r.io\n' }, 'shop_web', 'r.io.test/web:2'],
     ['shop.yml:1', { 'shop.yml': 'services: [' }, 'shop_web', 'web:2'],
     ['cannot make that other:2', { ...variable, 'shop.env': 'TAG=1\n' }, 'shop_web', 'other:2'],
     [
