@@ -251,6 +251,11 @@ export const ON_SERVER = {
   /** @param namespace one of Docker's network namespaces. If omitted, the host. */
   enableForwarding: (namespace?: string) =>
     line(namespace && inNamespace(namespace, '').trim(), 'sysctl -w net.ipv4.ip_forward=1'),
+  /** Lasts until the next reboot. */
+  resizeConntrack: (entries: number) => `sysctl -w net.netfilter.nf_conntrack_max=${entries}`,
+  /** On a manager. Docker removes the network in the background, and rejects a second ingress network meanwhile. */
+  recreateIngress: (name: string, subnet: string) =>
+    `echo y | docker network rm ${name} && sleep 10 && docker network create --driver overlay --ingress --subnet ${subnet} ${name}`,
   loadModule: (module: string) => `modprobe ${module}`,
   /** Comments out the lines of a file in `/etc/modprobe.d` that disable IPVS. */
   unblockIpvs: (file: string) => `sed -Ei 's/^(install|blacklist) +ip_vs/# &/' ${file}`,

@@ -2,6 +2,9 @@ import { NETWORK_CHECKS, type SkippedCheck, skipAll } from './hosts/skipped-chec
 import type { NodeId } from './ids.ts';
 import type { DataPlane } from './network/data-plane.ts';
 
+/** The port on which servers exchange DNS records and addresses. */
+export const GOSSIP_PORT = 7946;
+
 /**
  * A swarm's networks according to its managers. Each server's forwarding tables and DNS records should match, but
  * Docker reports no error when they do not.
@@ -37,6 +40,8 @@ export interface OverlayNetwork {
   readonly isEncrypted?: true;
   /** One for each subnet. Only for encrypted networks. */
   readonly vxlanIds?: readonly number[];
+  /** IPv4 only, in CIDR notation. */
+  readonly subnets?: readonly string[];
   /** The number of assignable addresses. Null if unknown. */
   readonly size: number | null;
   /** Addresses in use by services, tasks and servers. */
@@ -122,6 +127,8 @@ export interface NetworkFindings {
   readonly names: readonly (DnsProbe & { readonly found: number })[];
   readonly entries: readonly FaultyEntry[];
   readonly ports?: readonly PortProbeResult[];
+  /** The servers whose gossip port did not reply, so that `ports` has no results for them. */
+  readonly withoutGossip?: readonly { readonly to: NodeId; readonly hasOtherReplies: boolean }[];
   readonly dataPlane?: DataPlane;
   /** Neighbor entries that a repair wrote, and whose addresses do not respond. */
   readonly repairedEntries?: readonly {
@@ -208,6 +215,14 @@ export const NETWORK_NOTICES = [
   'BackendsIncomplete',
   /** A repaired neighbor entry has outlived its task. */
   'LeftoverEntry',
+  /** The connection tracking table is nearly full. */
+  'ConntrackLow',
+  /** An overlay subnet overlaps a network of the servers. */
+  'SubnetOverlap',
+  /** TCP 7946 does not answer other servers, although other traffic arrives. */
+  'GossipPortBlocked',
+  /** A published port that has answered before answers on no server, and no fault explains it. */
+  'PortLost',
 ] as const;
 
 export const isNetworkNotice = (kind: NetworkFault['kind']): kind is (typeof NETWORK_NOTICES)[number] =>
@@ -233,6 +248,9 @@ export const NETWORK_FAULTS = [
   'ForwardingDisabled',
   'StaleBackend',
   'MissingBackend',
+  'ConntrackFull',
+  /** A Ready node answers other servers on no port. */
+  'NodeUnresponsive',
   ...NETWORK_NOTICES,
 ] as const;
 

@@ -23,6 +23,8 @@ export interface WatchState {
   faults: readonly TrackedFault[];
   lowNetworks: readonly LowNetwork[];
   ports: readonly PortStatus[];
+  /** The published ports that have answered since this controller started, by `portKeyOf`. */
+  readonly answeredPorts: Set<string>;
   /** By server that skep has drained: how many rounds must still probe it once it is active again. */
   drained: ReadonlyMap<NodeId, number>;
   /** The number of consecutive rounds for which the managers could not be queried. */
@@ -65,6 +67,7 @@ export const initialState = (now: number): WatchState => ({
   faults: [],
   lowNetworks: [],
   ports: [],
+  answeredPorts: new Set(),
   drained: new Map(),
   failedRounds: 0,
   machines: [],

@@ -6,6 +6,7 @@ import type { ClusterName, MachineId, NodeId } from '../model/ids.ts';
 import { canDetect } from '../model/network/can-detect.ts';
 import { diagnoseNetwork } from '../model/network/diagnose.ts';
 import { lowNetworks } from '../model/network/low-networks.ts';
+import { portKeyOf } from '../model/network/ports.ts';
 import { probeRequestFor, suspectServers } from '../model/network/probe-requests.ts';
 import { hasChanged, quickRequestOf } from '../model/network/quick-probe.ts';
 import {
@@ -134,8 +135,9 @@ export function createNetworkWatch({
     const now = clock.now();
     const remainingFaults = state.faults.filter(({ servers }) => servers.some((server) => ready.has(server)));
     const findingsByNode = byNode(results);
-    const probeRound = { swarm: networks, findings: findingsByNode, now };
+    const probeRound = { swarm: networks, findings: findingsByNode, now, answeredPorts: state.answeredPorts };
     const { faults, ports } = diagnoseNetwork(probeRound);
+    for (const status of ports) if (status.isAnswering) state.answeredPorts.add(portKeyOf(status));
     state.faults = updateTrackedFaults(remainingFaults, faults, new Set(findingsByNode.keys()), now, (fault) =>
       canDetect(fault, probeRound),
     );

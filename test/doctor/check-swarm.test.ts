@@ -186,6 +186,23 @@ describe('the swarm checks of skep doctor', () => {
     ]);
   });
 
+  it('report a global service that fails on one node', () => {
+    const error = 'starting container failed: Bind for 0.0.0.0:80 failed: port is already allocated';
+    const failure = {
+      node: 'w1',
+      state: 'failed',
+      image: 'proxy',
+      exitCode: null,
+      error,
+      memoryLimitBytes: null,
+      constraints: [],
+    };
+    const services = [...well.swarm.services, aService('proxy', { mode: 'global', replicas: null, failure })];
+    expect(wrongIn(aCheckUp({ swarm: { ...well.swarm, services } }))).toMatchObject([
+      { saw: 'the global service proxy fails on w1: port 80 is already in use on w1' },
+    ]);
+  });
+
   it('report servers that reboot at the same time, and disk usage', () => {
     const restarts: HostCondition = { sign: 'RebootsByItself', what: '02:00', system: 'apt' };
     const [together] = wrongIn(withServers({ signs: [restarts] }, ['m1', 'm2', 'm3']));

@@ -42,7 +42,9 @@ const alarmsOf = ({ unreached = [], notices = [] }: ClusterStatus): readonly str
   [
     ...unreached.map(({ kind, nodes }) => `${kind} ${nodes.join(' ')}`),
     ...notices.flatMap(({ kind, what }) =>
-      /^(Port|Packets|Backends|Firewall|Leftover|VirtualIps)/.test(kind) ? `${kind} ${what.match(/vm\d/)}` : [],
+      /^(Port|Packets|Backends|Firewall|Leftover|VirtualIps|Conntrack|Subnet|Gossip|HostSick)/.test(kind)
+        ? `${kind} ${what.match(/vm\d/)}`
+        : [],
     ),
   ].sort();
 
@@ -307,6 +309,66 @@ describe('skep on real kernels', () => {
     expect(await tasks()).toBe(before);
     await on('vm1')(ON_SERVER.deleteUserRule(PORT_RULE));
     await on('vm2')(ON_SERVER.enableForwarding());
+  });
+
+  it('names a full conntrack table on an idle server', async () => {
+    // The test's own SSH connections must still get through.
+    const untrackSsh = (how: string) =>
+      `iptables -t raw ${how} PREROUTING -p tcp --dport 22 -j NOTRACK; iptables -t raw ${how} OUTPUT -p tcp --sport 22 -j NOTRACK`;
+    const hold = `for i in {1..400}; do exec {fd}<>/dev/tcp/127.0.0.1/7946; done; sleep 600`;
+    const max = await on('vm2')('sysctl -n net.netfilter.nf_conntrack_max');
+    await plant(
+      'vm2',
+      `${untrackSsh('-I')}; sysctl -w net.netfilter.nf_conntrack_max=256; systemd-run --unit=hold-connections bash -c '${hold}'`,
+      `systemctl stop hold-connections; sysctl -w net.netfilter.nf_conntrack_max=${max}; ${untrackSsh('-D')}`,
+    );
+    const { status, advice } = await reported('ConntrackFull vm2');
+    expect([status.phase, await responds('vm2'), (await doctor()).code]).toEqual(['Degraded', false, 1]);
+    await runAdvice(advice, ON_SERVER.resizeConntrack(262_144), on('vm2'));
+    await untilHealthy();
+  });
+
+  it('names an ext4 file system that an error has stopped, although it is still listed as rw', async () => {
+    await plant(
+      'vm2',
+      `truncate -s 32M /var/tmp/fault.img; mkfs.ext4 -q /var/tmp/fault.img; mount -o loop,errors=remount-ro /var/tmp/fault.img /mnt
+      echo test >/sys/fs/ext4/$(basename "$(findmnt -no SOURCE /mnt)")/trigger_fs_error`,
+      'umount /mnt; rm /var/tmp/fault.img',
+    );
+    const { status } = await reported('HostSick vm2');
+    expect(status.notices).toContainEqual(expect.objectContaining({ condition: 'DiskReadOnly' }));
+    expect(await doctor()).toEqual({ code: 1, output: expect.stringContaining('/mnt is read-only') });
+  });
+
+  it('reports a server whose root file system has failed', { timeout: 900_000 }, async () => {
+    onTestFinished(async () => void (await vmLab(['off', 'vm3']).then(() => vmLab(['on', 'vm3']))), 600_000);
+    await on('vm3')(`mount -o remount,errors=remount-ro /
+      echo test >/sys/fs/ext4/$(basename "$(findmnt -no SOURCE /)")/trigger_fs_error`).catch(() => {});
+    const isReported = ({ notices = [] }: ClusterStatus) =>
+      notices.some(({ condition }) => condition === 'DiskReadOnly' || condition === 'HostChecksFail');
+    await workspace.until('lab', 'reported', ({ status }) => isReported(status), 2 * TIMEOUT_MS);
+  });
+
+  it("names an ingress subnet that overlaps a server's own network", async () => {
+    const address = `10.0.0.112/24 dev $(ip -o route get ${addressOf('vm1')} | awk '{ print $3 }')`;
+    await plant('vm2', `ip address add ${address}`, `ip address del ${address}`);
+    expect((await reported('SubnetOverlap vm2')).advice).toContain('--subnet 10.255.255.0/24');
+    expect((await doctor()).code).toBe(1);
+  });
+
+  it('names a blocked gossip port, and a port that answers nowhere any more', async () => {
+    const rule = 'INPUT -p tcp --dport 7946 -j DROP';
+    const peers = [addressOf('vm1'), addressOf('vm3')];
+    await plant(
+      'vm2',
+      `iptables -A ${rule}`,
+      `iptables -D ${rule}; iptables -D INPUT -s ${peers} -p tcp --dport 7946 -j ACCEPT`,
+    );
+    const { advice } = await reported('GossipPortBlocked vm2');
+    await runAdvice(advice, ON_SERVER.openPort(7946, 'tcp', peers), on('vm2'));
+    await untilHealthy();
+    await Promise.all(GUESTS.map(plantPortRule));
+    await reported('PortLost vm1');
   });
 
   it('raises no alarm on a healthy swarm, idle and then under load', {

@@ -170,8 +170,16 @@ const HOST_CONDITION_MESSAGES: Partial<
     FREE_DISK_SPACE_ADVICE,
   ],
   DiskReadOnly: ({ what }, { id }) => [
-    `the file system at ${what}, which holds Docker's data, is read-only`,
-    `${drainCommand(id)}; then check the server's disk`,
+    `the file system at ${what} is read-only, as happens after a disk or file system error`,
+    `${drainCommand(id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
+  ],
+  FileSystemErrors: ({ what }, { id }) => [
+    `the kernel has found errors in the ext4 file system at ${what}`,
+    `${drainCommand(id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
+  ],
+  HostChecksFail: (_, { id }) => [
+    'Docker responds, but no command runs there over SSH, so the state of the server and its tasks is unknown',
+    `check the server's console for a failed root file system, or exhausted memory or processes; to move its tasks meanwhile: ${drainCommand(id)}`,
   ],
   DiskFails({ what }, machine) {
     const volumes = volumesOn(machine);

@@ -15,8 +15,10 @@ export function checkSwarmNetwork(checkUp: SwarmInspection): readonly SwarmFindi
   const dataNodes = new Map(unpinnedServices(checkUp).map(({ service, dataOn }) => [service.id, dataOn]));
   const faultFindings = faults.map((fault): SwarmFinding => {
     const remediations = networkRemediationsOf(fault, networks, (service) => dataNodes.get(service) ?? null);
-    // An MTU mismatch is only a notice in the status, but it needs a fix.
-    const level = isNetworkNotice(fault.kind) && fault.kind !== 'PacketsTooLarge' ? 'warning' : 'trouble';
+    // These are only notices in the status, but some clients fail until they are fixed.
+    const failsClients =
+      fault.kind === 'PacketsTooLarge' || (fault.kind === 'SubnetOverlap' && fault.ports !== undefined);
+    const level = isNetworkNotice(fault.kind) && !failsClients ? 'warning' : 'trouble';
     return { check: 'network', level, saw: fault.saw, effect: fault.effect, cures: remediations };
   });
   const probes = checked.flatMap(({ network: probe }) => probe ?? []);

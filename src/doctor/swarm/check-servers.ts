@@ -26,8 +26,13 @@ export function checkServers(checkUp: SwarmInspection, now: number): readonly Sw
   const notices = noticesOf(asObserved(checkUp, now), null, null).filter(
     ({ kind }) => !REPORTED_ELSEWHERE.includes(kind),
   );
-  const warn = (check: SwarmFinding['check'], { what, cure }: Notice): SwarmFinding => {
-    return { check, level: 'warning', saw: what, cures: [{ description: cure }] };
+  const warn = (check: SwarmFinding['check'], { what, cure, condition }: Notice): SwarmFinding => {
+    return {
+      check,
+      level: condition === 'DiskReadOnly' ? 'trouble' : 'warning',
+      saw: what,
+      cures: [{ description: cure }],
+    };
   };
   const skipped = (select: (server: CheckedServer) => readonly SkippedCheck[] | undefined): readonly Notice[] =>
     skippedNotices(asObserved(checkUp, now, select));

@@ -4,6 +4,7 @@ import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import { nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
 import type { SwarmInspection } from '../../model/hosts/check-up.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
+import { diagnose } from '../../model/service/diagnosis.ts';
 import type { Member, ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { plural } from '../../report/words.ts';
 import type { SwarmFinding } from './finding.ts';
@@ -11,6 +12,7 @@ import type { SwarmFinding } from './finding.ts';
 /** Checks that services are running and cannot be rescheduled away from their data. */
 export const checkServices = (checkUp: SwarmInspection): readonly SwarmFinding[] => [
   ...checkReplicas(checkUp.swarm),
+  ...checkGlobalServices(checkUp.swarm),
   ...checkDisplacedData(checkUp),
   ...checkUnpinnedData(checkUp),
 ];
@@ -48,6 +50,15 @@ function checkReplicas({ services, tasks }: SwarmView): readonly SwarmFinding[] 
     ];
   });
 }
+
+/** A global service has no replica count to compare with, so only a failing task shows that a node lacks it. */
+const checkGlobalServices = ({ services, members }: SwarmView): readonly SwarmFinding[] =>
+  services.flatMap(({ name, mode, failure, updating }): readonly SwarmFinding[] => {
+    if (mode !== 'global' || !failure || updating) return [];
+    const { message, nextStep } = diagnose(failure, members);
+    const saw = `the global service ${name} fails on ${failure.node ?? 'a node'}: ${message}`;
+    return [{ check: 'services', level: 'warning', saw, cures: [{ description: nextStep }] }];
+  });
 
 interface UnpinnedService {
   readonly service: ServiceView;

@@ -24,6 +24,10 @@ export const HOST_CONDITIONS = [
   'ContainersOff',
   /** Docker should have renewed the node's certificate by now. */
   'CertificateEnds',
+  /** ext4 has found errors since the server booted, and continues to write. */
+  'FileSystemErrors',
+  /** Docker responds, but no script runs on the server, so all other conditions are unknown. */
+  'HostChecksFail',
 ] as const;
 export type HostConditionName = (typeof HOST_CONDITIONS)[number];
 

@@ -26,6 +26,7 @@ export function canDetect(fault: NetworkFault, round: ProbeRound): boolean {
         (server) =>
           !isSkippedAsBusy(server, 'names', round) || findings.get(server)?.resolved?.includes(service?.name ?? ''),
       );
+    case 'PortLost':
     case 'PortFiltered':
     case 'PortNotListening':
       return !servers.every(isBusy);
@@ -36,11 +37,17 @@ export function canDetect(fault: NetworkFault, round: ProbeRound): boolean {
     case 'TrafficUnencrypted':
     case 'FirewallRulesMissing':
       return servers.some(hasRules);
+    case 'ConntrackFull':
+    case 'ConntrackLow':
+    case 'SubnetOverlap':
     case 'IpvsUnavailable':
     case 'ForwardingDisabled':
     case 'FirewallFlushesRules':
     case 'VirtualIpsUnsupported':
       return servers.some(hasDataPlane);
+    case 'NodeUnresponsive':
+    case 'GossipPortBlocked':
+      return !servers.some(isBusy);
     case 'LeftoverEntry':
       return true;
   }

@@ -4,8 +4,10 @@ import type { NetworkFault, NetworkFindings, PortStatus } from '../network.ts';
 import { detectBalancerFaults } from './detect-balancer-faults.ts';
 import { detectNetworkFaults, formatList } from './detect-faults.ts';
 import { detectFirewallFaults } from './detect-firewall-faults.ts';
+import { detectConntrackFaults, detectSilentServers } from './detect-server-faults.ts';
+import { detectSubnetOverlaps } from './detect-subnet-overlaps.ts';
 import { evaluatePorts } from './ports.ts';
-import { ingressOf, type ProbeRound } from './server-state.ts';
+import { ingressOf, isConntrackFull, type ProbeRound } from './server-state.ts';
 
 /** The result of one round of probes. No fault in it is confirmed yet. */
 export interface Diagnosis {
@@ -14,7 +16,10 @@ export interface Diagnosis {
 }
 
 /** Turns one round of probes into faults, and omits those that are only a symptom of another. Pure. */
-export function diagnoseNetwork(round: ProbeRound): Diagnosis {
+export function diagnoseNetwork(probed: ProbeRound): Diagnosis {
+  const conntrack = detectConntrackFaults(probed);
+  const round = withoutDroppedProbes(probed);
+  const overlaps = detectSubnetOverlaps(round);
   const firewall = detectFirewallFaults(round);
   const unencrypted = firewall.flatMap(({ kind, servers }) => (kind === 'TrafficUnencrypted' ? servers : []));
   const overlay = detectNetworkFaults(withoutExplainedPaths(round, unencrypted), round.swarm);
@@ -32,10 +37,26 @@ export function diagnoseNetwork(round: ProbeRound): Diagnosis {
   const { ports, notices } = evaluatePorts(
     round,
     (server, { port, mode }) =>
-      [...firewall, ...balancers].find(({ servers, ports = [] }) => servers.includes(server) && ports.includes(port)) ??
-      (mode === 'ingress' ? overlay.find((fault) => cutsMesh(fault, server)) : undefined),
+      [...conntrack, ...firewall, ...balancers].find(
+        ({ servers, ports = [] }) => servers.includes(server) && ports.includes(port),
+      ) ??
+      (mode === 'ingress'
+        ? (overlay.find((fault) => cutsMesh(fault, server)) ?? overlaps.find(({ ports = [] }) => ports.includes(port)))
+        : undefined),
   );
-  return { faults: [...firewall, ...overlay, ...balancers, ...notices, ...leftoverEntries(round)], ports };
+  const faults = [...conntrack, ...firewall, ...overlay, ...balancers, ...detectSilentServers(round, overlay)];
+  return { faults: [...faults, ...overlaps, ...notices, ...leftoverEntries(round)], ports };
+}
+
+/** A full conntrack table drops every new connection from and to its server, so those probes show no other fault. */
+function withoutDroppedProbes(round: ProbeRound): ProbeRound {
+  const isFull = (server: NodeId): boolean => isConntrackFull(round.findings.get(server));
+  const findings = [...round.findings].map(([from, result]): [NodeId, NetworkFindings] => {
+    const ways = result.ways.filter(({ to, is }) => is === 'open' || !(isFull(from) || isFull(to)));
+    if (isFull(from)) return [from, { ...result, ways, names: [], entries: [], ports: [], withoutGossip: [] }];
+    return [from, { ...result, ways }];
+  });
+  return { ...round, findings: new Map(findings) };
 }
 
 /** Removes failed paths to overloaded servers, and encrypted paths of servers that send cleartext. */

@@ -51,9 +51,10 @@ function outcomeOf({ reply, hops }: PortProbeResult, { mode }: PublishedPort, ha
  * @param explanationFor returns the fault that explains a failing port, if there is one
  */
 export function evaluatePorts(
-  { swarm, findings, now }: ProbeRound,
+  round: ProbeRound,
   explanationFor: (server: NodeId, port: PublishedPort) => NetworkFault | undefined,
 ): { readonly ports: readonly PortStatus[]; readonly notices: readonly NetworkFault[] } {
+  const { swarm, findings, now, answeredPorts } = round;
   const resultsByTarget = groupBy(
     [...findings.values()].flatMap(({ ports = [] }) => ports),
     resultKey,
@@ -77,10 +78,19 @@ export function evaluatePorts(
   );
   const unexplained = ports.filter(({ cause }) => cause?.startsWith('Port'));
   const notices = [...groupBy(unexplained, ({ cause = '' }) => cause)].flatMap(([key, group]) =>
-    noticeFor(key, group, { swarm, findings, now }),
+    noticeFor(key, group, round).map((notice): NetworkFault => {
+      const [portKey = ''] = group.map(portKeyOf);
+      const isLost =
+        answeredPorts?.has(portKey) && ports.filter((status) => portKeyOf(status) === portKey).length === group.length;
+      return isLost
+        ? { ...notice, kind: 'PortLost', saw: `${notice.saw}. It answered earlier, and now answers on no server` }
+        : notice;
+    }),
   );
   return { ports, notices };
 }
+
+export const portKeyOf = ({ service, port }: PortStatus): string => `${service.id} ${port}`;
 
 const resultKey = ({ to, port }: Pick<PortProbeResult, 'to' | 'port'>): string => `${to} ${port}`;
 

@@ -1,10 +1,8 @@
 import { ON_SERVER, REMEDIATION_COMMANDS } from '../commands.ts';
 import type { NodeId } from '../ids.ts';
-import type { NetworkFault, NetworkRemediation, SwarmNetworks } from '../network.ts';
+import { GOSSIP_PORT, type NetworkFault, type NetworkRemediation, type SwarmNetworks } from '../network.ts';
 import { DATA_PORT, formatList } from './detect-faults.ts';
 
-/** The port on which servers exchange DNS records and addresses. */
-const GOSSIP_PORT = 7946;
 /** The maximum number of similar commands per fault. More would not help. */
 const MAX_COMMANDS_PER_FAULT = 3;
 

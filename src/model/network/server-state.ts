@@ -11,6 +11,8 @@ export interface ProbeRound {
   readonly findings: ReadonlyMap<NodeId, NetworkFindings>;
   /** In ms since the epoch. */
   readonly now: number;
+  /** The published ports that answered in an earlier round, by `portKeyOf`. */
+  readonly answeredPorts?: ReadonlySet<string>;
 }
 
 /** A server whose data plane was read. */
@@ -44,3 +46,11 @@ export const virtualServiceOf = (
 
 export const ingressOf = ({ networks }: SwarmNetworks): string | undefined =>
   networks.find(({ isIngress }) => isIngress)?.id;
+
+/** The kernel evicts entries from a full table as it drops packets, so the count stays just below the limit. */
+const CONNTRACK_FULL = 0.98;
+
+export function isConntrackFull(findings: NetworkFindings | undefined): boolean {
+  const { count = 0, max = Number.POSITIVE_INFINITY } = findings?.dataPlane?.conntrack ?? {};
+  return count >= max * CONNTRACK_FULL;
+}

@@ -130,11 +130,16 @@ const NOTICE_ROWS = {
   VirtualIpsUnsupported: { ...ADVICE, title: 'Virtual IPs are unsupported' },
   BackendsIncomplete: { ...ADVICE, title: 'Load balancers that lack a task' },
   LeftoverEntry: { ...ADVICE, title: 'Leftover neighbor entries' },
+  ConntrackLow: { ...WARNING, title: 'Conntrack table nearly full' },
+  SubnetOverlap: { ...WARNING, title: "An overlay subnet overlaps the servers' network" },
+  GossipPortBlocked: { ...WARNING, title: 'TCP 7946 is blocked between servers' },
+  PortLost: { ...ERROR, title: 'A published port no longer answers on any server' },
   CheckSkipped: { ...ADVICE, title: 'Checks that cannot run' },
   NoLeader: { ...ERROR, title: 'No leading controller' },
   StandbyUnavailable: { ...WARNING, title: 'Standby controller unavailable' },
   NoHeartbeat: { ...ADVICE, title: 'No heartbeat monitor' },
   ControllerTask: { ...WARNING, title: 'A task of the controller fails' },
+  ReceiverFailing: { ...WARNING, title: 'A notification receiver or heartbeat fails' },
 } as const satisfies Record<string, CatalogRow> & Record<NetworkNotice, CatalogRow>;
 
 export type NoticeKind = keyof typeof NOTICE_ROWS;
@@ -152,6 +157,8 @@ const HOST_ROWS = {
   UnitFailed: { ...WARNING, title: 'Failed systemd unit' },
   ContainersOff: { ...WARNING, title: 'Containers not restarted' },
   CertificateEnds: { ...WARNING, title: 'Node certificate expires' },
+  FileSystemErrors: { ...WARNING, title: 'File system errors' },
+  HostChecksFail: { ...ERROR, title: 'No check can run on a server' },
 } as const satisfies Record<Exclude<HostConditionName, NoticeKind | 'RebootBarred'>, CatalogRow>;
 
 /** The kinds of `status.unreached`. */
@@ -168,6 +175,8 @@ const NETWORK_ROWS = {
   ForwardingDisabled: { ...ERROR, title: 'IP forwarding is disabled' },
   StaleBackend: { ...ERROR, title: 'A load balancer has a stale backend' },
   MissingBackend: { ...ERROR, title: 'A load balancer has no backend' },
+  ConntrackFull: { ...ERROR, title: 'The conntrack table is full' },
+  NodeUnresponsive: { ...ERROR, title: 'A Ready node answers on no port' },
 } as const satisfies Record<Exclude<NetworkFault['kind'], NetworkNotice>, CatalogRow>;
 
 /** By the section of the manual's page. */

@@ -106,6 +106,12 @@ const BOUND_PORT = /(?:\d+\.\d+\.\d+\.\d+|\]|\s:{0,2}):(\d+)/;
 
 function diagnoseStart({ error, image, node, state }: TaskFailure): Cause {
   const text = error ?? `the task is ${state}`;
+  if (/no space left on device/i.test(text))
+    return cause(
+      'StartFailed',
+      `Docker cannot start a task, because a disk of ${node ?? 'its node'} is full: ${text}`,
+      `free up disk space on ${node ?? 'the node'}`,
+    );
   if (REGISTRY_UNREACHABLE.test(text))
     return cause(
       'RegistryUnreachable',

@@ -43,7 +43,7 @@ export function withFullNetworks(
   });
 }
 
-const subnetsOf = ({ IPAM }: ApiNetwork): readonly string[] =>
+export const subnetsOf = ({ IPAM }: ApiNetwork): readonly string[] =>
   (IPAM?.Config ?? []).flatMap(({ Subnet }) => (Subnet && !Subnet.includes(':') ? Subnet : []));
 
 /** The network, gateway and broadcast addresses. */

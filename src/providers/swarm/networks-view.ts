@@ -3,7 +3,7 @@ import type { NodeId } from '../../model/ids.ts';
 import type { NetworkService, OverlayNetwork, PublishedPort, SwarmNetworks } from '../../model/network.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
-import { type ApiNetwork, addressUsageOf } from './full-networks.ts';
+import { type ApiNetwork, addressUsageOf, subnetsOf } from './full-networks.ts';
 import { parseService } from './service-view.ts';
 import { parseMember } from './swarm-view.ts';
 
@@ -39,6 +39,7 @@ export function viewNetworks(
       return {
         id: network.Id,
         name: network.Name,
+        subnets: subnetsOf(network),
         size,
         used: network.Ingress ? { ...used, servers: nodes.length } : used,
         ...(network.Ingress && { isIngress: true }),

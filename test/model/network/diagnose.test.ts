@@ -88,9 +88,13 @@ describe('a published port', () => {
     expect(summarize(round)).toEqual({ faults: [], answering: ALL_PORTS, failing: [] });
   });
 
-  it('is unknown if the server does not answer at all', () => {
-    const round = recorded('healthy', replacing(/vm[13]/, /reply 10.77.0.12 .*/g, ''));
-    expect(summarize(round)).toMatchObject({ faults: [], failing: [] });
+  it('is lost if it answered earlier, and now answers on no server', () => {
+    const web = recorded('healthy').swarm.services.find(({ name }) => name === 'web');
+    const answeredPorts = new Set([`${web?.id} 8080`]);
+    const everywhere = recorded('healthy', replacing(ANY, /reply \S+ 8080 .*/g, ''));
+    expect(summarize(everywhere).faults).toEqual(['PortFiltered vm1 vm2 vm3']);
+    expect(summarize({ ...everywhere, answeredPorts }).faults).toEqual(['PortLost vm1 vm2 vm3']);
+    expect(summarize({ ...withReply(''), answeredPorts }).faults).toEqual(['PortFiltered vm2']);
   });
 
   it('gives no notice while its service is updated, or while Docker on that server is not readable', () => {
@@ -407,5 +411,89 @@ describe('an overloaded server', () => {
 
   it('is still reported if it sends cleartext', () => {
     expect(summarize(recorded('flushed', (output) => `${output}\nbusy`)).faults).toContain('TrafficUnencrypted vm2');
+  });
+});
+
+describe('a server that drops connections', () => {
+  /** The other servers get no reply from vm2 that matches, and vm2 prints these lines. */
+  const dropping = (ports: string, ...lines: string[]): ProbeRound =>
+    recorded('healthy', (output, server) =>
+      server === 'vm2'
+        ? [output, ...lines].join('\n')
+        : output.replace(new RegExp(`reply 10.77.0.12 ${ports} .*`, 'g'), ''),
+    );
+  const vm2 = recorded('healthy').swarm.servers.find(({ name }) => name === 'vm2')?.id;
+  const withClosedPaths = (round: ProbeRound): ProbeRound => ({
+    ...round,
+    findings: new Map(
+      [...round.findings].map(([from, result]) => {
+        const ways = result.ways.map((way) =>
+          [from, way.to].includes(vm2 ?? from) ? { ...way, is: 'closed' as const } : way,
+        );
+        return [from, { ...result, ways }];
+      }),
+    ),
+  });
+
+  it('has a full conntrack table, and neither a firewall nor its load is blamed', () => {
+    const round = withClosedPaths(dropping('\\d+', 'state host conntrack 255 256', 'busy'));
+    expect(summarize(round).faults).toEqual(['ConntrackFull vm2']);
+    expect(faultOf(round, 'ConntrackFull')?.fixes?.[0]).toMatchObject({ command: ON_SERVER.resizeConntrack(262_144) });
+  });
+
+  it.each([
+    [209_715, []],
+    [209_716, ['ConntrackLow vm2']],
+  ])('is announced at 80%% of the table: %i entries give %j', (count, faults) =>
+    expect(summarize(dropping('none', `state host conntrack ${count} 262144`)).faults).toEqual(faults),
+  );
+
+  it('is a fault if it answers on no port and cannot be probed itself', () => {
+    const { findings, ...round } = dropping('\\d+');
+    const others = [...findings].flatMap(([id, result]) =>
+      id === vm2 ? [] : [[id, { ...result, ways: result.ways.filter(({ to }) => to !== vm2) }] as const],
+    );
+    expect(summarize({ ...round, findings: new Map(others) }).faults).toEqual(['NodeUnresponsive vm2']);
+  });
+
+  it('is reported once if its overlay traffic is dropped too, and not while it is overloaded', () => {
+    expect(summarize(withClosedPaths(dropping('\\d+'))).faults).toEqual(['PacketsLost vm2']);
+    expect(summarize(dropping('\\d+', 'busy')).faults).toEqual([]);
+  });
+
+  it.each(['7946', '\\d+'])(
+    'has a blocked gossip port if overlay traffic arrives, but no reply from port %s',
+    (ports) => expect(summarize(dropping(ports)).faults).toEqual(['GossipPortBlocked vm2']),
+  );
+});
+
+describe('an ingress network with the subnet 10.0.0.0/24', () => {
+  function withRoute(route: string, edit: Edit = (output) => output): ProbeRound {
+    const { swarm, ...round } = recorded(
+      'healthy',
+      (output, server) => `${edit(output, server)}\nstate host route ${route}`,
+    );
+    const networks = swarm.networks.map((network) =>
+      network.isIngress ? { ...network, subnets: ['10.0.0.0/24'] } : network,
+    );
+    return { ...round, swarm: { ...swarm, networks } };
+  }
+
+  it.each([
+    ['10.0.0.0/24 dev eth1 proto kernel scope link src 10.0.0.12', true],
+    ['10.0.0.0/16 dev eth1 proto kernel scope link src 10.0.7.12', true],
+    ['10.0.0.128/25 via 10.77.0.1 dev eth0', true],
+    ['10.0.0.0/8 via 10.77.0.1 dev eth0', false],
+    ['10.0.1.0/24 dev eth1 proto kernel scope link src 10.0.1.12', false],
+  ])('overlaps the route %s: %s', (route, overlaps) =>
+    expect(summarize(withRoute(route)).faults).toEqual(overlaps ? ['SubnetOverlap vm1 vm2 vm3'] : []),
+  );
+
+  it('explains silent ports instead of a firewall, and suggests a subnet that is free', () => {
+    const round = withRoute('10.0.0.0/8 dev eth1 scope link', replacing(ANY, /reply \S+ 8080 .*/g, ''));
+    expect(summarize(round).faults).toEqual(['SubnetOverlap vm1 vm2 vm3']);
+    expect(faultOf(round, 'SubnetOverlap')?.fixes?.[0]?.command).toBe(
+      ON_SERVER.recreateIngress('ingress', '172.31.255.0/24'),
+    );
   });
 });

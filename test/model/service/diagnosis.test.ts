@@ -58,6 +58,11 @@ describe('the diagnosis', () => {
     [notStarted('network sandbox join failed'), 'StartFailed', 'network sandbox join failed'],
     [pending('host-mode port already in use on 2 nodes'), 'PortInUse', 'another task'],
     [pending('insufficient resources on 2 nodes'), 'InsufficientResources', 'reservations'],
+    [
+      { state: 'failed', error: 'mkdir /var/lib/docker/x: no space left on device' },
+      'StartFailed',
+      'free up disk space',
+    ],
     [pending('max replicas per node limit exceed'), 'Unschedulable', 'max_replicas_per_node'],
     [
       pending(UNSATISFIED, 'node.role==worker', 'node.hostname==w9'),

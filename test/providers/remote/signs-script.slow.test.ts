@@ -5,8 +5,12 @@ import { serverNotices } from '../../../src/controller/status/server-notices.ts'
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
 import { HOST_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
-import { HOST_CONDITIONS_SCRIPT } from '../../../src/providers/remote/care/conditions-script.ts';
-import { parseHostConditions, parseSkippedChecks } from '../../../src/providers/remote/care/parse-conditions.ts';
+import { diskCheckScript, HOST_CONDITIONS_SCRIPT } from '../../../src/providers/remote/care/conditions-script.ts';
+import {
+  isDiskCheckComplete,
+  parseHostConditions,
+  parseSkippedChecks,
+} from '../../../src/providers/remote/care/parse-conditions.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 import { aMachine, anInfrastructure, anObserved } from '../../support/planner/builders.ts';
 import { runAdvice } from '../../support/run-advice.ts';
@@ -236,6 +240,51 @@ More information: https://access.redhat.com/solutions/27943\n`;
     await runAdvice(cureOf(signs), ON_SERVER.disableAutoReboot('dnf'), async (line) => run(line));
     expect(look()).toEqual([]);
   });
+});
+
+describe.each([
+  ['full', HOST_CONDITIONS_SCRIPT],
+  ['disk', diskCheckScript(undefined)],
+])('the %s check of a server whose ext4 file system had an error', (_, script) => {
+  const BOOT = 1_765_000_000;
+  it.each([
+    ['reports it as read-only on Linux 6.12, which still lists it as rw', 'remount-ro', BOOT + 9, 'rw', 'DiskReadOnly'],
+    ['reports it once on Linux 6.15', 'remount-ro', BOOT + 9, 'rw,emergency_ro', 'DiskReadOnly'],
+    ['reports emergency_ro alone', 'remount-ro', 0, 'rw,emergency_ro', 'DiskReadOnly'],
+    ['reports the errors if it continues to write', 'continue', BOOT + 9, 'rw', 'FileSystemErrors'],
+    ['ignores an error from before the last boot', 'remount-ro', BOOT - 9, 'rw,errors=remount-ro', null],
+  ])('%s', (_title, policy, failedAt, options, sign) => {
+    const { write, run } = server('Debian 12');
+    write('proc/mounts', `/dev/mapper/root / ext4 ${options} 0 0\n`);
+    write(
+      'proc/self/mountinfo',
+      '22 1 8:1 / /efi rw - ext4 /dev/sda1 rw\n23 1 254:0 / / rw - ext4 /dev/mapper/root rw\n',
+    );
+    write('proc/stat', `cpu 1 2 3\nbtime ${BOOT}\n`);
+    write('proc/fs/ext4/dm-0/options', `rw\nerrors=${policy}\n`);
+    write('sys/fs/ext4/features/fast_commit', 'supported\n');
+    write('sys/fs/ext4/sda1/errors_count', '0\n');
+    write('sys/fs/ext4/dm-0/errors_count', '1\n');
+    write('sys/fs/ext4/dm-0/last_error_time', `${failedAt}\n`);
+    write('sys/class/block/dm-0/dev', '254:0\n');
+    const { out, err } = run(script);
+    expect([parseHostConditions(out, NOW), err]).toEqual([sign ? [{ sign, what: '/' }] : [], '']);
+  });
+});
+
+it('the disk check reads a separate disk for images, and is incomplete if no program can start', () => {
+  const { run, command } = server('Debian 12');
+  command(
+    'df',
+    'echo; case $2 in /images) echo "/dev/sdb1 100000 99900 100" ;; *) echo "/dev/sda1 100000 100 99900" ;; esac',
+  );
+  const { out } = run(diskCheckScript('/images'));
+  expect([isDiskCheckComplete(out), parseHostConditions(out, NOW)[0]]).toEqual([
+    true,
+    { sign: 'DiskFull', what: '/images' },
+  ]);
+  for (const program of ['tr', 'cut', 'awk', 'df']) command(program, 'exit 126');
+  expect(isDiskCheckComplete(run(diskCheckScript(undefined)).out)).toBe(false);
 });
 
 describe('an unhealthy server reports', () => {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
+import { HOST_CONDITIONS_SCRIPT } from '../../../src/providers/remote/care/conditions-script.ts';
 import { createHostConditionMonitor } from '../../../src/providers/remote/care/host-conditions.ts';
 import { NeedsRoot } from '../../../src/providers/remote/ssh/run-script.ts';
 import type { Tunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
@@ -14,17 +15,27 @@ function aServer(...answers: readonly (string | Error)[]) {
   const asked: string[] = [];
   const hints: string[] = [];
   let isHeard = true;
-  const answer = (as: string) => async (): Promise<string> => {
-    asked.push(as);
-    const said = answers[Math.min(asked.length, answers.length) - 1] ?? '';
-    if (said instanceof Error) throw said;
-    return `${said}disk 100000000 90000000 1\tmemory 100 90\tnow ${Math.round(clock.now() / 1_000)}\t`;
-  };
+  /** The output of the disk checks between two full ones. */
+  const disks = { output: 'complete yes\t' as string | Error, count: 0 };
+  const answer =
+    (as: string) =>
+    async (_: unknown, script: string): Promise<string> => {
+      if (script !== HOST_CONDITIONS_SCRIPT) {
+        disks.count += 1;
+        if (disks.output instanceof Error) throw disks.output;
+        return disks.output;
+      }
+      asked.push(as);
+      const said = answers[Math.min(asked.length, answers.length) - 1] ?? '';
+      if (said instanceof Error) throw said;
+      return `${said}disk 100000000 90000000 1\tmemory 100 90\tnow ${Math.round(clock.now() / 1_000)}\t`;
+    };
   const tunnels = { run: answer('root'), runAsUser: answer('user') } as unknown as Tunnels;
   const hearing = { notify: (cluster: ClusterName) => void hints.push(cluster), hasSubscribers: () => isHeard };
   const signs = createHostConditionMonitor(tunnels, hearing, clock, new AbortController().signal);
   return {
     asked,
+    disks,
     hints,
     /** What a look knows, after so many minutes. */
     async look(minutes = 0, isRetried = false): Promise<readonly string[]> {
@@ -95,3 +106,29 @@ it('every check is reported as skipped when the script fails, and is retried aft
   await look(5);
   expect([skipped(), hints.length]).toEqual([['certificate not-root'], 2]);
 });
+
+it('the disks are read every minute, and their conditions come and go without a full check', async () => {
+  const { look, disks, asked, hints } = aServer('restarts apt 02:00\t');
+  await look();
+  disks.output = 'disk 100000000 1000 1\treadonly /\tcomplete yes\t';
+  await look(1);
+  expect([await look(0.5), disks.count]).toEqual([['RebootsByItself', 'DiskFull', 'DiskReadOnly'], 1]);
+  disks.output = 'complete yes\t';
+  await look(0.5);
+  expect([await look(), asked.length, hints.length]).toEqual([['RebootsByItself'], 1, 3]);
+});
+
+it.each([new Error('Connection reset by peer'), 'complete \t', ''])(
+  'a server whose disk check gives %o twice is a problem, and keeps its conditions',
+  async (failure) => {
+    const { look, disks } = aServer('readonly /\t');
+    await look();
+    disks.output = failure;
+    await look(1);
+    expect(await look(1)).toEqual(['DiskReadOnly']);
+    expect(await look()).toEqual(['DiskReadOnly', 'HostChecksFail']);
+    disks.output = 'complete yes\t';
+    await look(1);
+    expect(await look()).toEqual([]);
+  },
+);

@@ -111,14 +111,48 @@ describe('the network check script', () => {
     );
   });
 
-  it('reports a failed probe as unknown if the same probe is slow against the server itself', () => {
-    const outcome = (seconds: number) => {
-      const bash = `case "$2 $ns" in *127.0.0.1*sbox) echo ${100 + seconds}.00 0 >/proc/uptime ;; esac\n${SERVER.bash}`;
-      const { ways, unknown } = ask({ lost: '10.0.0.3', '../proc/uptime': '100.00 0' }, QUESTION, { ...SERVER, bash });
-      return [ways.map(({ is }) => is).sort(), unknown?.[0]];
+  it.each([
+    ['a fault if the probe against the server itself is fast', 0, '9.00 0 0 9/90 7', 0, false],
+    ['a fault if that probe is slow on an idle server', 2, '0.10 0 0 1/90 7', 3, false],
+    ['unknown if that probe is slow and the load is high', 2, '2.40 0 0 1/90 7', 0, true],
+    ['unknown if that probe is slow and many tasks have just become runnable', 2, '0.10 0 0 30/90 7', 0, true],
+    ['unknown if that probe is slow and tasks wait for memory', 2, '0.10 0 0 1/90 7', 45, true],
+  ])('reports a failed probe as %s', (_, seconds, load, pressure, isBusy) => {
+    const bash = `case "$2 $ns" in *127.0.0.1*sbox) echo ${100 + seconds}.00 0 >/proc/uptime ;; esac\n${SERVER.bash}`;
+    const files = {
+      lost: '10.0.0.3',
+      '../proc/uptime': '100.00 0',
+      '../proc/loadavg': load,
+      '../proc/cpuinfo': 'processor : 0\nprocessor : 1',
+      '../proc/pressure/memory': `some avg10=${pressure}.00 avg60=0.00 avg300=0.00 total=1`,
     };
-    expect(outcome(0)).toEqual([['closed', 'open'], undefined]);
-    expect(outcome(2)).toEqual([['open'], { check: 'ways', reason: 'busy' }]);
+    const { ways, unknown } = ask(files, QUESTION, { ...SERVER, bash });
+    expect([ways.map(({ is }) => is).sort(), unknown?.[0]]).toEqual(
+      isBusy ? [['open'], { check: 'ways', reason: 'busy' }] : [['closed', 'open'], undefined],
+    );
+  });
+
+  it('reads the conntrack table and the routes of the host', () => {
+    const routes = [
+      'default via 192.0.2.1 dev eth0',
+      '10.0.0.0/16 via 10.0.0.1 dev eth1',
+      '10.0.0.1 dev eth1 scope link',
+    ];
+    const files = {
+      routes: routes.join('\n'),
+      '../proc/sys/net/ipv4/ip_forward': '1',
+      '../proc/sys/net/netfilter/nf_conntrack_count': '255',
+      '../proc/sys/net/netfilter/nf_conntrack_max': '256',
+    };
+    const ip = `[ "$*" != '-4 route show' ] || cat /run/routes\n${SERVER.ip}`;
+    const commands = { ...SERVER, ip, modprobe: '', 'iptables-save': '' };
+    expect(ask(files, { ...QUESTION, loadBalancers: [] }, commands).dataPlane).toMatchObject({
+      conntrack: { count: 255, max: 256 },
+      routes: [
+        { destination: '10.0.0.0/16', isDirect: false },
+        { destination: '10.0.0.1/32', isDirect: true },
+      ],
+    });
   });
 
   it('reports that ports are not checked without perl', () => {

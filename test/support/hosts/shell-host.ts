@@ -23,7 +23,7 @@ export function shellHost(commands: Readonly<Record<string, string>>) {
   onTestFinished(() => removeFolder(root));
   const inside = (text: string): string =>
     text.replace(
-      /(?<![\w/$}.])\/(run|etc|var|proc|boot|usr\/sbin|usr\/lib\/apt|usr\/share\/dnf5)(?=[/;\s])/g,
+      /(?<![\w/$}.])\/(run|etc|var|proc|sys|boot|usr\/sbin|usr\/lib\/apt|usr\/share\/dnf5)(?=[/;\s])/g,
       `${root}/$1`,
     );
   const write = (path: string, text: string, mode = 0o644): void => {

@@ -38,6 +38,8 @@ interface WatchedLook {
   readonly network: NetworkView | undefined;
   /** What nodes do not reach. */
   readonly lost: readonly string[];
+  /** The conditions that the disk check finds, such as `w1 DiskFull`. */
+  readonly conditions: readonly string[];
   /** The kinds of the steps that skep took. */
   readonly steps: readonly string[];
 }
@@ -163,7 +165,10 @@ export async function watchNetworks(engine: RealEngine, care: object): Promise<W
     // The test machine's kernel may lack IPVS.
     const network = view && { ...view, faults: view.faults.filter(({ kind }) => kind !== 'VirtualIpsUnsupported') };
     const lost = (plan.unreached ?? []).map(({ what }) => what);
-    return { plan, network, lost, steps: steps.map(({ kind }) => kind) };
+    const conditions = (seen.infrastructure.ok ? seen.infrastructure.value.machines : []).flatMap(
+      ({ id, signs = [] }) => signs.flatMap(({ sign }) => (/^(Disk|HostChecks)/.test(sign) ? `${id} ${sign}` : [])),
+    );
+    return { plan, network, lost, conditions, steps: steps.map(({ kind }) => kind) };
   }
 
   const inside = (server: Server, command: string): Promise<string> => {

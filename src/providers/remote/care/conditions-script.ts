@@ -1,7 +1,12 @@
+import { readFileSync } from 'node:fs';
+import { shellQuote } from '../../../base/shell-quote.ts';
 import { HOST_CHECKS } from '../../../model/hosts/skipped-check.ts';
 import { PENDING_CONTAINERS_FILE } from '../engine/standalone-containers.ts';
 import { FIND_DATA_ROOT } from '../engine/switch-scripts.ts';
 import { REBOOT_BLOCKERS } from './restart-script.ts';
+
+const DISK_FUNCTIONS = readFileSync(new URL('../../../../programs/host/disks.sh', import.meta.url), 'utf8');
+const FIND_EXISTING_ROOT = `${FIND_DATA_ROOT}[ -d "$root" ] || root=/var/lib\n`;
 
 /**
  * Sets `system` to the distribution and its relatives from /etc/os-release. Sets `installs` if the server installs
@@ -106,26 +111,18 @@ log=
 needs kernel-log journalctl && { log=$(journalctl -k --since=-1h -o cat --no-pager 2>/dev/null) || skip kernel-log no-result journalctl -k failed; }
 needs disk df
 examine() {
-  place=$2
-  set -- "$1" $(df -Pk "$1" 2>/dev/null | awk 'NR == 2 { print $1, $2, $4, $6, $3 }')
-  source=$2
-  tell disk "$3 $4 $6 $place"
-  tell inodes "$(df -Pi "$1" 2>/dev/null | awk -v at="$place" 'NR == 2 && $2 > 0 { print $2, $4, at }')"
-  # Of a disk that is mounted at several places, df may name another one.
-  set -- "$1" $(awk -v at="$(readlink -f "$1")/" 'index(at, $2 == "/" ? "/" : $2 "/") == 1 && length($2) >= length(m) { m = $2; o = $4 }
-    END { print m, o }' /proc/mounts)
-  case $3 in ro|ro,*) tell readonly "$2" ;; esac
-  for disk in $(lsblk -lnspo NAME,TYPE "$source" 2>/dev/null | awk '$2 == "disk" { print $1 }'); do
+  tell_disk "$@"
+  for disk in $(lsblk -lnspo NAME,TYPE "$device" 2>/dev/null | awk '$2 == "disk" { print $1 }'); do
     errors=$(echo "$log" | grep -Ec "(I/O|medium) error, dev $(basename "$disk")[, ]")
     ! command -v smartctl >/dev/null || { smartctl -n standby -H "$disk" >/dev/null 2>&1; [ $(($? & 8)) = 0 ] || errors=smart; }
     tell fails "$(basename "$disk") $errors"
   done
 }
-[ -d "$root" ] || root=/var/lib
 examine "$root"
+tell_ext4_errors
 images=$(sed -n "s/^root *= *[\"']\([^\"']*\).*/\1/p" /etc/containerd/config.toml 2>/dev/null)
 [ -n "$images" ] || images=/var/lib/containerd
-if [ -d "$images" ] && [ "$(df -Pk "$images" 2>/dev/null | awk 'NR == 2 { print $1 }')" != "$source" ]; then
+if [ -d "$images" ] && [ "$(df -Pk "$images" 2>/dev/null | awk 'NR == 2 { print $1 }')" != "$device" ]; then
   case $(DOCKER_HOST=unix:///var/run/docker.sock timeout 10 docker info -f '{{.DriverStatus}}' 2>/dev/null) in
     *io.containerd.snapshotter.v1*) examine "$images" "$images" ;;
   esac
@@ -150,13 +147,25 @@ esac
  */
 export const HOST_CONDITIONS_SCRIPT = String.raw`export LC_ALL=C
 renice -n 19 -p $$ >/dev/null 2>&1
-# Each fact ends with a tab.
-tell() { [ -z "$2" ] || printf '%s %s\t' "$1" "$(echo "$2" | tr '\t\n' '  ' | cut -c 1-1000)"; }
+${DISK_FUNCTIONS}
 # CHECKS REASON [DETAIL]
 skip() { printf 'unknown %s\t' "$*"; }
 # CHECKS TOOL
 needs() { command -v "$2" >/dev/null || { skip "$1" missing-tool "$2"; return 1; }; }
 for tool in awk sed grep tr cut sort; do needs ${HOST_CHECKS.join(',')} $tool || { echo; exit 0; }; done
-${FIND_DATA_ROOT}${UPDATES}${RESTART}${PENDING_UPDATES}${HEALTH}tell now "$(date +%s)"
+${FIND_EXISTING_ROOT}${UPDATES}${RESTART}${PENDING_UPDATES}${HEALTH}tell now "$(date +%s)"
+echo
+`;
+
+/**
+ * The disk facts of `HOST_CONDITIONS_SCRIPT`, between two runs of it. Ends with the fact `complete yes`.
+ * @param imagesAt the directory of Docker's images, if they are on a separate disk
+ */
+export const diskCheckScript = (imagesAt: string | undefined): string => `export LC_ALL=C
+${DISK_FUNCTIONS}
+${FIND_EXISTING_ROOT}tell_disk "$root"
+tell_ext4_errors
+${imagesAt === undefined ? '' : `tell_disk ${shellQuote(imagesAt)} ${shellQuote(imagesAt)}`}
+tell complete yes
 echo
 `;

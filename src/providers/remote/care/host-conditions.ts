@@ -1,21 +1,28 @@
 import type { Clock } from '../../../base/clock.ts';
 import { createGate } from '../../../base/gate.ts';
 import type { Hints } from '../../../base/hints.ts';
-import type { HostCondition } from '../../../model/hosts/host-conditions.ts';
+import { HOST_CONDITIONS, type HostCondition, type HostConditionName } from '../../../model/hosts/host-conditions.ts';
 import { HOST_CHECKS, type SkippedCheck, skipAll } from '../../../model/hosts/skipped-check.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { NeedsRoot } from '../ssh/run-script.ts';
 import type { SshTarget } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { HOST_CONDITIONS_SCRIPT } from './conditions-script.ts';
-import { parseHostConditions, parseSkippedChecks } from './parse-conditions.ts';
+import { diskCheckScript, HOST_CONDITIONS_SCRIPT } from './conditions-script.ts';
+import { isDiskCheckComplete, parseDiskSpace, parseHostConditions, parseSkippedChecks } from './parse-conditions.ts';
 
 /** One check costs a server about a second of CPU time. */
 const CHECK_INTERVAL_MS = 15 * 60_000;
 /** Shorter while a server has conditions, so that operators see their fix confirmed. */
 const UNHEALTHY_CHECK_INTERVAL_MS = 5 * 60_000;
 const CHECK_TIMEOUT_MS = 120_000;
+/** Routine reconciliations are about a minute apart, and each of them reads the disks. */
+const DISK_CHECK_INTERVAL_MS = 45_000;
+const DISK_CHECK_TIMEOUT_MS = 40_000;
+/** The conditions that `diskCheckScript` finds. */
+const DISK_CONDITIONS: readonly HostConditionName[] = ['DiskFull', 'InodesFull', 'DiskReadOnly', 'FileSystemErrors'];
+/** A single failure may be a connection that broke, or a reboot. */
+const MAX_FAILED_DISK_CHECKS = 2;
 /** Each check is a local ssh process. */
 const MAX_CONCURRENT_CHECKS = 4;
 
@@ -46,10 +53,25 @@ interface ConditionState {
   checkedAt: number;
   /** The same time, in ms since the epoch. */
   checkedAtEpochMs: number;
+  /** When either check last started, by the monotonic clock. */
+  disksCheckedAt: number;
+  isCheckingDisks: boolean;
+  /** Consecutive failures. */
+  failedDiskChecks: number;
+  /** The directory of Docker's images, if they are on a separate disk. */
+  imagesAt?: string | undefined;
   /** Whether memory was low at the last check. A single low sample is ignored. */
   wasMemoryLow: boolean;
   /** True if sudo denied the user. Each denial notifies the administrators, so skep tries only once. */
   asUser: boolean;
+}
+
+/** Returns true if they have changed. The order does not depend on which check found a condition. */
+function updateConditions(host: ConditionState, conditions: readonly HostCondition[]): boolean {
+  const sorted = [...conditions].sort((a, b) => HOST_CONDITIONS.indexOf(a.sign) - HOST_CONDITIONS.indexOf(b.sign));
+  const hasChanged = !isSameJson(sorted, host.conditions);
+  host.conditions = sorted;
+  return hasChanged;
 }
 
 const keyOf = (cluster: ClusterName, target: SshTarget): string => JSON.stringify([cluster, target]);
@@ -62,18 +84,20 @@ export function createHostConditionMonitor(
   closing: AbortSignal,
 ): HostConditionMonitor {
   const gate = createGate(MAX_CONCURRENT_CHECKS);
+  /** Separate, so that a slow package manager does not delay the disk checks. */
+  const diskGate = createGate(MAX_CONCURRENT_CHECKS);
   const states = new Map<string, ConditionState>();
 
-  async function run(target: SshTarget, host: ConditionState): Promise<string> {
+  async function run(target: SshTarget, host: ConditionState, script: string, limitMs: number): Promise<string> {
     if (!host.asUser) {
       try {
-        return await tunnels.run(target, HOST_CONDITIONS_SCRIPT, CHECK_TIMEOUT_MS, closing);
+        return await tunnels.run(target, script, limitMs, closing);
       } catch (error) {
         if (!(error instanceof NeedsRoot)) throw error;
         host.asUser = true;
       }
     }
-    return tunnels.runAsUser(target, HOST_CONDITIONS_SCRIPT, CHECK_TIMEOUT_MS, closing);
+    return tunnels.runAsUser(target, script, limitMs, closing);
   }
 
   async function check(cluster: ClusterName, target: SshTarget, host: ConditionState): Promise<string> {
@@ -82,18 +106,43 @@ export function createHostConditionMonitor(
       host.skipped = skipped;
       return hasChanged;
     };
-    const text = await gate(() => run(target, host), closing).catch((error: unknown) => {
-      if (!closing.aborted && updateSkipped(skipAll(HOST_CHECKS, 'no-result'))) hints.notify(cluster);
-      throw error;
-    });
+    const text = await gate(() => run(target, host, HOST_CONDITIONS_SCRIPT, CHECK_TIMEOUT_MS), closing).catch(
+      (error: unknown) => {
+        if (!closing.aborted && updateSkipped(skipAll(HOST_CHECKS, 'no-result'))) hints.notify(cluster);
+        throw error;
+      },
+    );
     const parsed = parseHostConditions(text, clock.now());
     const isMemoryLow = ({ sign, what }: HostCondition): boolean => sign === 'MemoryLow' && what === '';
     const conditions = host.wasMemoryLow ? parsed : parsed.filter((condition) => !isMemoryLow(condition));
     host.wasMemoryLow = parsed.some(isMemoryLow);
-    const hasChanged = updateSkipped(parseSkippedChecks(text)) || !isSameJson(conditions, host.conditions);
-    host.conditions = conditions;
+    const skipped = parseSkippedChecks(text);
+    // A check that broke off clears no condition.
+    const isCutShort = skipped.some(({ check: name, reason }) => name === 'clock' && reason === 'no-result');
+    const kept = isCutShort
+      ? host.conditions.filter(({ sign }) => !conditions.some((found) => found.sign === sign))
+      : [];
+    const hasChanged = [updateSkipped(skipped), updateConditions(host, [...conditions, ...kept])].includes(true);
+    if (!isCutShort) Object.assign(host, { failedDiskChecks: 0, imagesAt: parseDiskSpace(text)?.imagesAt });
     if (hasChanged) hints.notify(cluster);
     return text;
+  }
+
+  async function checkDisks(cluster: ClusterName, target: SshTarget, host: ConditionState): Promise<void> {
+    host.isCheckingDisks = true;
+    const script = diskCheckScript(host.imagesAt);
+    const text = await diskGate(() => run(target, host, script, DISK_CHECK_TIMEOUT_MS), closing).catch(() => '');
+    host.isCheckingDisks = false;
+    if (closing.aborted) return;
+    const isComplete = isDiskCheckComplete(text);
+    host.failedDiskChecks = isComplete ? 0 : host.failedDiskChecks + 1;
+    const replaced: readonly HostConditionName[] = ['HostChecksFail', ...(isComplete ? DISK_CONDITIONS : [])];
+    const conditions: readonly HostCondition[] = [
+      ...host.conditions.filter(({ sign }) => !replaced.includes(sign)),
+      ...(isComplete ? parseHostConditions(text, clock.now()) : []),
+      ...(host.failedDiskChecks >= MAX_FAILED_DISK_CHECKS ? [{ sign: 'HostChecksFail', what: '' } as const] : []),
+    ];
+    if (updateConditions(host, conditions)) hints.notify(cluster);
   }
 
   return {
@@ -104,6 +153,9 @@ export function createHostConditionMonitor(
         conditions: [],
         skipped: [],
         ...neverChecked,
+        disksCheckedAt: Number.NEGATIVE_INFINITY,
+        isCheckingDisks: false,
+        failedDiskChecks: 0,
         wasMemoryLow: false,
         asUser: false,
       };
@@ -111,12 +163,17 @@ export function createHostConditionMonitor(
       const mayRecover = host.conditions.length > 0 || host.skipped.some(({ reason }) => reason === 'no-result');
       const intervalMs = mayRecover ? UNHEALTHY_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
       const isDue = clock.monotonic() - host.checkedAt >= intervalMs || host.checkedAtEpochMs < since;
-      if (hints.hasSubscribers() && isDue) {
-        Object.assign(host, { checkedAt: clock.monotonic(), checkedAtEpochMs: clock.now() });
+      if (!hints.hasSubscribers()) return host.conditions;
+      const now = clock.monotonic();
+      if (isDue) {
+        Object.assign(host, { checkedAt: now, disksCheckedAt: now, checkedAtEpochMs: clock.now() });
         // An unreachable server keeps its conditions. The observation reports it as unreachable.
         check(cluster, target, host)
           .then(onOutput)
           .catch(() => {});
+      } else if (!host.isCheckingDisks && now - host.disksCheckedAt >= DISK_CHECK_INTERVAL_MS) {
+        host.disksCheckedAt = now;
+        void checkDisks(cluster, target, host);
       }
       return host.conditions;
     },

@@ -19,8 +19,14 @@ const STOPPED_CONTAINER_GRACE_S = 120;
  * @param now skep's time when the output arrived, in ms since the epoch
  */
 export function parseHostConditions(text: string, now: number): readonly HostCondition[] {
-  return parseFactList(text).flatMap(({ name, value }) => CONDITION_PARSERS[name]?.(value, now) ?? []);
+  // Both the mount table and ext4's error counter may report a file system.
+  const facts = new Map(parseFactList(text).map((fact) => [`${fact.name} ${fact.value}`, fact]));
+  return [...facts.values()].flatMap(({ name, value }) => CONDITION_PARSERS[name]?.(value, now) ?? []);
 }
+
+/** Whether `diskCheckScript` ran to its end. On a failed root file system, a shell may start but no other program. */
+export const isDiskCheckComplete = (text: string): boolean =>
+  parseFactList(text).some(({ name, value }) => name === 'complete' && value === 'yes');
 
 /** The checks that the script could not run: those that it reports itself, and those whose measurement is missing. */
 export function parseSkippedChecks(text: string): readonly SkippedCheck[] {
@@ -91,6 +97,7 @@ const CONDITION_PARSERS: Readonly<Record<string, (value: string, now: number) =>
     return isNearlyExhausted(free, total) ? { sign: 'InodesFull', what: value.split(' ')[2] ?? '' } : null;
   },
   readonly: (value) => ({ sign: 'DiskReadOnly', what: value }),
+  corrupt: (value) => ({ sign: 'FileSystemErrors', what: value }),
   fails(value) {
     const [disk = '', errors] = value.split(' ');
     return errors === 'smart' || Number(errors) >= DISK_ERROR_THRESHOLD ? { sign: 'DiskFails', what: disk } : null;

@@ -34,11 +34,23 @@ own() { inside "$2" ip -4 -o addr show dev eth0 2>/dev/null | awk -v id="$1" '{ 
 /** A loopback connection takes milliseconds. In 1/100 s, as in `/proc/uptime`. */
 const BUSY_THRESHOLD = 100;
 
-/** The control for failed probes: prints `busy` if the same probe is slow even against the server itself. */
+/** Tasks waited for the CPU, memory or a disk during this percentage of the last 10 seconds. */
+const BUSY_PRESSURE = 20;
+
+/**
+ * The control for failed probes: prints `busy` if the same probe is slow even against the server itself, and the
+ * server's load or pressure explains that. A full conntrack table slows loopback connections on an idle server too.
+ */
 const LOAD_PROBE = `
 read_uptime() { read -r ticks _ 2>/dev/null </proc/uptime || ticks=0.0; ticks=${'$'}{ticks%.*}${'$'}{ticks#*.}; }
+is_loaded() {
+  read -r load _ _ running _ 2>/dev/null </proc/loadavg || return 0
+  cat /proc/cpuinfo /proc/pressure/* 2>/dev/null | awk -v load1="$load" -v running="$running" '/^processor/ { cores++ }
+    $1 == "some" && substr($2, 7) + 0 >= ${BUSY_PRESSURE} { stalled = 1 }
+    END { exit !(stalled || load1 + 0 >= cores || running + 0 > 4 * cores + 4) }'
+}
 # COMMAND…
-timed() { read_uptime; started=$ticks; "$@"; read_uptime; [ $((ticks - started)) -lt ${BUSY_THRESHOLD} ] || echo busy; }
+timed() { read_uptime; started=$ticks; "$@"; read_uptime; [ $((ticks - started)) -lt ${BUSY_THRESHOLD} ] || ! is_loaded || echo busy; }
 loopback() { if [ -n "$tcp" ]; then responds 127.0.0.1 1 inside "$1"; else pings "$1" 127.0.0.1 100; fi; }
 `;
 

@@ -4,6 +4,7 @@ import {
   type LoadBalancer,
   type NftablesFlush,
   namespaceOf,
+  type Route,
   type VirtualService,
 } from '../../../model/network/data-plane.ts';
 import type { NetworkProbeRequest } from '../../../model/network.ts';
@@ -31,6 +32,8 @@ export function parseDataPlane(
   const [forward] = captures(host, /^forward (\d+)$/);
   if (forward === undefined) return undefined;
   const flush = parseFlush(host);
+  const [count = 0, max = 0] = captures(host, /^conntrack (\d+ \d+)$/).flatMap((pair) => pair.split(' ').map(Number));
+  const routes = captures(host, /^route (\d.*)$/).map(parseRoute);
   return {
     isForwarding: forward !== '0',
     hasIpvs: host.includes('IP Virtual Server'),
@@ -39,6 +42,8 @@ export function parseDataPlane(
     hasIpvsadm: host.includes('ipvsadm'),
     ...(host.includes('rules-read') && { firewall: parseFirewall(host) }),
     ...(flush && { flush }),
+    ...(max > 0 && { conntrack: { count, max } }),
+    ...(routes.length > 0 && { routes }),
     loadBalancers: networks.flatMap((network): readonly LoadBalancer[] => {
       const namespace = namespaceOf(network);
       const lines = linesOf(namespace);
@@ -54,6 +59,15 @@ export function parseDataPlane(
         },
       ];
     }),
+  };
+}
+
+/** Parses a line of `ip route`, such as `10.0.0.0/16 via 10.0.0.1 dev eth1`. */
+function parseRoute(line: string): Route {
+  const [destination = ''] = line.split(' ');
+  return {
+    destination: destination.includes('/') ? destination : `${destination}/32`,
+    isDirect: / scope link\b/.test(line),
   };
 }
 

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
 import { oncePerCheck, parseSkipped, type SkippedCheck, skipAll } from '../../../model/hosts/skipped-check.ts';
 import type { DataPlane } from '../../../model/network/data-plane.ts';
-import { trustedFirewall } from '../../../model/network/server-state.ts';
+import { isConntrackFull, trustedFirewall } from '../../../model/network/server-state.ts';
 import type { FaultyEntry, NetworkFindings, NetworkProbeRequest, PathProbeResult } from '../../../model/network.ts';
 import { parseDataPlane } from './parse-data-plane.ts';
-import { parsePortReplies } from './port-probe.ts';
+import { parsePortReplies, serversWithoutGossip } from './port-probe.ts';
 
 /** Parses the output of `networkScript`. A probe without a result is reported as unknown, not as a fault. */
 export function parseFindings(text: string, request: NetworkProbeRequest): NetworkFindings {
@@ -29,6 +29,7 @@ export function parseFindings(text: string, request: NetworkProbeRequest): Netwo
   );
   const dataPlane = loadBalancers && parseDataPlane(text, loadBalancers);
   const isProbed = linesOf('probed').length > 0;
+  const withoutGossip = isProbed ? serversWithoutGossip(linesOf('reply'), ports) : [];
   const repairedEntries = linesOf('repaired').flatMap(([network = '', namespace = '', address = '']) =>
     /^[\w-]+$/.test(namespace) && isIP(address) === 4 ? [{ network, namespace, address }] : [],
   );
@@ -61,6 +62,7 @@ export function parseFindings(text: string, request: NetworkProbeRequest): Netwo
       };
     }),
     ...(isProbed && { ports: parsePortReplies(linesOf('reply'), ports) }),
+    ...(withoutGossip.length > 0 && { withoutGossip }),
     ...(dataPlane && { dataPlane }),
     ...(repairedEntries.length > 0 && { repairedEntries }),
     ...(resolved.length > 0 && { resolved }),
@@ -68,6 +70,9 @@ export function parseFindings(text: string, request: NetworkProbeRequest): Netwo
     ...(linesOf('early').length > 0 && { isEarly: true as const }),
     ...(cpuSeconds.length > 0 && { cpuMs: Math.round(cpuSeconds.reduce((sum, seconds) => sum + seconds, 0) * 1_000) }),
   };
+  // The fault explains why probes time out, including the test that selects the tool for TCP probes.
+  if (isConntrackFull(findings))
+    return { ...findings, unknown: unknown.filter(({ check }) => check !== 'connections') };
   return linesOf('busy').length > 0 ? withoutTimingFailures(findings) : findings;
 }
 

@@ -1,8 +1,13 @@
 import { isIPv4 } from 'node:net';
-import type { NetworkProbeRequest, PortProbeResult } from '../../../model/network.ts';
+import {
+  GOSSIP_PORT,
+  type NetworkFindings,
+  type NetworkProbeRequest,
+  type PortProbeResult,
+} from '../../../model/network.ts';
 
 /** Every node answers on the gossip port, from the host itself. Its reply gives the TTL to compare others with. */
-const REFERENCE_PORT = 7946;
+const REFERENCE_PORT = GOSSIP_PORT;
 
 /**
  * Sends a TCP SYN to each `ADDRESS:PORT:PORT…`, up to three times, and prints the type and TTL of each reply. The
@@ -85,5 +90,17 @@ export function parsePortReplies(
     // A host or container may have its own default TTL, so any difference counts.
     const hops = Math.abs(Number(reference.ttl) - Number(reply.ttl));
     return [{ to, port, reply: reply.type === 'accepted' ? 'accepted' : 'reset', hops }];
+  });
+}
+
+/** The probed servers that did not answer on the reference port. */
+export function serversWithoutGossip(
+  replies: readonly (readonly string[])[],
+  probes: PortProbes,
+): NonNullable<NetworkFindings['withoutGossip']> {
+  const servers = new Map(probes.flatMap(({ to, address }) => (isIPv4(address) ? [[to, address] as const] : [])));
+  return [...servers].flatMap(([to, address]) => {
+    const ports = replies.flatMap(([from, port]) => (from === address ? Number(port) : []));
+    return ports.includes(REFERENCE_PORT) ? [] : [{ to, hasOtherReplies: ports.length > 0 }];
   });
 }

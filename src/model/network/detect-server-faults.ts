@@ -1,0 +1,100 @@
+import { ON_SERVER } from '../commands.ts';
+import { GOSSIP_PORT, isPathFault, type NetworkFault, type NetworkServer } from '../network.ts';
+import { inspectedServers, isConntrackFull, type ProbeRound } from './server-state.ts';
+
+/** Finds servers that drop new connections on all ports. Pure. */
+
+/** The share of the conntrack table above which a burst of connections fills it. */
+const CONNTRACK_LOW = 0.8;
+/** The kernel's default for a server with more than 4 GB of memory. An entry takes about 300 bytes. */
+const MIN_SUGGESTED_ENTRIES = 262_144;
+
+export const detectConntrackFaults = (round: ProbeRound): readonly NetworkFault[] =>
+  inspectedServers(round).flatMap(({ id, name, dataPlane: { conntrack } }): readonly NetworkFault[] => {
+    if (!conntrack || conntrack.count < conntrack.max * CONNTRACK_LOW) return [];
+    const table = `the connection tracking (conntrack) table of ${name}, which has ${conntrack.max} entries,`;
+    const fixes = [
+      {
+        description: 'enlarge the table (no downtime)',
+        command: ON_SERVER.resizeConntrack(Math.max(conntrack.max * 2, MIN_SUGGESTED_ENTRIES)),
+        on: id,
+      },
+      { description: 'then make the setting permanent in /etc/sysctl.d, and find out what opens so many connections' },
+    ];
+    const common = { servers: [id], fixes };
+    if (!isConntrackFull(round.findings.get(id))) {
+      const effect = 'Once it is full, the kernel drops new connections.';
+      return [{ ...common, kind: 'ConntrackLow', key: `ConntrackLow ${id}`, saw: `${table} is nearly full`, effect }];
+    }
+    return [
+      {
+        ...common,
+        kind: 'ConntrackFull',
+        key: `ConntrackFull ${id}`,
+        ports: round.swarm.services.flatMap(({ ports = [] }) => ports.map(({ port }) => port)),
+        saw: `${table} is full, so the kernel drops new connections`,
+        effect: `New connections to ${name} and its tasks time out, SSH included. Established ones continue.`,
+      },
+    ];
+  });
+
+/**
+ * Finds Ready servers whose gossip port answers no other server. Their published ports have no results, and that must not
+ * look healthy.
+ * @param overlayFaults the faults that already explain a silent server
+ */
+export function detectSilentServers(
+  round: ProbeRound,
+  overlayFaults: readonly NetworkFault[],
+): readonly NetworkFault[] {
+  const results = [...round.findings.values()];
+  return round.swarm.servers.flatMap((server): readonly NetworkFault[] => {
+    const { id } = server;
+    const own = round.findings.get(id);
+    const failures = results.flatMap(({ withoutGossip = [], isBusy }) =>
+      isBusy ? [] : withoutGossip.filter(({ to }) => to === id),
+    );
+    const hasAnswered = results.some(({ ports = [] }) => ports.some(({ to }) => to === id));
+    const isExplained =
+      own?.isBusy ||
+      isConntrackFull(own) ||
+      overlayFaults.some((fault) => isPathFault(fault) && fault.servers.includes(id));
+    if (failures.length === 0 || hasAnswered || isExplained) return [];
+    const isReachable =
+      failures.some(({ hasOtherReplies }) => hasOtherReplies) ||
+      results.some(({ ways }) => ways.some(({ to, is }) => to === id && is === 'open'));
+    return [isReachable ? blockedGossipPort(server, round) : unresponsiveNode(server)];
+  });
+}
+
+function blockedGossipPort({ id, name }: NetworkServer, { swarm }: ProbeRound): NetworkFault {
+  const peers = swarm.servers.flatMap((other) => (other.id === id ? [] : (other.address ?? []))).sort();
+  return {
+    kind: 'GossipPortBlocked',
+    key: `GossipPortBlocked ${id}`,
+    servers: [id],
+    saw: `TCP ${GOSSIP_PORT} on ${name} does not answer other servers, so its published ports cannot be verified`,
+    effect: `Docker synchronizes DNS records and load balancers over this port, so those of ${name} can become stale.`,
+    fixes: [
+      {
+        description: 'open the port until the next reboot',
+        command: ON_SERVER.openPort(GOSSIP_PORT, 'tcp', peers),
+        on: id,
+      },
+      { description: `then open TCP and UDP ${GOSSIP_PORT} permanently, in both the host and provider firewalls` },
+    ],
+  };
+}
+
+const unresponsiveNode = ({ id, name }: NetworkServer): NetworkFault => ({
+  kind: 'NodeUnresponsive',
+  key: `NodeUnresponsive ${id}`,
+  servers: [id],
+  saw: `Docker lists ${name} as Ready, but it answers other servers neither on a published port nor on TCP ${GOSSIP_PORT}`,
+  effect: `Clients probably cannot connect to ${name}, and Docker does not move its tasks.`,
+  fixes: [
+    {
+      description: `at the console of ${name}, check its firewall, and look in the kernel log for a full conntrack table ("table full, dropping packet")`,
+    },
+  ],
+});
