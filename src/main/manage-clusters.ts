@@ -27,6 +27,7 @@ import type { ClusterName, ProviderKind } from '../model/ids.ts';
 import { commitOf, type FileSetHead } from '../model/installed/file-set.ts';
 import type { RunOptions } from '../model/run-options.ts';
 import type { ObserverAlert } from '../model/status/fleet-status.ts';
+import { createWatchdog } from '../notify/watchdog.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { Metrics } from '../web/metrics.ts';
 import type { OpenState } from './open-state.ts';
@@ -109,7 +110,7 @@ export async function withControllerParts<T>(
   options: RunOptions,
   {
     providers,
-    statuses,
+    statuses: unwatchedStatuses,
     id,
     sink,
     metrics,
@@ -123,6 +124,8 @@ export async function withControllerParts<T>(
 ): Promise<T> {
   const { paths, owner, maxDeletions } = options;
   const { clock, random, version, pid, failpoint } = deps;
+  const watchdog = createWatchdog(clock, options.resyncMs + MAX_RECONCILE_DELAY_MS);
+  const statuses = watchdog.watch(unwatchedStatuses);
   const providerList: readonly Provider[] = Object.values(providers);
   const knownProviders = await statuses.list(({ status }) => status.provider ?? '');
   const parser = createParser({ timeoutMs: PARSE_TIMEOUT_MS, clock });
@@ -151,16 +154,15 @@ export async function withControllerParts<T>(
   const history = { ancestryOf: gitAncestry, authorOf: gitAuthor };
   const commit = activeFiles && { commit: () => commitOf(activeFiles()) };
   const sourceOptions = { directory: paths.specs, files: realFiles, parser, ...history, ...commit, clock };
-  let reconciledAt: number | null = null;
 
   const reconcileOne: ControllerParts['reconcile'] = async (cluster, context, planner) => {
     const startedAt = clock.monotonic();
     const checked = fileLedger ? withCheckedSpec(context, fileLedger, paths.specs) : context;
-    const notices = [...(context.notices ?? []), ...(git?.notices() ?? [])];
+    const notices = [...(context.notices ?? []), ...(git?.notices() ?? []), ...watchdog.notices()];
     // Read before the files, so that old files never appear under a new push.
     const lastPush = activeFiles?.()?.pushed?.digest;
     const outcome = await reconcile(cluster, { ...shared, ...checked, notices, lastPush }, planner);
-    reconciledAt = clock.monotonic();
+    watchdog.onReconciled();
     metrics?.observeReconcile(clock.monotonic() - startedAt);
     return outcome;
   };
@@ -172,10 +174,13 @@ export async function withControllerParts<T>(
       import('../notify/heartbeat.ts'),
     ]);
     const { notifyFile: file, fleet = {} } = options;
-    const maxGapMs = options.resyncMs + MAX_RECONCILE_DELAY_MS;
+    const { onDeliveries } = watchdog;
     await Promise.all([
-      notify({ file, isOptional: isInstalled, fleet, statuses, observerAlerts, clock, random, sink }, leading),
-      sendsHeartbeats && sendHeartbeats({ file, reconciledAt: () => reconciledAt, maxGapMs, clock, sink }, leading),
+      notify(
+        { file, isOptional: isInstalled, fleet, statuses, observerAlerts, onDeliveries, clock, random, sink },
+        leading,
+      ),
+      sendsHeartbeats && sendHeartbeats({ file, watchdog, clock, sink }, leading),
     ]);
   }
 

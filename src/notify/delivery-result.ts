@@ -17,6 +17,8 @@ const GONE = 410;
 interface KnownRejection {
   readonly kind: Receiver['kind'];
   readonly statuses: readonly number[];
+  /** Tells this rejection from others with the same status. */
+  readonly matches?: (body: ResponseBody) => boolean;
   readonly cause: string;
   /** Only an edit of the notify file can help. Discord blocks clients that keep calling a deleted webhook. */
   readonly isPermanent?: true;
@@ -25,6 +27,18 @@ interface KnownRejection {
 const KNOWN_REJECTIONS: readonly KnownRejection[] = [
   { kind: 'ntfy', statuses: [401, 403], cause: 'the topic needs an access token with write permission' },
   { kind: 'discord', statuses: [401, 404], cause: 'the webhook was deleted, or its URL is wrong', isPermanent: true },
+  {
+    kind: 'discord',
+    statuses: [400],
+    matches: ({ code }) => code === 220_001,
+    cause: 'the webhook posts to a forum channel, so append ?thread_id=ID to its URL',
+  },
+  {
+    kind: 'telegram',
+    statuses: [400],
+    matches: ({ description = '' }) => description.includes('message thread not found'),
+    cause: 'the chat has no such topic, so correct the number after the chat ID',
+  },
   { kind: 'telegram', statuses: [401, 404], cause: "the bot's token is wrong or was revoked", isPermanent: true },
   { kind: 'telegram', statuses: [400, 403], cause: 'check the chat ID, and that the bot may post in that chat' },
 ];
@@ -35,6 +49,9 @@ const responseBody = z.object({
   id: z.string().optional(),
   /** Telegram's verdict. */
   ok: z.boolean().optional(),
+  description: z.string().optional(),
+  /** Discord's error code. */
+  code: z.number().optional(),
   /** Discord's delay, in seconds. */
   retry_after: z.number().optional(),
   parameters: z.object({ retry_after: z.number().optional(), migrate_to_chat_id: z.number().optional() }).optional(),
@@ -56,11 +73,14 @@ export async function deliveryResultOf(
 ): Promise<DeliveryResult> {
   const { statusCode: status = 0, headers } = response;
   const isConfirmed = CONFIRMATIONS[kind];
-  const body = isConfirmed ? await readBody(response) : {};
+  // A custom webhook may respond with anything, but Slack and Teams never send a web page.
+  const mayBeWebPage = kind !== 'json' && headers['content-type']?.startsWith('text/html') === true;
+  const text = isConfirmed || mayBeWebPage ? await readText(response) : '';
+  const body = parseBody(text);
   response.resume();
   const responded = `responded with HTTP ${status}`;
   if (status >= 200 && status < 300) {
-    if (isConfirmed?.(body) ?? true) return { ok: true };
+    if (isConfirmed?.(body) ?? !WEB_PAGE.test(text)) return { ok: true };
     return { ok: false, why: `${responded} but did not confirm the message: check the URL`, waitMs: 0 };
   }
   const newChatId = body.parameters?.migrate_to_chat_id;
@@ -68,7 +88,9 @@ export async function deliveryResultOf(
     const why = `${responded}: the group became a supergroup, so change the chat ID to ${newChatId}`;
     return { ok: false, why, waitMs: Number.POSITIVE_INFINITY };
   }
-  const rejection = KNOWN_REJECTIONS.find((known) => known.kind === kind && known.statuses.includes(status));
+  const rejection = KNOWN_REJECTIONS.find(
+    (known) => known.kind === kind && known.statuses.includes(status) && (known.matches?.(body) ?? true),
+  );
   const isRedirect = status >= 300 && status < 400;
   const redirectAdvice = isRedirect ? ', and skep does not follow redirects: correct the URL' : '';
   const why = `${responded}${rejection ? `: ${rejection.cause}` : redirectAdvice}`;
@@ -78,20 +100,47 @@ export async function deliveryResultOf(
   return { ok: false, why, waitMs: retryAfterMs(delayHeaders, now) };
 }
 
+/** Such as a dashboard or a login page. The content type alone proves nothing: a plain `OK` is often sent as HTML. */
+const WEB_PAGE = /<!doctype html|<html[\s>]/i;
+
+/** Healthchecks responds with 200 even to a ping that it ignores. */
+const IGNORED_PINGS: readonly (readonly [body: RegExp, cause: string])[] = [
+  [/^OK \(not found\)/, 'the check does not exist: correct the URL'],
+  [/^OK \(rate limited\)/, 'the ping was rate limited: use the check for one controller only'],
+  [WEB_PAGE, "sent a web page: use the check's ping URL"],
+];
+
+/** Consumes the response of a dead man's switch, and decides whether it has recorded the heartbeat. */
+export async function heartbeatResultOf(response: IncomingMessage): Promise<DeliveryResult> {
+  const { statusCode: status = 0 } = response;
+  if (status < 200 || status >= 300) return deliveryResultOf('json', response, 0);
+  const text = await readText(response);
+  const cause =
+    parseBody(text).ok === false ? 'rejected the ping' : IGNORED_PINGS.find(([body]) => body.test(text))?.[1];
+  return cause === undefined
+    ? { ok: true }
+    : { ok: false, why: `responded with HTTP ${status} but ${cause}`, waitMs: 0 };
+}
+
 /** Each service echoes the message, which is at most 4,096 characters, possibly with every character escaped. */
 const MAX_BODY_BYTES = 65_536;
 
-/** Returns no fields if the body is too large, or is not the expected JSON. */
-async function readBody(response: IncomingMessage): Promise<ResponseBody> {
+/** Truncates a longer body. */
+async function readText(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > MAX_BODY_BYTES) return {};
     chunks.push(chunk);
+    size += chunk.length;
+    if (size > MAX_BODY_BYTES) break;
   }
+  return Buffer.concat(chunks).toString('utf8', 0, MAX_BODY_BYTES);
+}
+
+/** Returns no fields if the text is not the expected JSON. */
+function parseBody(text: string): ResponseBody {
   try {
-    return responseBody.parse(JSON.parse(Buffer.concat(chunks).toString()));
+    return responseBody.parse(JSON.parse(text));
   } catch {
     return {};
   }

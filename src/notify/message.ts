@@ -46,7 +46,9 @@ export interface Fleet {
 /** The first message to a receiver, which confirms that delivery works. */
 export function helloMessage({ rows, fleet }: Fleet): Message {
   const managedCount = rows.filter(({ phase }) => phase !== 'Deleted').length;
-  const line = `Managing ${plural(managedCount, 'cluster')}. Alerts are sent for problems that last ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes.`;
+  // The first message may precede the first reconciliation.
+  const count = managedCount > 0 ? `Managing ${plural(managedCount, 'cluster')}. ` : '';
+  const line = `${count}Alerts are sent for problems that last ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes.`;
   const lines = [line, ...(fleet.url ? [fleet.url] : [])];
   return withFleetName({ type: 'hello', title: 'skep will send alerts here', lines, ...NO_CLUSTERS }, fleet);
 }

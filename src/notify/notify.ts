@@ -19,6 +19,7 @@ import {
   updateAlerts,
   withSentAlert,
 } from './troubles.ts';
+import type { DeliveryReport } from './watchdog.ts';
 
 interface NotifyDeps {
   /** The notify file. It is reread on every poll, so a new URL needs no restart. */
@@ -29,6 +30,8 @@ interface NotifyDeps {
   readonly statuses: Pick<StatusStore, 'readIndex' | 'readSentAlerts' | 'writeSentAlerts' | 'onChange'>;
   /** Alerts that observers sent, which this controller must resolve. Called on every poll. */
   readonly observerAlerts?: (() => readonly ObserverAlert[]) | undefined;
+  /** Called after every poll. */
+  readonly onDeliveries?: (report: DeliveryReport) => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly sink: EventSink;
@@ -58,19 +61,21 @@ const MIN_MESSAGE_INTERVAL_MS = 60_000;
 /** Maximum backoff. A receiver that keeps failing may still display each message, e.g. if it only responds too late. */
 const MAX_BACKOFF_MS = 900_000;
 
+const describeReceiver = ({ kind, host, line }: Receiver): string => `${kind} ${host} (line ${line})`;
+
 /**
  * Notifies the receivers of problems in the fleet until `signal` aborts. Runs only on the leader. Nothing is queued:
  * after a failed delivery, the message is rebuilt from the current state.
  */
 export async function notify(
-  { file, isOptional = false, fleet = {}, statuses, observerAlerts, clock, random, sink }: NotifyDeps,
+  { file, isOptional = false, fleet = {}, statuses, observerAlerts, onDeliveries, clock, random, sink }: NotifyDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const sentAlerts = { ...(await statuses.readSentAlerts())?.receivers };
   const states = new Map<string, ReceiverState>();
   /** An observer that cannot reach the leader keeps offering its alerts, which must be resolved only once. */
   const adopted = new Set<string>();
-  let lastErrors = '';
+  let fileErrors: readonly string[] = [];
   let lastText = '';
   let written: Promise<unknown> = Promise.resolve();
 
@@ -82,7 +87,9 @@ export async function notify(
     const index = await statuses.readIndex();
     // Without the index the fleet's state is unknown, which must not look healthy. Receivers are served concurrently,
     // so that one that hangs does not block the others.
-    if (index) await Promise.all((await loadReceivers()).map((receiver) => notifyReceiver(receiver, index.clusters)));
+    const receivers = await loadReceivers();
+    if (index) await Promise.all(receivers.map((receiver) => notifyReceiver(receiver, index.clusters)));
+    onDeliveries?.(deliveryReportOf(receivers));
     if (await nudge.wait(POLL_INTERVAL_MS, signal)) await clock.sleep(INDEX_DELAY_MS, signal).catch(() => {});
   }
   unsubscribe();
@@ -98,9 +105,19 @@ export async function notify(
       (error) => ({ receivers: [], complaints: isOptional && error.code === 'ENOENT' ? [] : [describeError(error)] }),
     );
     const errors = parsed.complaints.join('; ');
-    if (errors !== lastErrors && errors !== '') sink.emit('SKP513', { what: `${file}: ${errors}` });
-    lastErrors = errors;
+    if (errors !== fileErrors.join('; ') && errors !== '') sink.emit('SKP513', { what: `${file}: ${errors}` });
+    fileErrors = parsed.complaints;
     return parsed.receivers;
+  }
+
+  function deliveryReportOf(receivers: readonly Receiver[]): DeliveryReport {
+    const failures = receivers.flatMap((receiver) => {
+      const why = states.get(receiver.id)?.why;
+      return why ? [{ receiver: describeReceiver(receiver), why }] : [];
+    });
+    const isUndeliverable =
+      receivers.length === 0 ? fileErrors.length > 0 : receivers.every(({ id }) => states.get(id)?.failed);
+    return { fileErrors, failures, isUndeliverable };
   }
 
   /** Retries receivers that were gone, because an edit of the file may have fixed them. */
@@ -149,7 +166,7 @@ export async function notify(
     const id = state.failed?.text === text ? state.failed.id : `msg_${random.id(20)}`;
     const result = await send(receiver, message, { now, id }, signal);
     if (signal.aborted && !result.ok) return;
-    const target = `${receiver.kind} ${receiver.host} (line ${receiver.line})`;
+    const target = describeReceiver(receiver);
     if (!result.ok) {
       const backoffMs = Math.min(MIN_MESSAGE_INTERVAL_MS * 2 ** state.failures, MAX_BACKOFF_MS);
       state.failures += 1;

@@ -40,14 +40,17 @@ export const readReceivers = async (file: string): Promise<NotifyFile> =>
 const KEY = /^whsec_([A-Za-z0-9+/]{32,}={0,2})$/;
 const MAX_KEY_BYTES = 64;
 
+/** A `#` within a URL starts no comment. */
+const COMMENT = /(^|\s)#.*/s;
+
 /** Parses one `KIND URL [ARGUMENT]` per line. Errors never quote a line, which may be secret. */
 export function parseReceivers(text: string): NotifyFile {
   const heartbeats: Heartbeat[] = [];
   const receivers: Receiver[] = [];
   const errors: string[] = [];
   for (const [index, line] of text.split('\n').entries()) {
-    const fields = line.trim().split(/\s+/);
-    if (fields[0] === '' || fields[0]?.startsWith('#')) continue;
+    const fields = line.replace(COMMENT, '').trim().split(/\s+/);
+    if (fields[0] === '') continue;
     if (fields[0] === HEARTBEAT) {
       const url = fields.length > 2 ? UNEXPECTED_TEXT : parseUrl(fields[1] ?? '');
       if (typeof url === 'string') errors.push(`line ${index + 1}: ${url}`);

@@ -1,8 +1,9 @@
 import { createHmac } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
 import { proxyFor } from '../base/http/proxy.ts';
 import { type RequestOptions, sendRequest } from '../base/http/request.ts';
 import { BODIES } from './body.ts';
-import { type DeliveryResult, deliveryResultOf } from './delivery-result.ts';
+import { type DeliveryResult, deliveryResultOf, heartbeatResultOf } from './delivery-result.ts';
 import type { Message } from './message.ts';
 import type { Receiver } from './receivers.ts';
 
@@ -29,17 +30,17 @@ export async function send(
     ...(token && { authorization: `Bearer ${token}` }),
     ...(kind === 'discord' && { 'user-agent': DISCORD_USER_AGENT }),
   };
-  return deliver({ kind, url }, { method: 'POST', body, headers }, now, signal);
+  return deliver(url, { method: 'POST', body, headers }, (response) => deliveryResultOf(kind, response, now), signal);
 }
 
-/** Calls a dead man's switch with GET, which Healthchecks and Uptime Kuma both accept. Only the HTTP status counts. */
+/** Calls a dead man's switch with GET, which Healthchecks and Uptime Kuma both accept. */
 export const ping = (url: string, signal: AbortSignal): Promise<DeliveryResult> =>
-  deliver({ kind: 'json', url }, { method: 'GET', headers: {} }, 0, signal);
+  deliver(url, { method: 'GET', headers: {} }, heartbeatResultOf, signal);
 
 async function deliver(
-  { kind, url }: Pick<Receiver, 'kind' | 'url'>,
+  url: string,
   request: Omit<RequestOptions, 'signal'>,
-  now: number,
+  resultOf: (response: IncomingMessage) => Promise<DeliveryResult>,
   signal: AbortSignal,
 ): Promise<DeliveryResult> {
   let proxy: URL | null = null;
@@ -48,7 +49,7 @@ async function deliver(
   try {
     proxy = proxyFor(new URL(url), process.env);
     const response = await sendRequest(new URL(url), { ...request, signal: requestSignal });
-    return await deliveryResultOf(kind, response, now);
+    return await resultOf(response);
   } catch (error) {
     const { code = 'the request could not be sent' } = error as NodeJS.ErrnoException;
     const viaProxy = proxy ? ` through proxy ${proxy.host}` : '';

@@ -15,6 +15,7 @@ import type { IndexFile, SentAlertsFile } from '../../src/model/status/fleet-sta
 import { troublesOf } from '../../src/model/status/troubles.ts';
 import { notify } from '../../src/notify/notify.ts';
 import { RECEIVER_KINDS } from '../../src/notify/receivers.ts';
+import type { DeliveryReport } from '../../src/notify/watchdog.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { collectEvents } from '../controller/loop/support/collect-events.ts';
 
@@ -94,6 +95,8 @@ function createFleet() {
     heard: (() => {}) as Heard,
     /** Is called before each look, so that a test may change something while skep leads. */
     looks: () => {},
+    /** The report after the last poll. */
+    deliveries: null as DeliveryReport | null,
   };
   const statuses = {
     readIndex: async () => {
@@ -115,8 +118,12 @@ function createFleet() {
     async lead(ms: number): Promise<readonly string[]> {
       const before = got.length;
       const stop = new AbortController();
+      const onDeliveries = (deliveries: DeliveryReport) => void Object.assign(fleet, { deliveries });
       isRunning = true;
-      const ended = notify({ file, fleet: fleet.fleet, statuses, clock, random, sink }, stop.signal).finally(() => {
+      const ended = notify(
+        { file, fleet: fleet.fleet, statuses, onDeliveries, clock, random, sink },
+        stop.signal,
+      ).finally(() => {
         isRunning = false;
       });
       await clock.step(ms);
@@ -143,6 +150,34 @@ describe('notifications', () => {
     const fleet = await aKnownFleet();
     expect(got[0]?.text).toContain('Managing 1 cluster. Alerts are sent for problems that last 2 minutes.');
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
+  });
+
+  it('report a failing receiver and an invalid line, until they are fixed', async () => {
+    const fleet = createFleet();
+    fleet.tell(`slack ${origin()}/services/T0/SECRET`, 'slak https://SECRET.test');
+    reply = { status: 500 };
+    await fleet.lead(MINUTE);
+    expect(fleet.deliveries).toEqual({
+      fileErrors: [expect.stringMatching(/^line 2: must start with/)],
+      failures: [
+        { receiver: expect.stringMatching(/^slack 127.0.0.1:\d+ \(line 1\)$/), why: 'responded with HTTP 500' },
+      ],
+      isUndeliverable: true,
+    });
+    fleet.tell(`slack ${origin()}/services/T0/SECRET`);
+    fleet.looks = () => {
+      if (fleet.deliveries?.fileErrors.length === 0) reply = OK;
+    };
+    await fleet.lead(3 * MINUTE);
+    expect(fleet.deliveries).toEqual({ fileErrors: [], failures: [], isUndeliverable: false });
+  });
+
+  it('do not count clusters in the greeting before any has a status', async () => {
+    const fleet = createFleet();
+    fleet.rows = [];
+    fleet.tell(`slack ${origin()}/services/T0/SECRET`);
+    expect(await fleet.lead(MINUTE)).toEqual(['skep will send alerts here']);
+    expect(got[0]?.text).not.toContain('Managing');
   });
 
   it('exclude deleted clusters from the count in the greeting', async () => {

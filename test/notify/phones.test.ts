@@ -147,6 +147,16 @@ describe('a response', () => {
   });
 
   it.each([
+    ['slack', '<!DOCTYPE html><html>', false],
+    ['teams', '<html lang="en">', false],
+    ['slack', 'ok', true],
+    ['json', '<!DOCTYPE html><html>', true],
+  ])('of 200 from %s with the HTML %j is a delivery: %s', async (kind, body, ok) => {
+    reply = { status: 200, body, headers: { 'content-type': 'text/html; charset=utf-8' } };
+    expect(await deliver(`${kind} ${origin()}/hook`, aMessage('title'))).toMatchObject({ ok });
+  });
+
+  it.each([
     ['discord', { retry_after: 64.57 }, 65_000],
     ['telegram', { ok: false, parameters: { retry_after: 90 } }, 90_000],
     ['telegram', { ok: false, parameters: { retry_after: 1e9 } }, 3_600_000],
@@ -158,17 +168,28 @@ describe('a response', () => {
   it.each([
     ['ntfy', 403, {}, 'needs an access token', false],
     ['discord', 404, {}, 'the webhook was deleted', true],
+    ['discord', 400, { code: 220_001 }, 'forum channel', false],
+    ['telegram', 400, { description: 'Bad Request: message thread not found SECRET' }, 'no such topic', false],
     ['telegram', 401, {}, 'token is wrong', true],
     ['telegram', 403, {}, 'check the chat ID', false],
     ['telegram', 400, { parameters: { migrate_to_chat_id: -1009 } }, 'change the chat ID to -1009', true],
   ] as const)('from %s with %i and %j is explained without quoting it', async (kind, status, body, cause, isFinal) => {
-    const result = await resultFor(kind, status, { ...body, description: 'SECRET', message: 'SECRET' });
+    const result = await resultFor(kind, status, { description: 'SECRET', message: 'SECRET', ...body });
     expect(result).toEqual({ ok: false, why: expect.stringContaining(cause), waitMs: isFinal ? Infinity : 0 });
     expect(JSON.stringify(result)).not.toContain('SECRET');
   });
 });
 
 describe('the notify file', () => {
+  it('allows a comment after a line', () => {
+    const text = '# ops\r\nslack https://s.test/a#b  # on call\r\nheartbeat https://h.test/a\t#weekly';
+    expect(parseReceivers(text)).toMatchObject({
+      receivers: [{ url: 'https://s.test/a#b', line: 2 }],
+      heartbeats: [{ url: 'https://h.test/a' }],
+      complaints: [],
+    });
+  });
+
   it.each([
     ['ntfy https://ntfy.test/', 'must end with a topic'],
     ['ntfy https://ntfy.test/SECRET.x', 'must end with a topic'],
