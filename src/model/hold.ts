@@ -19,6 +19,7 @@ export const HOLDS = {
   ReplacementHeld: { clearedBy: 'world', blocksOnlyReplacement: true },
   DrainTimedOut: { clearedBy: 'world' },
   LocalDataHeld: { clearedBy: 'world' },
+  DataMissing: { clearedBy: 'world' },
   Unplaceable: { clearedBy: 'world' },
   CanaryFailed: { clearedBy: 'world', blocksOnlyReplacement: true },
   Braked: { clearedBy: 'world', blocksOnlyReplacement: true },

@@ -109,6 +109,8 @@ export interface Machine {
 
 /** The state that a machine's own engine reports, queried through the provider. */
 export interface EngineView {
+  /** The engine ID, which lasts as long as Docker's data directory. Omitted by older agents. */
+  readonly id?: string;
   readonly version: string;
   readonly swarm: 'inactive' | 'pending' | 'active' | 'locked' | 'error';
   readonly nodeId: NodeId | null;

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import type { BackupsRecord } from './data/backups.ts';
+import type { DataDisks } from './data/data-disks.ts';
 import { snapshotSchema } from './data/snapshot.ts';
 import type { VolumeLocations } from './data/volume-locations.ts';
 import type { HealthMarker } from './health-note.ts';
@@ -77,6 +78,8 @@ export interface ClusterRecord {
   readonly deployments?: Readonly<Record<string, StackRecord>>;
   /** Where services last ran with their volumes. Omitted if no service has any. */
   readonly volumes?: VolumeLocations;
+  /** The disks that have the data of pinned and backed-up services. Omitted if there are none. */
+  readonly disks?: DataDisks;
   /** Service backups and the operations on them. Omitted if the spec configures none. */
   readonly backups?: BackupsRecord;
   /** Scheduled jobs, by service name. */

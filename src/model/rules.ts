@@ -38,6 +38,7 @@ export const RULES = {
   S33: 'No snapshot of another swarm is removed, and none that is younger than 48 hours.',
   S34: 'No service is created on an empty volume while the repository has its data, unless an operator confirmed that.',
   S37: 'Whatever Auto Scaling reports, skep launches no more instances than the spec explains: its nodes, the surge, and one replacement for each.',
+  S40: 'No pinned service starts on a server that has lost its data, unless an operator confirmed that.',
   L1: 'When faults stop, a cluster converges to its spec, or stays in a hold that reports how to release it.',
   L2: 'A crash at any moment loses nothing, leaks nothing and creates nothing twice.',
   L3: 'A spec change takes priority over any operation in progress.',

@@ -1,7 +1,8 @@
 import { noFailpoint } from '../base/failpoint.ts';
 import { seededRandom } from '../base/random.ts';
+import { fail, ok } from '../base/result.ts';
 import { createBackupListings } from '../controller/backup-listings.ts';
-import { createBackupStores } from '../controller/backup-stores.ts';
+import type { BackupStores } from '../controller/backup-stores.ts';
 import { runController } from '../controller/loop/controller.ts';
 import type { Ancestry } from '../controller/loop/git-ancestry.ts';
 import { inProcessParser } from '../controller/loop/parse-worker.ts';
@@ -50,7 +51,11 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
     run: rejectSubprocess,
     renderer: generatedComposeRenderer,
   });
-  const stores = createBackupStores({ specs: PATHS.specs, env: {}, run: rejectSubprocess });
+  // Simulated hosts have the provider `hosts`, whose env file would be read from the real disk.
+  const stores: BackupStores = {
+    read: async ({ spec: { spec } }) =>
+      spec.backups ? ok({ to: spec.backups.to, image: spec.backups.image, env: {} }) : fail('the spec has no backups'),
+  };
   const dependencies: ReconcileDeps = {
     stacks,
     stores,

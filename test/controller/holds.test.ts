@@ -7,6 +7,7 @@ import { HOLD_REASONS, HOLDS, type Hold, type HoldReason } from '../../src/model
 import type { MachineId } from '../../src/model/ids.ts';
 import type { InfrastructureView, Machine, Observed } from '../../src/model/observed.ts';
 import type { Plan } from '../../src/model/plan.ts';
+import { AWAITING_RESTORE, pinToNode } from '../../src/model/policy/pinned-node.ts';
 import type { ClusterRecord } from '../../src/model/record.ts';
 import { fromStoredInfrastructure, type StoredInfrastructure } from '../../src/model/status/stored-infrastructure.ts';
 import type { Member, SwarmView } from '../../src/model/swarm/swarm-view.ts';
@@ -90,6 +91,19 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
       declared: WITHOUT_WEB,
       observed: (at) =>
         withSwarm({ tasks: stuckTasks(at), services: [{ ...aStuckService(), localData: ['pgdata'] }] })(at),
+    },
+  ],
+  [
+    'DataMissing',
+    'the server of a pinned service has another disk',
+    /skep confirm demo --change/,
+    {
+      observed: (at) => ({
+        ...withSwarm({ services: [aService('db', { localData: ['pgdata'], ...pinToNode(AWAITING_RESTORE) })] })(at),
+        ...withRecord({
+          disks: { db: { node: 'w1', nodeId: 'n1', volumes: ['pgdata'], missing: { wasPinned: true } } },
+        })(at),
+      }),
     },
   ],
   [

@@ -15,15 +15,18 @@ export interface SnapshotChoice {
  * @param list returns all snapshots of the source cluster. It is only called if the status cannot answer.
  */
 export async function chooseSnapshot(
-  { service, way, snapshot: lastGood, notRestored }: ServiceBackup,
+  { service, way, snapshot: lastGood, notRestored, renamedFrom }: ServiceBackup,
   { at, fromCluster, fromService }: RestoreFlags,
   list: () => Promise<readonly Snapshot[]>,
 ): Promise<Result<SnapshotChoice, string>> {
   const latest = notRestored ?? lastGood;
   const isForeign = fromCluster !== undefined || fromService !== undefined;
   if (latest?.bytes && at === undefined && !isForeign)
-    return ok({ snapshot: { ...latest, at: Date.parse(latest.at), service, marks: [] }, isSuspect: false });
-  const source = fromService ?? service;
+    return ok({
+      snapshot: { ...latest, at: Date.parse(latest.at), service: renamedFrom ?? service, marks: [] },
+      isSuspect: false,
+    });
+  const source = fromService ?? renamedFrom ?? service;
   const subject = fromCluster === undefined ? source : `${source} in cluster ${fromCluster}`;
   const restorable = (await list()).filter(isRestorable);
   const serviceSnapshots = restorable.filter((candidate) => candidate.service === source);

@@ -39,12 +39,12 @@ export function restoreSteps(
 function stepsOf(
   cluster: string,
   { backup, snapshot, isSuspect, to }: PlannedRestore,
-  { at, fromCluster, fromService, lostNode }: RestoreFlags,
+  { at, fromCluster, lostNode }: RestoreFlags,
   now: number,
 ): readonly string[] {
   const { service, node, state } = backup;
   const time = formatUtcTime(snapshot.at);
-  const isForeign = fromCluster !== undefined || fromService !== undefined;
+  const isForeign = fromCluster !== undefined || snapshot.service !== service;
   const source = isForeign ? ` of ${snapshot.service} in cluster ${fromCluster ?? cluster}` : '';
   const suspect = isSuspect ? '. This backup is suspect: it has less than half the size of the previous good one' : '';
   const [newest = ''] = backup.restorable ?? [];

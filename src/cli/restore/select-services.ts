@@ -26,11 +26,13 @@ export function selectServices(
       const dataNodes = [...new Set(backups.flatMap(({ node }) => node ?? []))].join(', ') || 'none';
       throw badInput(`${lostNode} holds no data of ${service ?? 'a backed-up service'} (allowed: ${dataNodes})`);
     }
-    if (isUp(lostNode))
-      throw new CliError(
-        `${lostNode} is up, so its data is newer than any backup. To restore a service anyway, run: ${SKEP.restore(name, first.service)}`,
-      );
-    return onLostNode;
+    if (!isUp(lostNode)) return onLostNode;
+    // The server may have been reinstalled, or replaced under the same name.
+    const withoutData = onLostNode.filter(({ state, notRestored }) => state === 'AwaitingRestore' || notRestored);
+    if (withoutData.length > 0) return withoutData;
+    throw new CliError(
+      `${lostNode} is up, so its data is newer than any backup. To restore a service anyway, run: ${SKEP.restore(name, first.service)}`,
+    );
   }
   if (service !== undefined) return backups;
   const waiting = backups.filter(({ state }) => state === 'AwaitingRestore');

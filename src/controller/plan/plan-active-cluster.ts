@@ -9,6 +9,7 @@ import type { Step } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { listingSteps } from './backups/awaiting.ts';
 import { planBackups } from './backups/backups.ts';
+import { planMissingData } from './backups/missing-data.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
@@ -82,14 +83,15 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
   const { sick, turnover, leavers, staying, counted } = decideNodes(situation);
   const startPlan = planStarts(sick, staying, situation);
   const machinePlan = planMachines(situation, { counted, surge: turnover?.surge ?? NO_SURGE });
-  const memberPlan = planMembers(situation, leavers, turnover);
+  const missingData = planMissingData(situation);
+  const memberPlan = planMembers(situation, leavers, turnover, missingData.unsafe);
   const { corrections } = memberPlan;
   const work = merge(
     { steps: startPlan.steps },
     planForgotten(fullSituation),
     machinePlan,
     memberPlan,
-    { holds: sick.holds },
+    { holds: [...sick.holds, ...missingData.holds] },
     { ...turnover, steps: [] },
     { holds: labelHoldsOf(staying), waits: [...sick.waits, ...startPlan.waits, ...progressOf(situation)] },
   );
@@ -111,7 +113,8 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
   const { shared } = infrastructure;
   const drift = [...(isApplied(record, desired) ? infrastructureDrift(shared) : []), ...(corrections?.drift ?? [])];
   const backups = planBackups(fullSituation);
-  const stacks = planStacks(fullSituation, ready || record.firstReadyAt !== null, backups?.steps);
+  const dataSteps = [...missingData.steps, ...(backups?.steps ?? [])];
+  const stacks = planStacks(fullSituation, ready || record.firstReadyAt !== null, dataSteps);
   const jobs = planJobs(fullSituation, stacks);
   const next = nextRecord(situation, {
     ready,
@@ -125,6 +128,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     rebalance: rebalancePlan.next,
     ...(fullSituation.stacks.length > 0 && { stacks: stacks.records }),
     volumes: volumeLocations(fullSituation),
+    disks: missingData.disks,
     ...(backups && { backups: backups.note }),
     ...(jobs && { jobs: jobs.notes }),
     isSpread: rebalancePlan.isFinished,
@@ -142,7 +146,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
         ...ports.steps,
         ...stacks.steps,
         ...(jobs?.steps ?? []),
-        ...(backups?.steps ?? []),
+        ...dataSteps,
         ...(isLive(fullSituation) ? listingSteps(stacks.needsListing, fullSituation) : []),
         ...networkRepair.steps,
         ...planImagePruning(situation),

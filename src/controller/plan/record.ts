@@ -150,6 +150,8 @@ export interface RecordUpdates {
   readonly stacks?: ClusterRecord['deployments'];
   /** Unchanged if omitted. */
   readonly volumes?: ClusterRecord['volumes'];
+  /** Unchanged if omitted. */
+  readonly disks?: ClusterRecord['disks'];
   /** Null if the spec has no backups. Unchanged if omitted. */
   readonly backups?: BackupsRecord | null;
   /** Unchanged if omitted. */
@@ -187,11 +189,13 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     backups: previousBackups,
     jobs: previousJobs = {},
     volumes: previousVolumes = {},
+    disks: previousDisks = {},
     ...rest
   } = record;
   const backups = updates.backups === undefined ? previousBackups : updates.backups;
   const jobs = updates.jobs ?? previousJobs;
   const volumes = updates.volumes ?? previousVolumes;
+  const disks = updates.disks ?? previousDisks;
   const restarts = updates.restarts ?? previousRestarts;
   const renewals = updates.renewals ?? previousRenewals;
   const sizes = updates.sizes ?? previousSizes;
@@ -213,6 +217,7 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     ...(backups && { backups }),
     ...(Object.keys(jobs).length > 0 && { jobs }),
     ...(Object.keys(volumes).length > 0 && { volumes }),
+    ...(Object.keys(disks).length > 0 && { disks }),
     ...(renewals.length > 0 && { renewals }),
     images: { ...shared.images, ...record.images },
     hashInputs: {

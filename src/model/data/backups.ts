@@ -94,6 +94,8 @@ const serviceSchema = z.object({
       notRestored: optional(recordedSnapshotSchema),
     }),
   ),
+  /** While the service awaits a restore: the repository when the wait began, and whether skep has seen a backup since. */
+  awaits: optional(z.object({ repository: z.string(), hadBackup: z.boolean() })),
   /** The node on which a swap was interrupted and could not be completed. Only a restore starts the service again. */
   halfSwappedOn: optional(z.string()),
   /** Written by skep 0.6 only: the last restore that an operator requested. */
@@ -138,6 +140,8 @@ export interface BackupState {
   readonly snapshot: Pick<Snapshot, 'id' | 'at' | 'bytes' | 'way'> | null;
   /** The backup of data that the service started without. */
   readonly notRestored?: Pick<Snapshot, 'id' | 'at' | 'bytes' | 'way'>;
+  /** The service that `snapshot` was taken of, before its stack was renamed. */
+  readonly renamedFrom?: string;
   readonly proof: (Pick<RestoreTestCounts, 'of' | 'count'> & { readonly at: number }) | null;
   readonly restoreTestFailed?: string;
   readonly restorable: readonly number[];

@@ -51,6 +51,10 @@ export const swarmOf = (snapshot: Pick<Snapshot, 'marks'>): string | null => tag
 /** Null for snapshots of skep 0.6, which did not tag them. */
 export const nodeOf = (snapshot: Pick<Snapshot, 'marks'>): string | null => tagValue(snapshot, TAG.node(''));
 
+/** Empty for snapshots of skep 0.7.0 and earlier, which did not tag them. */
+export const volumesOf = ({ marks }: Pick<Snapshot, 'marks'>): readonly string[] =>
+  marks.flatMap((tag) => (tag.startsWith(TAG.volume('')) ? tag.slice(TAG.volume('').length) : []));
+
 /** Null if the snapshot is compared with the previous good one. */
 export function expectedBytesOf(snapshot: Pick<Snapshot, 'marks'>): number | null {
   const value = tagValue(snapshot, TAG.expectedBytes(''));

@@ -40,6 +40,10 @@ export const backupSchema = z.strictObject({
   notRestored: snapshotSchema()
     .optional()
     .describe('The backup of data that the service started without. If present, skep restore uses it by default'),
+  renamedFrom: z
+    .string()
+    .optional()
+    .describe('While the service awaits a restore: its name before its stack was renamed, whose backups are offered'),
   node: z.string().optional().describe('The node that holds the data of the service; if absent: unknown'),
   restoreTo: z
     .string()

@@ -6,6 +6,7 @@ import type { EngineView } from '../../model/observed.ts';
 
 /** The fields that skep reads from `GET /info`. */
 export interface Info {
+  readonly ID?: string;
   readonly ServerVersion: string;
   /** The hostname. */
   readonly Name?: string;
@@ -55,8 +56,9 @@ export async function readEngineView(
   };
 }
 
-export function engineViewOf({ ServerVersion, Swarm }: Info): EngineView {
+export function engineViewOf({ ID, ServerVersion, Swarm }: Info): EngineView {
   return {
+    ...(ID && { id: ID }),
     version: ServerVersion,
     swarm: STATES.find((state) => state === Swarm.LocalNodeState) ?? 'error',
     nodeId: Swarm.NodeID === '' ? null : (Swarm.NodeID as NodeId),

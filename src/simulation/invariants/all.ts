@@ -2,7 +2,7 @@ import type { Rule } from '../../model/rules.ts';
 import type { Invariant, Trace, Violation } from '../trace.ts';
 import { L5 } from './advice.ts';
 import { S32 } from './as-declared.ts';
-import { S28, S33, S34 } from './backups.ts';
+import { S28, S33, S34, S40 } from './backups.ts';
 import { S5, S7 } from './budgets.ts';
 import { S13, S16, S24, S26, S27 } from './data.ts';
 import { S22 } from './healthy-swarm.ts';
@@ -60,6 +60,7 @@ export const INVARIANTS = {
   S33,
   S34,
   S37,
+  S40,
   L1,
   L2,
   L3,

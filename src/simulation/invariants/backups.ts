@@ -75,10 +75,51 @@ const isHeldBack = ({ constraints }: WorldService): boolean =>
   constraints.includes(`node.hostname==${AWAITING_RESTORE}`);
 
 const isOnlyInRepository = (volume: string, { before }: Change): boolean =>
-  (before?.copies ?? []).some(({ way, bytes, volumes }) => way && bytes > 0 && volumes.includes(volume)) &&
+  (before?.copies ?? []).some(
+    ({ way, bytes, volumes }) =>
+      way && bytes > 0 && volumes.some((name) => name === volume || wasRenamed(name, volume, before)),
+  ) &&
   !before?.machines.some(({ things = [] }) => things.some(({ name }) => name === volume)) &&
   // A node that is lost after the restore needs another restore.
   !before?.restoredVolumes?.includes(volume);
+
+/** Whether the volumes differ only in their stack, and the stack of the former one is no longer declared. */
+function wasRenamed(former: string, volume: string, world: Change['before']): boolean {
+  const [stack, name] = former.split('_');
+  return name === volume.split('_')[1] && !world?.record?.spec.spec.stacks?.some((other) => other.name === stack);
+}
+
+/** S40: skep lets a pinned service start on a server that no longer has the service's volume. */
+export const S40: Invariant = (trace) => {
+  const seen = new Set<string>();
+  return trace.entries.flatMap((change) => {
+    if (change.kind !== 'change') return [];
+    const earlier = emptyStartsIn(change.before);
+    const added = emptyStartsIn(change.after).filter((start) => seen.has(start) && !earlier.includes(start));
+    // skep can only protect data of which it has seen a running task.
+    for (const [service, { node, volumes }] of Object.entries(change.after?.record?.disks ?? {}))
+      for (const volume of volumes) seen.add(describeStart(service, volume, node));
+    if (added.length === 0 || hasAgreed(trace, change)) return [];
+    return [{ invariant: 'S40', at: change.at, why: `${change.cluster}: ${added.join('; ')}` }];
+  });
+};
+
+const describeStart = (service: string, volume: string, node: string): string =>
+  `${service} may start on an empty ${volume} on ${node}`;
+
+/** The pinned services whose node takes tasks, but lacks their volume. */
+const emptyStartsIn = (world: Change['after']): readonly string[] =>
+  (world?.machines ?? []).flatMap(({ id, membership, things = [] }) => {
+    const member = world?.swarms.flatMap(({ members }) => members).find((other) => other.id === membership?.node);
+    if (member?.availability !== 'active') return [];
+    return servicesOf(world)
+      .filter((service) => service.constraints.includes(`node.hostname==${id}`) && !isHeldBack(service))
+      .flatMap(({ name, localData }) =>
+        localData
+          .filter((volume) => !things.some((item) => item.name === volume))
+          .map((volume) => describeStart(name, volume, id)),
+      );
+  });
 
 const hasAgreed = (trace: Trace, { cluster, at }: Change): boolean =>
   reconcileEntriesOf(trace).some(

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '../engine/docker-oracle.ts';
@@ -21,6 +21,8 @@ export interface Hosts {
   docker(name: string, ...args: string[]): Promise<string>;
   /** Founds a swarm by hand. The first `managers` hosts are managers. */
   makeSwarm(managers: number, ...init: string[]): Promise<void>;
+  /** Replaces a host by one with an empty disk, and with the same name, address and host key. */
+  reinstall(name: string): Promise<void>;
   remove(): Promise<void>;
 }
 
@@ -95,7 +97,7 @@ export async function startHosts(
 
   async function start(name: string): Promise<void> {
     mkdirSync(at(name), { recursive: true });
-    makeKey(at(name, 'key'));
+    if (!existsSync(at(name, 'key'))) makeKey(at(name, 'key'));
     writeFileSync(at(name, 'config'), SSHD_CONFIG);
     writeFileSync(at(name, 'authorized'), readFileSync(at('key.pub')));
     const flags = [
@@ -137,6 +139,10 @@ export async function startHosts(
         const token = await hosts.docker(first, 'swarm', 'join-token', '-q', role);
         await hosts.docker(name, 'swarm', 'join', '--token', token, `${addressOf(first)}:2377`);
       }
+    },
+    async reinstall(name) {
+      await engine.docker('rm', '-fv', name);
+      await start(name);
     },
     async remove() {
       for (const name of names) await engine.docker('rm', '-fv', name).catch(() => {});

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'yaml';
-import { importServer } from '../databases/servers.ts';
+import { importServer, type Server } from '../databases/servers.ts';
 import { NODE_IMAGES, type RealEngine, startEngine } from '../engine/real-engine.ts';
 import {
   type ControllerProcess,
@@ -37,6 +37,8 @@ export interface ShopSite {
   controller: ControllerProcess | null;
   /** Destroys all servers and skep's directories, provides new servers, and clones the git repository. The first is the manager. */
   replaceEverything(names: readonly string[]): Promise<void>;
+  /** Gives a server the restic image and these database images. */
+  importImages(server: string, databases: readonly Server[]): Promise<void>;
   startController(env?: Readonly<Record<string, string>>): ControllerProcess;
   skep(...args: readonly string[]): ControllerProcess;
   /** Runs a command in the task of a service. Rejects if no task runs. */
@@ -68,16 +70,7 @@ export async function startShopSite(name: string, servers: readonly string[]): P
     const hosts = await startHosts(engine, names, { image: NODE_IMAGES.newest, subnet: 1 });
     site.hosts = hosts;
     await engine.docker('network', 'connect', '--ip', address, NETWORK, 'store');
-    for (const server of names.length > 1 ? names.slice(1) : names) {
-      const importImage = async (tar: string, image: string, changes: readonly string[]): Promise<void> => {
-        await engine.docker('cp', tar, `${server}:/image.tar`);
-        const flags = changes.flatMap((change) => ['--change', change]);
-        await hosts.docker(server, 'import', ...flags, '/image.tar', `${REGISTRY}/${image}`);
-        await hosts.on(server, 'rm', '/image.tar');
-      };
-      await importImage(resticTar, 'restic:1', ['ENTRYPOINT ["/entry"]']);
-      await importServer({ importImage }, 'postgres-17');
-    }
+    for (const server of names.length > 1 ? names.slice(1) : names) await site.importImages(server, ['postgres-17']);
     site.workspace = await createWorkspace();
     execFileSync('git', ['clone', '-q', origin, site.workspace.specs]);
     await site.workspace.commit('backup.env', `RESTIC_PASSWORD=${SHOP_PASSWORD}\n`);
@@ -102,6 +95,16 @@ export async function startShopSite(name: string, servers: readonly string[]): P
       await engine.docker('network', 'disconnect', NETWORK, 'store');
       await engine.docker('network', 'rm', NETWORK);
       await provide(names);
+    },
+    async importImages(server, databases) {
+      const importImage = async (tar: string, image: string, changes: readonly string[]): Promise<void> => {
+        await engine.docker('cp', tar, `${server}:/image.tar`);
+        const flags = changes.flatMap((change) => ['--change', change]);
+        await site.hosts.docker(server, 'import', ...flags, '/image.tar', `${REGISTRY}/${image}`);
+        await site.hosts.on(server, 'rm', '/image.tar');
+      };
+      await importImage(resticTar, 'restic:1', ['ENTRYPOINT ["/entry"]']);
+      for (const database of databases) await importServer({ importImage }, database);
     },
     startController(env = {}) {
       site.controller = startController(site.workspace, engine.dockerHost, { SKEP_RESYNC: '5s', ...env });

@@ -344,6 +344,12 @@ export const GUARDS: readonly Guard[] = [
     'holds back a new service, and those that share its volume, when %s',
   ),
   guard(
+    'S40',
+    'a reinstalled server takes no task of a service whose data it has lost',
+    `${PLAN}backups/missing-data.test.ts`,
+    'joins at once, and is admitted only once the service is held',
+  ),
+  guard(
     'S29',
     'a service starts on its new node with the last copy',
     `${PLAN}moves/moves.test.ts`,

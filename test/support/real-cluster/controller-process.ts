@@ -59,8 +59,9 @@ export async function createWorkspace(): Promise<Workspace> {
     status,
     state,
     async commit(file, text) {
-      await writeFile(join(specs, `.${file}.new`), text);
-      await rename(join(specs, `.${file}.new`), join(specs, file));
+      const temporary = join(specs, `.${file.replaceAll('/', '-')}.new`);
+      await writeFile(temporary, text);
+      await rename(temporary, join(specs, file));
     },
     uncommit: (file) => rm(join(specs, file)),
     statusOf,

@@ -1,18 +1,20 @@
-import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { defaultSnapshot, type Snapshot } from '../../../model/data/snapshot.ts';
+import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { defaultSnapshot, isRestorable, type Snapshot } from '../../../model/data/snapshot.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
-import type { DeclaredStack, DesiredService } from '../../../model/stack.ts';
+import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { matchesMountName } from '../drains/local-data.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, sharersOf } from './data-nodes.ts';
+import { hasLeftItsDisk } from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
+import { formerNameOf, type StackService } from './renamed-stack.ts';
 import { placeStep, serviceNamed } from './transition.ts';
 
 /**
  * Restore before start: a new service whose volume is missing is deployed pinned to no node, unless the repository is
- * known to have no backup of it. The pin on the service is the only state, so nothing is lost with the controller.
+ * known to have no backup of it. The pin is on the service itself, so it does not depend on the controller.
  */
 
 /** Maximum age of a listing that is used for decisions. Also the retry interval after a failed listing. */
@@ -26,31 +28,69 @@ const LISTING_ATTEMPTS = 3;
 /** Whether the repository has a backup of one service. */
 export type BackupAvailability =
   | { readonly kind: 'backup'; readonly snapshot: Snapshot; readonly all: readonly Snapshot[] }
-  | { readonly kind: 'none' }
+  | { readonly kind: 'none'; readonly hasRepository: boolean }
   | { readonly kind: 'error'; readonly problem: string }
   | { readonly kind: 'unknown' };
 
-export function backupAvailabilityOf(
-  service: string,
-  { data, now }: LiveSituation,
+export const backupAvailabilityOf = (
+  service: ServiceView,
+  situation: LiveSituation,
   maxAgeMs = Number.POSITIVE_INFINITY,
-): BackupAvailability {
-  const last = data?.listing?.last;
-  if (!last || now - last.at > maxAgeMs) return { kind: 'unknown' };
+): BackupAvailability =>
+  findBackup(
+    { name: service.name, stack: service.labels[STACK_LABEL], sources: service.localData },
+    situation,
+    maxAgeMs,
+  );
+
+function findBackup(service: StackService, situation: LiveSituation, maxAgeMs: number): BackupAvailability {
+  const last = situation.data?.listing?.last;
+  if (!last || situation.now - last.at > maxAgeMs) return { kind: 'unknown' };
   if (!last.result.ok) return { kind: 'error', problem: last.result.problem };
-  const snapshots = last.result.value.snapshots.filter((snapshot) => snapshot.service === service);
-  const snapshot = defaultSnapshot(snapshots);
-  return snapshot ? { kind: 'backup', snapshot, all: snapshots } : { kind: 'none' };
+  const { snapshots, hasRepository } = last.result.value;
+  const restorable = snapshots.filter(isRestorable);
+  const hasOwn = restorable.some((snapshot) => snapshot.service === service.name);
+  const name = hasOwn ? service.name : formerNameOf(service, restorable, situation);
+  const all = snapshots.filter((snapshot) => snapshot.service === name);
+  const snapshot = defaultSnapshot(all);
+  return snapshot ? { kind: 'backup', snapshot, all } : { kind: 'none', hasRepository };
+}
+
+/** The record entry of a service, with what skep has learned while the service awaits a restore. */
+export function withAwaitedData(
+  service: ServiceView,
+  { awaits, ...entry }: ServiceBackupRecord,
+  situation: LiveSituation,
+): ServiceBackupRecord {
+  const lastGood = lastGoodOf(entry);
+  const isDisposable = situation.desired.spec.spec.backups?.restoreBeforeStart === false;
+  const lost = !isDisposable && lastGood?.bytes && hasLeftItsDisk(service, situation) ? lastGood : undefined;
+  if (!isAwaitingRestore(service)) return { ...(lost && { notRestored: lost }), ...entry };
+  const hadBackup = awaits?.hadBackup === true || backupAvailabilityOf(service, situation).kind === 'backup';
+  return { ...entry, awaits: { repository: awaits?.repository ?? entry.repository ?? '', hadBackup } };
+}
+
+/**
+ * Whether a listing without a backup may come from a mistyped address: an earlier listing had one, or the address has
+ * changed during the wait and has no repository.
+ */
+export function isListingDoubtful(availability: BackupAvailability, entry: ServiceBackupRecord | undefined): boolean {
+  if (availability.kind !== 'none' || !entry?.awaits) return false;
+  return entry.awaits.hadBackup || (!availability.hasRepository && entry.awaits.repository !== entry.repository);
 }
 
 /**
  * The services of a stack that must be deployed pinned to no node: those that already wait, new ones whose data may be
  * in the repository, and new ones that share a volume with either. Null if the repository must be listed first.
  */
-export function servicesToHoldBack(stack: DeclaredStack, situation: LiveSituation): readonly string[] | null {
+export function servicesToHoldBack(
+  stackName: string,
+  stack: DeclaredStack,
+  situation: LiveSituation,
+): readonly string[] | null {
   const availabilities = missingData(stack, situation).map((service) => ({
     service,
-    ...backupAvailabilityOf(service.name, situation, FRESH_MS),
+    ...findBackup({ name: service.name, stack: stackName, sources: service.data?.sources ?? [] }, situation, FRESH_MS),
   }));
   const mayRetry =
     (situation.data?.listing?.failures ?? LISTING_ATTEMPTS) < Math.min(LISTING_ATTEMPTS, situation.nodes.length);
@@ -96,7 +136,7 @@ export function listingSteps(isDeploymentWaiting: boolean, situation: LiveSituat
   const { data, swarm, nodes, now, desired } = situation;
   if (!data || data.listing?.isRunning || !desired.spec.spec.backups) return [];
   const waiting = swarm.services.filter((service) => isAwaitingRestore(service) && backupMethodOf(service) !== null);
-  const maxAgeMs = waiting.every(({ name }) => backupAvailabilityOf(name, situation).kind === 'backup')
+  const maxAgeMs = waiting.every((service) => backupAvailabilityOf(service, situation).kind === 'backup')
     ? REFRESH_MS
     : FRESH_MS;
   const last = data.listing?.last;
@@ -115,11 +155,17 @@ export function releaseSteps(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
 ): readonly Step[] {
+  const { disks = {} } = situation.record;
   const mustWait = (service: ServiceView): boolean => {
-    if (!isAwaitingRestore(service) || backupMethodOf(service) === null) return false;
-    if (entries[service.name]?.halfSwappedOn !== undefined) return true;
-    const isEnabled = situation.desired.spec.spec.backups?.restoreBeforeStart !== false;
-    return isEnabled && backupAvailabilityOf(service.name, situation, FRESH_MS).kind !== 'none';
+    if (!isAwaitingRestore(service)) return false;
+    // `planMissingData` releases such a service.
+    if (disks[service.name]?.missing) return true;
+    if (backupMethodOf(service) === null) return false;
+    const entry = entries[service.name];
+    if (entry?.halfSwappedOn !== undefined) return true;
+    if (situation.desired.spec.spec.backups?.restoreBeforeStart === false) return false;
+    const availability = backupAvailabilityOf(service, situation, FRESH_MS);
+    return availability.kind !== 'none' || isListingDoubtful(availability, entry);
   };
   return situation.swarm.services
     .filter(

@@ -11,7 +11,7 @@ import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workResultOf } from '../data-work.ts';
 import { isMoveInProgress, planMoves } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
-import { releaseSteps } from './awaiting.ts';
+import { releaseSteps, withAwaitedData } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
 import { advanceMaintenance } from './maintenance.ts';
 import { backupMethodOf } from './method.ts';
@@ -55,14 +55,16 @@ export function planBackups(situation: Situation): BackupsPlan | null {
 }
 
 /** The recorded state, with one entry for each service that is backed up now. */
-function currentBackupsRecord({ record, desired, swarm, now }: LiveSituation): BackupsRecord {
+function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
+  const { record, desired, swarm, now } = situation;
   const { services: recorded, results = [], ...otherFields } = record.backups ?? { services: {} };
   // An operation in progress still reports on the repository with which it started.
   const repository = otherFields.operation ? undefined : desired.spec.spec.backups?.to;
   const services = swarm.services.flatMap((service) => {
     if (!backupMethodOf(service)) return [];
     const entry = entryForSwarm(recorded[service.name] ?? { since: now }, swarm.id);
-    return [[service.name, repository === undefined ? entry : entryForRepository(entry, repository, now)] as const];
+    const current = repository === undefined ? entry : entryForRepository(entry, repository, now);
+    return [[service.name, withAwaitedData(service, current, situation)] as const];
   });
   const recent = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
   return { ...otherFields, services: Object.fromEntries(services), ...(recent.length > 0 && { results: recent }) };

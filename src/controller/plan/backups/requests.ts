@@ -109,14 +109,15 @@ function startEmpty(
       `an interrupted restore may have left a mix of old and new data on ${previous.halfSwappedOn}. Run ${SKEP.restore(situation.record.cluster, service.name)}`,
     );
   const { proof, rowsLost, ...entry } = previous;
-  const availability = backupAvailabilityOf(service.name, situation);
+  const availability = backupAvailabilityOf(service, situation);
   // If the repository cannot be read and the record knows no backup, the first backup finds the lost data.
   const lost =
     entry.notRestored ??
     (availability.kind === 'backup' ? toRecordedSnapshot(availability.snapshot) : lastGoodOf(entry));
   return {
     kind: 'update',
-    steps: [releaseStep(service, situation)],
+    // `planMissingData` reads the request too, and returns the service to its node.
+    steps: situation.record.disks?.[service.name]?.missing ? [] : [releaseStep(service, situation)],
     entry: { ...entry, since: Math.max(entry.since, request.at), ...(lost?.bytes && { notRestored: lost }) },
   };
 }

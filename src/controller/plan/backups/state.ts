@@ -8,6 +8,7 @@ import {
   lastGoodOf,
   type ServiceBackupRecord,
 } from '../../../model/data/backups.ts';
+import { describeMissingDisk } from '../../../model/data/data-disks.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -16,7 +17,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { workErrorOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
-import { type BackupAvailability, backupAvailabilityOf } from './awaiting.ts';
+import { type BackupAvailability, backupAvailabilityOf, isListingDoubtful } from './awaiting.ts';
 import { dataNodeOf, restoreTarget, sharersOf } from './data-nodes.ts';
 import { backupMethodOf, lacksMethod, reasonCannotStop } from './method.ts';
 import { describePhase } from './outcome.ts';
@@ -71,7 +72,7 @@ function stateOf(
   const { way = 'files' } = backupMethodOf(service) ?? {};
   const { proof, kept = [], aside, notRestored } = entry;
   const good = lastGoodOf(entry);
-  const availability = isAwaitingRestore(service) ? backupAvailabilityOf(service.name, situation) : null;
+  const availability = isAwaitingRestore(service) ? backupAvailabilityOf(service, situation) : null;
   const available = availability?.kind === 'backup' ? availability : null;
   const snapshot = available?.snapshot ?? (good && { way, ...good });
   const restorable = available?.all.filter(isRestorable).slice(-MAX_RESTORABLE).reverse() ?? kept;
@@ -83,6 +84,7 @@ function stateOf(
     ...(notRestored && {
       notRestored: { id: notRestored.id, at: notRestored.at, bytes: notRestored.bytes, way: notRestored.way ?? way },
     }),
+    ...(available && available.snapshot.service !== service.name && { renamedFrom: available.snapshot.service }),
     proof: proof ? { at: proof.at, of: proof.of, count: proof.count } : null,
     ...(entry.unproved && { restoreTestFailed: entry.unproved.why }),
     restorable: restorable.map((backup) => backup.at),
@@ -119,7 +121,7 @@ function summarizeState(
   if (availability)
     return {
       state: 'AwaitingRestore',
-      because: describeWait(service.name, entry, availability, situation.record.cluster),
+      because: describeWait(service.name, entry, availability, situation),
     };
   const obstacle = backupMethodOf(service)?.mode === 'stop' ? reasonCannotStop(service, situation.swarm) : null;
   if (obstacle !== null)
@@ -154,19 +156,33 @@ function describeFirstBackup({ data }: LiveSituation): string {
 
 function describeWait(
   service: string,
-  { halfSwappedOn }: ServiceBackupRecord,
+  entry: ServiceBackupRecord,
   availability: BackupAvailability,
-  cluster: string,
+  { record: { cluster, disks } }: LiveSituation,
 ): string {
   const restore = SKEP.restore(cluster, service);
-  if (halfSwappedOn !== undefined)
-    return `a restore was interrupted on ${halfSwappedOn}, and the data there may be a mix of old and new. Run ${restore}`;
+  if (entry.halfSwappedOn !== undefined)
+    return `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new. Run ${restore}`;
+  const disk = disks?.[service]?.missing && disks[service];
+  const cause = disk ? describeMissingDisk(disk) : 'the volume is missing';
   const empty = `To start without the data, run ${SKEP.startEmpty(cluster, service)}`;
-  if (availability.kind === 'backup')
-    return `the volume is missing, and the repository has a backup of ${formatUtcTime(availability.snapshot.at)} (${formatByteSize(availability.snapshot.bytes)}). Run ${restore}. ${empty}`;
-  if (availability.kind === 'error')
-    return `the volume is missing, and the repository cannot be read: ${availability.problem}. Correct spec.backups or its env file, and check the result with ${SKEP.listBackups(cluster)}`;
-  return availability.kind === 'none'
-    ? 'the service shares a volume with a service that waits for a restore'
-    : 'the volume is missing, and skep is listing the backups in the repository';
+  switch (availability.kind) {
+    case 'backup': {
+      const { at, bytes, service: source } = availability.snapshot;
+      const backup = `a backup of ${formatUtcTime(at)} (${formatByteSize(bytes)})`;
+      return source === service
+        ? `${cause}, and the repository has ${backup}. Run ${restore}. ${empty}`
+        : `${cause}, and the stack seems to be renamed: ${source} has ${backup}. To keep later changes, give the stack its old name again. Otherwise run ${restore}. ${empty}`;
+    }
+    case 'error':
+      return `${cause}, and the repository cannot be read: ${availability.problem}. Correct spec.backups or its env file, and check the result with ${SKEP.listBackups(cluster)}`;
+    case 'unknown':
+      return `${cause}, and skep is listing the backups in the repository`;
+    case 'none':
+      if (isListingDoubtful(availability, entry))
+        return `${cause}, and spec.backups.to now has no ${availability.hasRepository ? 'backup of the service' : 'repository'}: check the address. ${empty}`;
+      return disk
+        ? `${cause}, and the repository has no backup of the service. ${empty}`
+        : 'the service shares a volume with a service that waits for a restore';
+  }
 }

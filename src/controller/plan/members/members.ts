@@ -1,6 +1,7 @@
 import type { Desired } from '../../../model/desired.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Machine } from '../../../model/observed.ts';
+import type { Wait } from '../../../model/plan.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -24,7 +25,7 @@ import {
 import { checkReturningNodes } from '../rollout/returning.ts';
 import type { RolloutPlan } from '../rollout/rollout.ts';
 import { setNode } from '../set-node.ts';
-import { EMPTY_PARTIAL_PLAN, isLive, merge, type PartialPlan, type Situation } from '../situation.ts';
+import { EMPTY_PARTIAL_PLAN, isLive, merge, type PartialPlan, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 import { planGoneMembers } from './gone-members.ts';
 import { planManagerChanges, roleOnlyManagerRemovals } from './managers.ts';
 import { planDrainCancellations, planShrinking } from './removal.ts';
@@ -120,16 +121,28 @@ export function planAdmission(record: ClusterRecord, nodes: readonly Node[]): re
   });
 }
 
+const admissionWaits = (unsafe: ReadonlyMap<Node, string>): readonly Wait[] =>
+  [...unsafe]
+    .filter(([{ member }]) => member !== null && isJoining(member))
+    .map(([{ machine }, service]) => ({
+      what: `${machine.id} takes tasks once ${service} has stopped and cannot start there without its data`,
+      recheckMs: SLOW_RECHECK_MS,
+    }));
+
 export interface MembersPlan extends PartialPlan {
   /** Null if the swarm is unreachable. */
   readonly corrections: DriftCorrectionPlan | null;
 }
 
-/** Plans swarm initialization and membership: joins, promotions, admissions, drains and removals. */
+/**
+ * Plans swarm initialization and membership: joins, promotions, admissions, drains and removals.
+ * @param unsafe the nodes on which a service would start without its data, and that service
+ */
 export function planMembers(
   situation: Situation,
   leavingNodes: readonly LeavingNode[],
   turnover: RolloutPlan | null,
+  unsafe: ReadonlyMap<Node, string>,
 ): MembersPlan {
   const leaving = new Set(leavingNodes.map((l) => l.node));
   const staying = situation.nodes.filter((n) => !leaving.has(n));
@@ -163,13 +176,16 @@ export function planMembers(
   const returning = checkReturningNodes(running, situation);
   const changes = merge(managers, {
     steps: [
-      ...planAdmission(record, admissible),
+      ...planAdmission(
+        record,
+        admissible.filter((node) => !unsafe.has(node)),
+      ),
       ...planDrainCancellations(returning.reactivatable),
       ...corrections.steps,
       ...holdBack,
     ],
     holds: returning.holds,
-    waits: returning.waits,
+    waits: [...returning.waits, ...admissionWaits(unsafe)],
   });
   const surgeCleanup = planSurgeCleanup(changes.steps, swarm);
   const part = merge(

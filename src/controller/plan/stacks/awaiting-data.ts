@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { describeMissingDisk } from '../../../model/data/data-disks.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import type { LiveSettings } from '../../../model/stack.ts';
@@ -12,7 +13,7 @@ import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict
 export function withRestoreGate(stack: StackSituation, plan: StackPlan): StackPlan {
   const { steps = [] } = plan;
   if (!steps.some(({ kind }) => kind === 'deploy')) return { ...plan, ...waitingState(stack, plan) };
-  const heldServices = servicesToHoldBack(stack.desired, stack.situation);
+  const heldServices = servicesToHoldBack(stack.observed.name, stack.desired, stack.situation);
   if (heldServices === null) {
     const reason = 'skep is checking the backup repository for the data of its new services';
     return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS, needsListing: true };
@@ -49,6 +50,14 @@ function waitingState(
     return { state: 'Waiting', because: `${requested[0]} is being restored`, recheckMs: STACK_RECHECK_MS };
   const awaitingRestore = liveServices.filter(isAwaitingRestore).map(({ name }) => name);
   if (awaitingRestore.length === 0) return {};
+  const { disks = {}, backups } = situation.record;
+  const withoutBackup = awaitingRestore.find((name) => disks[name]?.missing && !backups?.services[name]);
+  const disk = awaitingRestore.some((name) => backups?.services[name]) ? undefined : disks[withoutBackup ?? ''];
+  if (disk)
+    return {
+      state: 'Held',
+      because: `${withoutBackup} will not start, because ${describeMissingDisk(disk)}: see the hold DataMissing in ${SKEP.status(situation.record.cluster)}`,
+    };
   const remedy = situation.desired.spec.spec.backups
     ? `run ${SKEP.restore(situation.record.cluster)}`
     : 'add spec.backups to the cluster spec again';

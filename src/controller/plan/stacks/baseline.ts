@@ -8,6 +8,7 @@ import {
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { digestOf } from '../../../model/swarm/spec-fields.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../confirmation.ts';
 import {
   declaredImage,
   deployedDigest,
@@ -17,7 +18,7 @@ import {
   parseImageReference,
   servicePairsOf,
 } from './comparison.ts';
-import { confirmation, type StackPlan, type StackSituation } from './verdict.ts';
+import type { StackPlan, StackSituation } from './verdict.ts';
 
 /**
  * The record holds a baseline for each service: the hash of its spec, by which skep notices a change. A service counts as

@@ -1,12 +1,12 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DeploymentCheck, ImagePull, PulledImages, StackRecord } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { confirmation } from '../confirmation.ts';
 import type { Stage } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
 import { explainTaskError } from './health.ts';
 import {
-  confirmation,
   emptyRecord,
   remainingBackoffMs,
   retryRequestedAt,

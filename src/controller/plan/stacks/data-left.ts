@@ -1,8 +1,9 @@
 import { SKEP } from '../../../model/commands.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { confirmation } from '../confirmation.ts';
 import { locateServiceData } from './data-locations.ts';
-import { confirmation, type StackSituation } from './verdict.ts';
+import type { StackSituation } from './verdict.ts';
 
 /** Data that a deployment would leave behind, because the new compose files exclude the nodes that have it. */
 interface StrandedData {

@@ -4,6 +4,7 @@ import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { StackRecord, StackState } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../confirmation.ts';
 import { isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { baselineAfter } from './baseline.ts';
@@ -21,7 +22,6 @@ import { hasJobFailed, isJobRunning } from './one-shot.ts';
 import { attemptOf, deployNextWave, isOrdered, isSubmitted, withRetryQueued } from './order.ts';
 import {
   backoffKeyOf,
-  confirmation,
   isRetryRequested,
   remainingBackoffMs,
   STACK_RECHECK_MS,

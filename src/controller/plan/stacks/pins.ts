@@ -9,12 +9,13 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../confirmation.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { differingFields, isFromOlderAgent, servicePairsOf } from './comparison.ts';
 import { locateServiceData } from './data-locations.ts';
 import { isUnderReplicated } from './health.ts';
-import { confirmation, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { remainingBackoffMs, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { acceptanceOf } from './volume-locations.ts';
 
 /** Keeps services with local data on their nodes during a deployment. See `model/policy/pin.ts`. */

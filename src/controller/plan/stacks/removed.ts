@@ -1,8 +1,9 @@
 import { SKEP } from '../../../model/commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { ObservedStack } from '../../../model/stack.ts';
+import { confirmation } from '../confirmation.ts';
 import type { LiveSituation } from '../situation.ts';
-import { confirmation, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } from './verdict.ts';
+import { remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } from './verdict.ts';
 
 /** Stored instead of a hash once the stack's removal has been approved. */
 const REMOVING_HASH = 'going';

@@ -1,5 +1,4 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
-import { sha256 } from '../../../model/hash.ts';
 import type { Drift } from '../../../model/plan.ts';
 import type { DeclaredStack, ObservedStack, StackRecord, StackState } from '../../../model/stack.ts';
 import type { StackStep } from '../../../model/step.ts';
@@ -59,18 +58,6 @@ export function remainingBackoffMs(stack: string, hash: string, situation: Situa
   return lastCorrection && retryRequestedAt(situation) > lastCorrection.at
     ? 0
     : dueAt(lastCorrection, situation.now) - situation.now;
-}
-
-/** The confirmation digest for `subject`, and whether an operator has confirmed it. */
-export function confirmation(
-  { record, desired }: Situation,
-  subject: string,
-): { readonly change: string; readonly isConfirmed: boolean } {
-  const change = sha256(`${desired.cluster} ${subject}`).slice(0, 12);
-  return {
-    change,
-    isConfirmed: record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change),
-  };
 }
 
 /** The record of a stack that skep has not deployed yet. */

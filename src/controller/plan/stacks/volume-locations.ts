@@ -10,13 +10,13 @@ import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../confirmation.ts';
 import { hasProtectedData, matchesMountName } from '../drains/local-data.ts';
 import { isJob } from '../drains/placement.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import type { Node } from '../nodes.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { isUnderReplicated } from './health.ts';
-import { confirmation } from './verdict.ts';
 
 type Location = VolumeLocations[string];
 

@@ -45,6 +45,7 @@ export const REPORT: ItemFormat<Report> = {
     address: z.string().nullable(),
     engine: z
       .object({
+        id: z.exactOptional(z.string()),
         version: z.string(),
         swarm: z.enum(['inactive', 'pending', 'active', 'locked', 'error']),
         nodeId: brandedString<NodeId>().nullable(),

@@ -8,11 +8,13 @@ import type { ClusterName } from '../../../model/ids.ts';
 import { refused } from '../../../model/problem.ts';
 import { createNetworkWatch } from '../../network-watch.ts';
 import type { Infrastructure, Provider } from '../../provider.ts';
+import { createServiceData } from '../data.ts';
 import { createFaultInjector, type Faults } from '../faults.ts';
-import { guardInfrastructure, guardRecords, guardSwarm } from '../guard-ports.ts';
+import { guardData, guardInfrastructure, guardRecords, guardStacks, guardSwarm } from '../guard-ports.ts';
 import { followHints } from '../hints.ts';
 import { networksIn, probeSimulatedNetwork } from '../network/probe.ts';
 import { NO_ENGINE } from '../problems.ts';
+import { createStacks } from '../stacks.ts';
 import { createSwarm } from '../swarm.ts';
 import { NOTHING_SHARED } from '../view.ts';
 import type { WorldStore } from '../world-store.ts';
@@ -90,6 +92,8 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
     },
     swarm: guardSwarm(guard, withLostManagerLeave(createSwarm(options), options, sshMachines)),
     records: guardRecords(guard, createHostRecords(options, sshMachines)),
+    stacks: guardStacks(guard, createStacks(options)),
+    data: guardData(guard, createServiceData(options)),
     registerSpec({ spec: { metadata, spec } }) {
       if (spec.hosts) sshMachines.declare(metadata.name as ClusterName, spec.hosts);
     },

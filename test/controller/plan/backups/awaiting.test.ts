@@ -70,6 +70,7 @@ describe('the deployment of a stack', () => {
 
   it.each<[string, Case]>([
     ['the repository has its data', {}],
+    ['its stack had another name', { listed: [{ ...LOST, service: 'old_shop_db', marks: ['volume=old_shop_pg'] }] }],
     ['the repository cannot be read', { listed: 'wrong password' }],
     [
       'only a move left an empty volume',
@@ -81,6 +82,14 @@ describe('the deployment of a stack', () => {
 
   it.each<[string, Case]>([
     ['the repository has no backup of it', { listed: [{ ...LOST, service: 'other_db' }] }],
+    [
+      'a service of that name had other volumes',
+      { listed: [{ ...LOST, service: 'wiki_db', marks: ['volume=wiki_data'] }] },
+    ],
+    [
+      'the same service still runs in another stack',
+      { listed: [{ ...LOST, service: 'wiki_db', marks: ['volume=wiki_pg'] }], live: [aService('wiki_db')] },
+    ],
     ['a node has its volume', { volumeOn: OTHER, listed: null }],
     ['the spec opts out', { backups: { restoreBeforeStart: false }, listed: null }],
     ['the service already exists', { live: [inStack(DB, 'old')], listed: null }],
@@ -144,6 +153,21 @@ describe('a service that awaits a restore', () => {
     world.repeat(12, { backup: { bytes: 2_000 } });
     expect(world.state()).toMatchObject({ state: 'Shrank', notRestored: { id: 'lost' } });
     expect(world.stored()).toContain('lost');
+  });
+
+  it.each([
+    ['has had its backup', null],
+    ['has refused the password', 'wrong password'],
+  ])('keeps waiting when the address of a repository that %s is mistyped', (_, listingError) => {
+    const world = aRebuiltWorld();
+    world.listingError = listingError;
+    world.settle();
+    world.declare({ ...BACKUPS, to: 'rest:http://store.example.com/prd/' });
+    world.repository = [];
+    world.listingError = null;
+    world.repeat(2, {}, 11 * MINUTE);
+    expect(world.placed).toEqual([]);
+    expect(world.state()?.because).toContain('check the address');
   });
 
   it('waits while the repository cannot be read, tries other nodes, and starts when it turns out to be empty', () => {

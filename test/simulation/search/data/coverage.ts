@@ -30,6 +30,18 @@ export const ABOUT: About = {
         ({ observed: { swarm } }) => swarm.ok && swarm.value?.services.some(isWaitingForData),
       ),
   },
+  'a service waits because its server was reinstalled': {
+    least: 20,
+    isIn: ({ trace }) =>
+      reconcileEntriesOf(trace).some(({ observed: { record } }) =>
+        Object.values((record.ok && record.value?.disks) || {}).some(({ missing }) => missing),
+      ),
+  },
+  'a service waits because its stack was renamed': {
+    least: 40,
+    isIn: ({ trace }) =>
+      reconcileEntriesOf(trace).some(({ plan }) => plan.backups?.some(({ renamedFrom }) => renamedFrom)),
+  },
   'a service moves with its data': { least: 700, isIn: (ran) => isEver(ran, ({ phase }) => phase === 'aside') },
   'services that share a volume move together': {
     least: 50,

@@ -1,4 +1,5 @@
 import { seededRandom } from '../../../../src/base/random.ts';
+import { minCountOf } from '../../../../src/model/cluster-spec/pool-count.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
 import { CONTROLLER_FAILURES, FAULTS, MACHINE_FAILURES } from '../../../../src/simulation/random-events.ts';
 import { type EventKind, FAULT_KINDS, type Scenario, type TimedEvent } from '../../../../src/simulation/scenario.ts';
@@ -12,6 +13,8 @@ import { edit, withSpec } from '../drawn-documents.ts';
 const MINUTE = 60_000;
 /** Keeps these draws apart from what the same seed draws elsewhere. */
 const STREAM = 0xda7a;
+/** The same for reinstalled servers and renamed stacks. */
+const LOSS_STREAM = 0x1055;
 
 /** While things happen: afterwards all has to come to rest. Schedules begin at 12:00. */
 const EACH_MINUTE = ['0 2 * * *', '3-12 12 * * *', '3-12 12 * * *'] as const;
@@ -39,8 +42,7 @@ export function drawDataStory(seed: number): Scenario {
   };
   const quietAt = STANDS_MS + between(2 * MINUTE, 6 * MINUTE);
   const events: TimedEvent[] = [];
-  const happen = (at: number, deed: EventKind): void =>
-    void events.push({ at: Math.round(at), what: { cluster: 0, ...deed } });
+  const happen = (at: number, deed: EventKind): void => void events.push(timed(at, deed));
   // The second one starts where the volume of the first one is.
   if (shares) happen(STANDS_MS, edit(withSpec(document, { stacks: [{ name: 'shop', compose }] })));
   for (let n = pick([1, 1, 2, 3]); n > 0; n -= 1) {
@@ -61,13 +63,50 @@ export function drawDataStory(seed: number): Scenario {
     if (chance(0.9)) happen(between(15_000, STANDS_MS), { kind: 'restore-waiting', empty: chance(0.3) });
   }
   happen(STANDS_MS, { kind: 'old-backups', services, of: 'this swarm' });
+  const story = { seed, files: { 'alpha.yaml': JSON.stringify(document) }, events, quietAt };
+  const lossDice = diceOf(seededRandom(seed ^ LOSS_STREAM));
+  const extend = shares ? null : lossDice.pick([null, null, null, withReinstalls, withRename]);
+  const extended = extend?.(story, document, lossDice) ?? story;
+  return { ...extended, events: extended.events.toSorted((a, b) => a.at - b.at) };
+}
+
+/** The same cluster on existing servers, some of which are reinstalled under their names. */
+function withReinstalls(story: Scenario, document: Written, dice: Dice): Scenario {
+  const { simulated: _, ...rest } = document.spec;
+  // Only workers are reinstalled, so the data must be there.
+  const spec = { ...rest, managers: { ...rest.managers, availability: 'Drain' as const } };
+  const counts = { managers: spec.managers.count ?? 1, web: minCountOf(spec.workers?.[0]?.count ?? 0) };
+  const machines = Object.entries(counts).flatMap(([pool, count]) =>
+    Array.from({ length: count }, (_, i) => ({ name: `${pool}${i + 1}`, ssh: `${pool}${i + 1}.example.com`, pool })),
+  );
+  const reinstalls = Array.from({ length: dice.pick([1, 2, 3]) }, () =>
+    timed(dice.between(STANDS_MS, story.quietAt), {
+      kind: 'reinstall',
+      role: 'worker',
+      roll: dice.roll(),
+      ms: dice.between(2_000, MINUTE),
+    }),
+  );
+  const possible = story.events.filter(({ what }) => !['kill', 'stop', 'destroy'].includes(what.kind));
   return {
-    seed,
-    files: { 'alpha.yaml': JSON.stringify(document) },
-    events: events.sort((a, b) => a.at - b.at),
-    quietAt,
+    ...story,
+    files: { 'alpha.yaml': JSON.stringify({ ...document, spec: { ...spec, provider: 'hosts', hosts: { machines } } }) },
+    hosts: machines.map(({ name }) => ({ name, zone: 'a', engineVersion: '28.5.2' })),
+    events: [...possible, ...reinstalls, decision(story.quietAt, dice)],
   };
 }
+
+/** The stack gets another name, and so do its services and volumes. */
+function withRename(story: Scenario, document: Written, dice: Dice): Scenario {
+  const stacks = (document.spec.stacks ?? []).map((stack) => ({ ...stack, name: 'store' }));
+  const rename = timed(dice.between(STANDS_MS + 1_000, story.quietAt), edit(withSpec(document, { stacks })));
+  return { ...story, events: [...story.events, rename, decision(story.quietAt, dice)] };
+}
+
+const decision = (at: number, { chance }: Dice): TimedEvent =>
+  timed(at, { kind: 'restore-waiting', empty: chance(0.3) });
+
+const timed = (at: number, event: EventKind): TimedEvent => ({ at: Math.round(at), what: { cluster: 0, ...event } });
 
 /** The record exists by then, and no machine has booted. */
 const REBUILT_MS = 1_500;

@@ -90,7 +90,9 @@ export async function performIntent(sim: Simulation, cluster: ClusterName, act: 
     case 'restore-waiting': {
       const waiting = (world?.swarms[0]?.services ?? []).filter(isAwaitingRestore);
       for (const { name: service } of waiting) {
-        const snapshot = world && snapshotsIn(world).findLast((one) => one.service === service);
+        // The stack may have been renamed.
+        const snapshot =
+          world && snapshotsIn(world).findLast((one) => one.service.split('_')[1] === service.split('_')[1]);
         if (snapshot) await leave('restore', act.empty ? { service, empty: true } : { service, snapshot });
       }
       return { what: `skep restore ${cluster}${act.empty ? ' --empty' : ''}: ${waiting.length} waiting` };

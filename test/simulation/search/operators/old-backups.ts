@@ -22,7 +22,7 @@ export function addOldBackups(world: World, { services, of }: Extract<ScenarioEv
         at: world.at - (day + 1) * DAY_MS,
         bytes: 1_000_000,
         way: 'files' as const,
-        marks: [`swarm=${swarm}`],
+        marks: [`swarm=${swarm}`, `volume=${service}`],
         volumes: [service],
       })),
     );

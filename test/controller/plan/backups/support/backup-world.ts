@@ -4,6 +4,7 @@ import { planCluster } from '../../../../../src/controller/plan/plan-cluster.ts'
 import type { BackupsRecord } from '../../../../../src/model/data/backups.ts';
 import type { DataAction, DataHelper, DataResult, ObservedListing } from '../../../../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../../../../src/model/data/snapshot.ts';
+import type { EngineView, Machine } from '../../../../../src/model/observed.ts';
 import type { Plan } from '../../../../../src/model/plan.ts';
 import {
   AWAITING_RESTORE,
@@ -15,9 +16,9 @@ import {
 import { readRecord } from '../../../../../src/model/read-record.ts';
 import type { Intent } from '../../../../../src/model/record.ts';
 import type { Step } from '../../../../../src/model/step.ts';
-import type { ServiceView } from '../../../../../src/model/swarm/swarm-view.ts';
+import type { Member, ServiceView } from '../../../../../src/model/swarm/swarm-view.ts';
 import { aService, aTask, START } from '../../../../support/planner/builders.ts';
-import { aSituation, FACTS, seen } from '../../../../support/planner/worlds.ts';
+import { aSituation, FACTS, seen, withMachine } from '../../../../support/planner/worlds.ts';
 
 export const MINUTE = 60_000;
 export const DAY = 86_400_000;
@@ -48,6 +49,7 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
   const situation = (spec: Record<string, unknown>) =>
     aSituation({ managers: 1, web: 2 }, { workers: { web: 2 }, spec });
   let at = situation(backups ? { backups } : {});
+  const everyMember = at.swarm.members;
   let helper: DataHelper | null = null;
   let act: DataAction | null = null;
   let listing: ObservedListing | undefined;
@@ -175,6 +177,15 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
       const members = at.swarm.members.map((one) => (one.hostname === lost ? { ...one, state: 'down' as const } : one));
       at = { ...at, swarm: { ...at.swarm, members } };
     },
+    /** Changes what the machine's engine reports, and its member. Null: the swarm has no such member. */
+    change(hostname: string, machine: Partial<Machine>, member: Partial<Member> | null = {}): void {
+      const { members } = at.swarm;
+      const known = everyMember.filter((one) => one.hostname === hostname);
+      const others = members.filter((one) => one.hostname !== hostname);
+      const changed = member === null ? [] : known.map((one) => ({ ...one, ...member }));
+      at = { ...withMachine(at, hostname, machine), swarm: { ...at.swarm, members: [...others, ...changed] } };
+    },
+    engine: (hostname: string) => at.machines.find(({ id }) => id === hostname)?.engine as EngineView,
     report(trouble: string): void {
       if (helper) helper = { ...helper, trouble };
     },

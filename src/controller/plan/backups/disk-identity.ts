@@ -1,0 +1,61 @@
+import type { DataDisk } from '../../../model/data/data-disks.ts';
+import { localSourcesOf } from '../../../model/data/sources.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/** Recognizes the disk that has a service's data. See `DataDisk`. */
+
+/** A machine that has not joined yet has no member. It joins under its ID. */
+export const hostnameOf = ({ member, machine }: Node): string => member?.hostname ?? machine.id;
+
+/** Null if the service does not run on exactly one node whose engine responds. */
+export function nodeRunning(service: ServiceView, { swarm, nodes }: LiveSituation): Node | null {
+  if (nodesRunning(service, swarm).length !== 1) return null;
+  const { nodeId } =
+    swarm.tasks.find(
+      ({ serviceId, desired, state }) => serviceId === service.id && desired === 'running' && state === 'running',
+    ) ?? {};
+  return (
+    nodes.find(({ machine, member }) => machine.engine !== null && member !== null && member.id === nodeId) ?? null
+  );
+}
+
+/** Null if the service has no data on this node that must be protected. */
+export function diskOf(service: ServiceView, { machine, member, pool }: Node): DataDisk | null {
+  const isRemote = (source: string) => machine.things?.some(({ kind, name }) => kind === 'free' && name === source);
+  const sources = localSourcesOf(service).filter((source) => !isRemote(source));
+  if (!member || sources.length === 0 || isDiscarded(member.labels) || pool?.localData === 'Discard') return null;
+  return {
+    node: member.hostname,
+    nodeId: member.id,
+    ...(machine.engine?.id !== undefined && { engine: machine.engine.id }),
+    volumes: sources.filter((source) => !source.startsWith('/') && !source.includes('{{')),
+  };
+}
+
+/**
+ * Whether the machine has the disk. Null: unknown, because its engine has not answered. Servers that were cloned from
+ * one image share an engine ID, so the host name must match too, and the volumes must exist.
+ */
+export function hasDisk(node: Node, disk: DataDisk): boolean | null {
+  const { engine, things } = node.machine;
+  if (hostnameOf(node) !== disk.node) return false;
+  if (engine === null) return null;
+  if (engine.nodeId === disk.nodeId) return true;
+  if (engine.id !== undefined && disk.engine !== undefined && engine.id !== disk.engine) return false;
+  if (things === null) return null;
+  // Older agents list no volumes, and a very long list ends in a placeholder such as "(3 more)".
+  const isListComplete = things !== undefined && !things.some(({ name }) => name.startsWith('('));
+  return !isListComplete || disk.volumes.every((volume) => things.some(({ name }) => name === volume));
+}
+
+/** Whether an operator started the service without its data, or Docker did so on a server that skep did not join. */
+export function hasLeftItsDisk(service: ServiceView, situation: LiveSituation): boolean {
+  const disk = situation.record.disks?.[service.name];
+  if (!disk || disk.missing?.isAccepted) return disk !== undefined;
+  const node = nodeRunning(service, situation);
+  return node !== null && hostnameOf(node) === disk.node && hasDisk(node, disk) === false;
+}

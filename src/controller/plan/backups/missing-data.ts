@@ -1,0 +1,176 @@
+import { SKEP } from '../../../model/commands.ts';
+import { type DataDisk, type DataDisks, describeMissingDisk } from '../../../model/data/data-disks.ts';
+import { servicesInMove } from '../../../model/data/move.ts';
+import { servicesStoppedBy } from '../../../model/data/operation.ts';
+import { pendingRequests } from '../../../model/data/requests.ts';
+import { localSourcesOf } from '../../../model/data/sources.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import type { Hold } from '../../../model/hold.ts';
+import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
+import type { Step } from '../../../model/step.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../confirmation.ts';
+import { hasProtectedData } from '../drains/local-data.ts';
+import { acceptsTasks, isJob } from '../drains/placement.ts';
+import { isStoppedByMove } from '../moves/move.ts';
+import { isAdmitted, type Node } from '../nodes.ts';
+import { isLive, type LiveSituation, type Situation } from '../situation.ts';
+import { pinOf, sharersOf } from './data-nodes.ts';
+import { diskOf, hasDisk, hostnameOf, nodeRunning } from './disk-identity.ts';
+import { backupMethodOf } from './method.ts';
+import { placeStep } from './transition.ts';
+
+/**
+ * Keeps a pinned or backed-up service from starting on a server that lacks its data, such as one that was reinstalled
+ * under the same name. The server joins as usual. It takes no tasks until it is admitted, and that waits until the
+ * service is seen pinned to no node.
+ */
+export interface MissingDataPlan {
+  /** The state to persist in the record. */
+  readonly disks: DataDisks;
+  readonly steps: readonly Step[];
+  /** For the services that no backup can restore. The others report the state `AwaitingRestore`. */
+  readonly holds: readonly Hold[];
+  /** The nodes that must not be admitted yet, each with the service that could start there. */
+  readonly unsafe: ReadonlyMap<Node, string>;
+}
+
+interface ServicePlan {
+  /** Omitted if there is no disk to remember. */
+  readonly disk?: DataDisk | undefined;
+  readonly step?: Step;
+  readonly hold?: Hold;
+  readonly unsafe?: readonly Node[];
+}
+
+export function planMissingData(situation: Situation): MissingDataPlan {
+  if (!isLive(situation)) return { disks: situation.record.disks ?? {}, steps: [], holds: [], unsafe: new Map() };
+  const plans = situation.swarm.services.map((service) => ({ name: service.name, ...planService(service, situation) }));
+  return {
+    disks: Object.fromEntries(plans.flatMap(({ name, disk }) => (disk ? [[name, disk] as const] : []))),
+    steps: plans.flatMap(({ step }) => step ?? []),
+    holds: plans.flatMap(({ hold }) => hold ?? []),
+    unsafe: new Map(plans.flatMap(({ name, unsafe = [] }) => unsafe.map((node) => [node, name] as const))),
+  };
+}
+
+function planService(service: ServiceView, situation: LiveSituation): ServicePlan {
+  const disk = situation.record.disks?.[service.name];
+  if (isGettingData(service, situation)) return {};
+  if (!disk?.missing && !isProtected(service, disk, situation)) return {};
+  const isWaiting = isAwaitingRestore(service);
+  const running = isWaiting ? null : nodeRunning(service, situation);
+  if (running) return { disk: diskOf(service, running) ?? undefined };
+  if (!disk) return {};
+  const isBusy = isStoppedBySkep(service, situation);
+  const release = (node: string | null, why: string): ServicePlan =>
+    isBusy || situation.record.backups?.services[service.name]?.halfSwappedOn !== undefined
+      ? {}
+      : { step: placeStep(service, { home: node }, why) };
+  const { missing, ...present } = disk;
+  if (missing) {
+    const namesake = situation.nodes.find((node) => hostnameOf(node) === disk.node);
+    const pin = missing.wasPinned && namesake ? disk.node : null;
+    if (namesake && hasDisk(namesake, disk) === true && !missing.isAccepted)
+      return isWaiting ? { disk, ...release(disk.node, 'the disk with its data is back') } : { disk: present };
+    if (!isProtected(service, disk, situation))
+      return isWaiting ? { disk, ...release(pin, 'its data is no longer protected') } : {};
+    if (missing.isAccepted || isAcceptedNow(service, disk, situation)) {
+      const accepted = { ...disk, missing: { ...missing, isAccepted: true } } as const;
+      return { disk: accepted, ...(isWaiting && release(pin, 'an operator started it without its data')) };
+    }
+  }
+  const candidates = emptyNodesFor(service, disk, situation);
+  const isLost = candidates.some((node) => hasDisk(node, disk) === false);
+  const isHeld = missing !== undefined || (isLost && nodesRunning(service, situation.swarm).length === 0);
+  if (!isHeld || isBusy) return { disk, unsafe: candidates };
+  const held = { ...disk, missing: missing ?? { wasPinned: pinOf(service) !== null } };
+  if (!isWaiting)
+    return {
+      disk: held,
+      step: placeStep(service, { home: AWAITING_RESTORE }, describeMissingDisk(held)),
+      unsafe: candidates,
+    };
+  return {
+    disk: held,
+    ...(!isBackedUp(service, situation) && { hold: missingDataHold(service, held, situation) }),
+    // A deployment that started earlier would replace the pin.
+    ...(isDeploying(service, situation) && { unsafe: candidates }),
+  };
+}
+
+const isBackedUp = (service: ServiceView, { desired }: LiveSituation): boolean =>
+  desired.spec.spec.backups !== undefined && backupMethodOf(service) !== null;
+
+function isProtected(service: ServiceView, disk: DataDisk | undefined, situation: LiveSituation): boolean {
+  const { desired, swarm } = situation;
+  if (localSourcesOf(service).length === 0 || !hasProtectedData(service) || isJob(service)) return false;
+  if (desired.spec.spec.backups?.restoreBeforeStart === false) return false;
+  if (swarm.members.some(({ id, labels }) => id === disk?.nodeId && isDiscarded(labels))) return false;
+  const isPinned = isAwaitingRestore(service) ? disk !== undefined : pinOf(service) !== null;
+  return isPinned || (isBackedUp(service, situation) && (service.replicas ?? 0) <= 1);
+}
+
+/** The nodes on which the service could start, and that are not known to have its disk. */
+function emptyNodesFor(service: ServiceView, disk: DataDisk, { nodes, swarm }: LiveSituation): readonly Node[] {
+  const others = nodes.filter((node) => node.machine.engine !== null && hasDisk(node, disk) !== true);
+  const pin = disk.missing?.wasPinned || isAwaitingRestore(service) ? disk.node : pinOf(service);
+  // A pin to another node is somebody's decision.
+  if (pin !== null && disk.missing?.wasPinned !== false)
+    return others.filter((node) => pin === disk.node && hostnameOf(node) === pin);
+  // Docker restarts an unpinned service on any eligible node by itself. Without one, it waits for the next admission.
+  const hasEligibleNode = swarm.members.some(
+    (member) => acceptsTasks(member) && meetsConstraints(service.constraints, member),
+  );
+  const isDiskPresent = nodes.some((node) => hasDisk(node, disk) === true);
+  return hasEligibleNode || isDiskPresent ? [] : others.filter((node) => !isAdmitted(node));
+}
+
+/** A restore or a move has given the service its data on the node that an operator chose. */
+function isGettingData({ name, labels }: ServiceView, { record }: LiveSituation): boolean {
+  const { operation, move } = record.backups ?? {};
+  if (move && servicesInMove(move).includes(name) && isStoppedByMove(move) && pinnedNodeFromLabels(labels) === move.to)
+    return true;
+  if (operation?.kind !== 'restore' || operation.data !== 'new') return false;
+  return operation.service === name || operation.stopped[name]?.next === operation.node;
+}
+
+/** The operation or move sets the pin itself when it ends. */
+function isStoppedBySkep({ name }: ServiceView, { record }: LiveSituation): boolean {
+  const { operation, move } = record.backups ?? {};
+  const isMoving = move !== undefined && isStoppedByMove(move) && servicesInMove(move).includes(name);
+  return isMoving || servicesStoppedBy(operation).includes(name);
+}
+
+const isDeploying = ({ labels }: ServiceView, { stacks }: LiveSituation): boolean =>
+  stacks.some(({ name, doing }) => name === labels[STACK_LABEL] && doing?.kind === 'deploy');
+
+const acceptanceOf = ({ name }: ServiceView, { nodeId }: DataDisk, situation: LiveSituation) =>
+  confirmation(situation, `start ${name} without the disk of ${nodeId}`);
+
+/** By `skep confirm`, or by `skep restore --empty` for the service or for one that shares its volumes. */
+function isAcceptedNow(service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean {
+  const names = [service, ...sharersOf(service, situation.swarm)].map(({ name }) => name);
+  return (
+    acceptanceOf(service, disk, situation).isConfirmed ||
+    pendingRequests(situation.record).some(
+      (request) =>
+        request.ref.kind === 'StartEmpty' && situation.now <= request.expiresAt && names.includes(request.service),
+    )
+  );
+}
+
+function missingDataHold(service: ServiceView, disk: DataDisk, situation: LiveSituation): Hold {
+  const { change } = acceptanceOf(service, disk, situation);
+  return {
+    reason: 'DataMissing',
+    what: `start ${service.name}`,
+    why: `${describeMissingDisk(disk)}, and skep does not back the service up. It starts when that disk is back, or when you confirm a start on what the new disk has`,
+    release: SKEP.confirm(situation.record.cluster, change),
+    change,
+    ask: 'confirm-change',
+  };
+}

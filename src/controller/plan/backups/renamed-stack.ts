@@ -1,0 +1,40 @@
+import { type Snapshot, volumesOf } from '../../../model/data/snapshot.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
+import type { LiveSituation } from '../situation.ts';
+import { serviceNamed } from './transition.ts';
+
+/** A service of a stack, which may not exist yet. */
+export interface StackService {
+  readonly name: string;
+  /** Undefined if it belongs to no stack. */
+  readonly stack: string | undefined;
+  readonly sources: readonly string[];
+}
+
+/**
+ * The name of the service before its stack was renamed: the repository has backups of a service with the same name and
+ * volumes in a stack that is no longer declared. Null if there is none. Of several, the last one that was backed up.
+ * @param snapshots oldest first
+ */
+export function formerNameOf(
+  { name, stack, sources }: StackService,
+  snapshots: readonly Snapshot[],
+  { desired, record, swarm, stacks }: LiveSituation,
+): string | null {
+  if (stack === undefined) return null;
+  const suffix = name.slice(stack.length);
+  const isFormer = (snapshot: Snapshot): boolean => {
+    const formerStack = snapshot.service.slice(0, -suffix.length);
+    if (!snapshot.service.endsWith(suffix) || desired.spec.spec.stacks?.some((other) => other.name === formerStack))
+      return false;
+    // A service that still runs is another one, unless skep is removing its stack.
+    const live = serviceNamed(snapshot.service, swarm);
+    if (live && !stacks.some((other) => other.name === live.labels[STACK_LABEL] && other.desired === null))
+      return false;
+    const volumes = [...volumesOf(snapshot), ...(record.volumes?.[snapshot.service]?.volumes ?? [])];
+    const renamed = (volume: string): string =>
+      volume.startsWith(`${formerStack}_`) ? stack + volume.slice(formerStack.length) : volume;
+    return volumes.some((volume) => sources.includes(renamed(volume)));
+  };
+  return snapshots.findLast(isFormer)?.service ?? null;
+}

@@ -1,0 +1,138 @@
+import { describe, expect, it } from 'vitest';
+import type { NodeId } from '../../../../src/model/ids.ts';
+import { isAwaitingRestore, pinnedNodeFromConstraints, pinToNode } from '../../../../src/model/policy/pinned-node.ts';
+import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
+import { aBackupWorld, BACKUPS, DB, HOME, MINUTE } from './support/backup-world.ts';
+
+const PINNED: ServiceView = { ...DB, ...pinToNode(HOME) };
+const IN_DIRECTORY: ServiceView = { ...PINNED, localData: ['/srv/pg'] };
+const VOLUME = { kind: 'volume', name: 'shop_pg' } as const;
+const REJOINED = 'n-rejoined' as NodeId;
+const OLD_DISK = { id: 'old', things: [VOLUME] };
+const NEW_DISK = { id: 'new', things: [] };
+
+type Disk = { readonly id: string; readonly things: readonly (typeof VOLUME)[] };
+
+/** The service has run on its node, whose engine is now in no swarm and has this disk. */
+function afterLeaving(disk: Disk, service = PINNED, backups: object | null = BACKUPS) {
+  const world = aBackupWorld([service], backups);
+  const engine = world.engine(HOME);
+  world.change(HOME, { engine: { ...engine, id: OLD_DISK.id }, things: OLD_DISK.things });
+  world.settle();
+  world.tasksRun = false;
+  world.change(
+    HOME,
+    { engine: { ...engine, id: disk.id, swarm: 'inactive', nodeId: null }, things: disk.things },
+    null,
+  );
+  const join = ({ id, things }: Disk = disk, member: object = { availability: 'pause', labels: {} }) =>
+    world.change(HOME, { engine: { ...engine, id, nodeId: REJOINED }, things }, { id: REJOINED, ...member });
+  return { world, join };
+}
+
+describe('a reinstalled server', () => {
+  it('joins at once, and is admitted only once the service is held', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    const kinds = () => world.reconcile(null, ({ kind }) => kind === 'write-record').batch.map(({ kind }) => kind);
+    expect(kinds()).toEqual(expect.arrayContaining(['join', 'place-service']));
+    join();
+    expect(kinds()).not.toContain('set-node');
+    world.reconcile();
+    world.reconcile();
+    expect(kinds()).toContain('set-node');
+    expect(world.state()).toMatchObject({ state: 'AwaitingRestore', node: HOME });
+    expect(world.state()?.because).toContain(`${HOME} no longer has the disk`);
+  });
+
+  it.each<[string, Disk, ServiceView]>([
+    ['has the engine ID of its server image', { id: 'old', things: [] }, PINNED],
+    ['has a new volume of the same name', { id: 'new', things: [VOLUME] }, PINNED],
+    ['had the data in a directory', NEW_DISK, IN_DIRECTORY],
+    [
+      'is the only eligible node of an unpinned service',
+      NEW_DISK,
+      { ...DB, constraints: ['node.id==n-demo-web-0001'] },
+    ],
+  ])('holds the service if it %s', (_, disk, service) => {
+    const { world } = afterLeaving(disk, service);
+    world.settle();
+    expect(isAwaitingRestore(world.service())).toBe(true);
+  });
+
+  it.each<[string, Disk, ServiceView, object]>([
+    ['rejoins with its disk', OLD_DISK, PINNED, BACKUPS],
+    ['rejoins with the disk that has the directory', { id: 'old', things: [] }, IN_DIRECTORY, BACKUPS],
+    ['had disposable data', NEW_DISK, { ...PINNED, labels: { ...PINNED.labels, 'skep.data': 'discard' } }, BACKUPS],
+    ['is in a throwaway cluster', NEW_DISK, PINNED, { ...BACKUPS, restoreBeforeStart: false }],
+  ])('holds nothing if it %s', (_, disk, service, backups) => {
+    const { world, join } = afterLeaving(disk, service, backups);
+    world.settle();
+    join();
+    expect(world.reconcile().batch.map(({ kind }) => kind)).toContain('set-node');
+    expect(world.placed).toEqual([]);
+  });
+
+  it('keeps the service waiting although the repository has no backup of it', () => {
+    const { world } = afterLeaving(NEW_DISK);
+    world.repository = [];
+    world.repeat(3, {}, 2 * MINUTE);
+    expect(world.state()).toMatchObject({ state: 'AwaitingRestore', because: expect.stringContaining('--empty') });
+  });
+
+  it('runs the service again when it has its old disk back', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    world.settle();
+    join(OLD_DISK, {});
+    world.settle();
+    expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
+    expect(world.state()?.warnings).toEqual([]);
+  });
+
+  it('runs the service after --empty, and the lost data remains the default', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    const [lost] = world.stored();
+    world.settle();
+    join(NEW_DISK, {});
+    world.request('restore', { empty: true });
+    world.settle();
+    expect(world.result()).toMatchObject({ kind: 'StartEmpty', hasSucceeded: true });
+    expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
+    expect(world.state()?.notRestored?.id).toBe(lost);
+  });
+
+  it('is not held again after a restore', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    world.settle();
+    join(NEW_DISK, {});
+    world.restore();
+    world.settle();
+    expect(world.record().backups?.operation?.phase).toBe('check');
+    expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
+  });
+
+  it('holds a service without backups until an operator confirms', () => {
+    const { world, join } = afterLeaving(NEW_DISK, PINNED, null);
+    world.settle();
+    join(NEW_DISK, {});
+    const [hold] = world.reconcile().holds;
+    expect(hold).toMatchObject({ reason: 'DataMissing', release: `skep confirm demo --change ${hold?.change}` });
+    world.request('confirm-change', { change: hold?.change ?? '' });
+    // The confirmation is consumed by this write, so the record must remember it.
+    world.reconcile(null, ({ kind }) => kind === 'write-record');
+    world.settle();
+    expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
+    expect(world.reconcile().holds).toEqual([]);
+  });
+
+  it('marks the data as not restored if Docker has already started the service there', () => {
+    const { world } = afterLeaving(NEW_DISK);
+    const [lost] = world.stored();
+    world.tasksRun = true;
+    // The tasks of this world name their node by its first ID.
+    world.store({ ...world.record(), disks: { shop_db: { ...world.record().disks?.shop_db, nodeId: 'earlier' } } });
+    world.change(HOME, { engine: { ...world.engine(HOME), swarm: 'active', nodeId: `n-${HOME}` as NodeId } });
+    world.settle();
+    expect(world.placed).toEqual([]);
+    expect(world.state()?.notRestored?.id).toBe(lost);
+  });
+});

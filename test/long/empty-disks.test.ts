@@ -1,0 +1,106 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
+import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { eventually } from '../support/engine/docker-oracle.ts';
+import { openShop } from '../support/hosts/disaster-guide.ts';
+import { SHOP_IMAGES, type ShopSite, startShopSite } from '../support/hosts/shop-site.ts';
+
+type Backup = NonNullable<ClusterStatus['backups']>[number];
+
+/** The cases build on each other. */
+describe('services whose data is missing', () => {
+  let site: ShopSite;
+  let rows: Awaited<ReturnType<ShopSite['rows']>>;
+
+  async function skep(code: number, ...args: readonly string[]): Promise<string> {
+    const command = site.skep(...args, ...(args[0] === 'restore' ? ['--yes-i-know', 'prod'] : []));
+    expect(await command.ended, command.log()).toBe(code);
+    return command.log();
+  }
+  const until = async (what: string, check: (status: ClusterStatus) => boolean | undefined) =>
+    (await site.workspace.until('prod', what, ({ status }) => check(status) === true, 180_000)).status;
+  const untilBackup = (service: string, what: string, check: (backup: Backup) => boolean | undefined) =>
+    until(`${service} ${what}`, ({ backups }) => backups?.some((one) => one.service === service && check(one)));
+  const isOffered = ({ state, snapshot }: Backup) => state === 'AwaitingRestore' && snapshot !== undefined;
+  const edit = (file: string, change: (text: string) => string) =>
+    site.workspace.commit(file, change(readFileSync(join(site.workspace.specs, file), 'utf8')));
+  const workerId = () => site.hosts.docker('w1', 'info', '-f', '{{.Swarm.NodeID}}');
+  const untilAdmitted = (previousId: string) =>
+    eventually('w1 takes tasks as a new node', 180_000, async () => {
+      const id = await workerId();
+      const availability = await site.hosts.docker('m1', 'node', 'inspect', '-f', '{{.Spec.Availability}}', id);
+      return id !== previousId && availability === 'active';
+    });
+
+  beforeAll(async () => {
+    site = await startShopSite('empty-disks', ['m1', 'w1']);
+    await site.importImages('m1', []);
+    await edit('stacks/shop.yaml', (text) => {
+      const file = parse(text);
+      file.services.cache = {
+        ...{ image: SHOP_IMAGES.restic, entrypoint: ['sleep', '9999'], stop_grace_period: '1s' },
+        volumes: ['cache:/data'],
+        deploy: { ...file.services.files.deploy, labels: { 'skep.data': 'home', 'skep.backup': 'none' } },
+      };
+      return stringify({ ...file, volumes: { ...file.volumes, cache: {} } });
+    });
+    await openShop(site);
+    rows = await site.rows();
+    for (const service of ['shop_db', 'shop_files']) await skep(0, 'backup', 'prod', service);
+  });
+  afterAll(() => site?.down());
+
+  it('are not held when their server rejoins with its disk', async () => {
+    const id = await workerId();
+    await site.hosts.docker('w1', 'swarm', 'leave');
+    await untilAdmitted(id);
+    expect((await eventually('the services run', 120_000, site.rows)).db).toEqual(expect.arrayContaining([...rows.db]));
+  });
+
+  it('wait when their server is reinstalled, which joins nevertheless', async () => {
+    const id = await workerId();
+    await site.hosts.reinstall('w1');
+    await site.importImages('w1', ['postgres-17']);
+    await untilAdmitted(id);
+    for (const service of ['shop_db', 'shop_files']) await untilBackup(service, 'is offered its backup', isOffered);
+    console.log(await skep(1, 'wait', 'prod', '--for', 'Deployed'));
+    expect(await site.hosts.docker('w1', 'volume', 'ls', '-q')).not.toContain('shop_');
+  });
+
+  it('start without backups after a confirmation', async () => {
+    const { holds } = await until('held', (status) => status.holds.some(({ reason }) => reason === 'DataMissing'));
+    await skep(0, ...(holds[0]?.release.split(' ').slice(1) ?? []));
+    await eventually('the service runs', 60_000, async () => (await site.serversWith('shop_cache')).includes('w1'));
+  });
+
+  it('get their data with --lost-node, and are backed up right afterwards', async () => {
+    await skep(0, 'restore', 'prod', 'shop_files', '--empty');
+    await skep(0, 'restore', 'prod', 'shop_db', '--lost-node', 'w1');
+    const restoredAt = Date.now();
+    expect((await site.rows()).db).toEqual(expect.arrayContaining([...rows.db]));
+    await untilBackup('shop_db', 'is backed up', ({ lastGoodAt }) => Date.parse(lastGoodAt ?? '') > restoredAt);
+  });
+
+  it('keep the lost data as the default after --empty', async () => {
+    await untilBackup('shop_files', 'has a newer backup', ({ notRestored, restorable = [] }) =>
+      Boolean(notRestored && (restorable[0] ?? '') > notRestored.at),
+    );
+    console.log(await skep(0, 'restore', 'prod', 'shop_files'));
+    expect((await site.rows()).files).toEqual(expect.arrayContaining([...rows.files]));
+  });
+
+  it('wait when their stack is renamed, also through a mistyped repository', async () => {
+    await edit('prod.yaml', (text) => text.replace('name: shop', 'name: store'));
+    await untilBackup('store_db', 'is offered the backup of its old name', isOffered);
+    await edit('prod.yaml', (text) => text.replace(site.repository, `${site.repository}prd/`));
+    await untilBackup('store_db', 'doubts the address', ({ because }) => because.includes('check the address'));
+    expect(await site.serversWith('store_db')).toEqual([]);
+    await edit('prod.yaml', (text) => text.replace('prd/', ''));
+    await untilBackup('store_db', 'is offered the backup again', isOffered);
+    console.log(await skep(0, 'restore', 'prod', 'store_db'));
+    const restored = await site.exec('store_db', 'psql', '-U', 'postgres', '-Atc', 'select id from orders');
+    expect(restored.split('\n')).toEqual(expect.arrayContaining([...rows.db]));
+  });
+});
