@@ -2,7 +2,6 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { remedyForFault } from '../../src/controller/plan/network-faults.ts';
 import { ON_SERVER } from '../../src/model/commands.ts';
 import type { TrackedFault } from '../../src/model/network/watch.ts';
-import { diskCheckScript } from '../../src/providers/remote/care/conditions-script.ts';
 import { IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type WatchedNetworks, watchNetworks } from '../support/hosts/watched-networks.ts';
 import { runAdvice } from '../support/run-advice.ts';
@@ -42,9 +41,6 @@ describe('a Ready node', { timeout: 300_000 }, () => {
     expect(await untilConditions('w1 DiskFull')).toBeLessThanOrEqual(10);
     await on('w1', 'rm /small/log; busybox mount -o remount,ro /small');
     expect(await untilConditions('w1 DiskReadOnly')).toBeLessThanOrEqual(10);
-    process.stdout.write(
-      `CPU time of a disk check: ${(await on('w1', `set +e\n${diskCheckScript(undefined)}times`)).split('\n').slice(-2)}\n`,
-    );
   });
 
   it('is reported while no program starts on it', async () => {

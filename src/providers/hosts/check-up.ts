@@ -10,7 +10,7 @@ import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { NodeId } from '../../model/ids.ts';
 import { type NetworkFindings, noFindings } from '../../model/network.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
-import { HOST_CONDITIONS_SCRIPT } from '../remote/care/conditions-script.ts';
+import { hostConditionsScript } from '../remote/care/conditions-script.ts';
 import { parseHostConditions, parseSkippedChecks } from '../remote/care/parse-conditions.ts';
 import { probeNetwork } from '../remote/care/probe-network.ts';
 import { withLocalHost } from '../remote/ssh/local-host.ts';
@@ -54,10 +54,10 @@ export async function checkUp(
   async function hostConditionsAt(target: SshTarget) {
     const result = await tryEngineCall(target.ssh, signal, async () => {
       try {
-        return await tunnels.run(target, HOST_CONDITIONS_SCRIPT, HOST_CHECK_TIMEOUT_MS, signal);
+        return await tunnels.run(target, hostConditionsScript(), HOST_CHECK_TIMEOUT_MS, signal);
       } catch (error) {
         if (!(error instanceof NeedsRoot)) throw error;
-        return await tunnels.runAsUser(target, HOST_CONDITIONS_SCRIPT, HOST_CHECK_TIMEOUT_MS, signal);
+        return await tunnels.runAsUser(target, hostConditionsScript(), HOST_CHECK_TIMEOUT_MS, signal);
       }
     });
     if (!result.ok) return { signs: [], skippedChecks: skipAll(HOST_CHECKS, 'no-result', detailOf(result.problem)) };

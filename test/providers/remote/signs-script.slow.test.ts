@@ -5,7 +5,7 @@ import { serverNotices } from '../../../src/controller/status/server-notices.ts'
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
 import { HOST_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
-import { diskCheckScript, HOST_CONDITIONS_SCRIPT } from '../../../src/providers/remote/care/conditions-script.ts';
+import { diskCheckScript, hostConditionsScript } from '../../../src/providers/remote/care/conditions-script.ts';
 import {
   isDiskCheckComplete,
   parseHostConditions,
@@ -88,7 +88,7 @@ function server(system: System) {
   host.write('proc/mounts', '/dev/sda1 / ext4 rw,relatime 0 0\n');
   host.write('proc/meminfo', 'MemTotal:       16000000 kB\nMemFree:          200000 kB\nMemAvailable:    9000000 kB\n');
   const look = (): readonly HostCondition[] => {
-    const { out, err, status } = host.run(HOST_CONDITIONS_SCRIPT);
+    const { out, err, status } = host.run(hostConditionsScript());
     expect([status, err]).toEqual([0, '']);
     return parseHostConditions(out, NOW);
   };
@@ -243,7 +243,7 @@ More information: https://access.redhat.com/solutions/27943\n`;
 });
 
 describe.each([
-  ['full', HOST_CONDITIONS_SCRIPT],
+  ['full', hostConditionsScript()],
   ['disk', diskCheckScript(undefined)],
 ])('the %s check of a server whose ext4 file system had an error', (_, script) => {
   const BOOT = 1_765_000_000;
@@ -386,7 +386,7 @@ esac`,
     );
     const end = Date.parse(new X509Certificate(made).validTo);
     write('var/lib/docker/swarm/certificates/swarm-node.crt', made.repeat(2));
-    const { out } = run(HOST_CONDITIONS_SCRIPT);
+    const { out } = run(hostConditionsScript());
     const shown = (daysLeft: number) => parseHostConditions(out, end - daysLeft * 86_400_000).map(({ sign }) => sign);
     expect(shown(10)).not.toContain('CertificateEnds');
     expect(shown(8)).toContain('CertificateEnds');
@@ -408,7 +408,7 @@ describe('a host check that cannot run', () => {
     host.command('docker', 'echo active');
     host.write('var/lib/docker/swarm/certificates/swarm-node.crt', '-----BEGIN CERTIFICATE-----\nAAAA\n');
     change(host);
-    const { out } = host.run(HOST_CONDITIONS_SCRIPT);
+    const { out } = host.run(hostConditionsScript());
     expect(parseHostConditions(out, NOW)).toEqual([]);
     return parseSkippedChecks(out).map(({ check, reason }) => `${check} ${reason}`);
   }

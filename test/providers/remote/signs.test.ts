@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import { HOST_CONDITIONS_SCRIPT } from '../../../src/providers/remote/care/conditions-script.ts';
+import { hostConditionsScript } from '../../../src/providers/remote/care/conditions-script.ts';
 import { createHostConditionMonitor } from '../../../src/providers/remote/care/host-conditions.ts';
 import { NeedsRoot } from '../../../src/providers/remote/ssh/run-script.ts';
 import type { Tunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
@@ -20,7 +20,7 @@ function aServer(...answers: readonly (string | Error)[]) {
   const answer =
     (as: string) =>
     async (_: unknown, script: string): Promise<string> => {
-      if (script !== HOST_CONDITIONS_SCRIPT) {
+      if (script !== hostConditionsScript()) {
         disks.count += 1;
         if (disks.output instanceof Error) throw disks.output;
         return disks.output;

@@ -5,7 +5,9 @@ import { PENDING_CONTAINERS_FILE } from '../engine/standalone-containers.ts';
 import { FIND_DATA_ROOT } from '../engine/switch-scripts.ts';
 import { REBOOT_BLOCKERS } from './restart-script.ts';
 
-const DISK_FUNCTIONS = readFileSync(new URL('../../../../programs/host/disks.sh', import.meta.url), 'utf8');
+/** Read on demand, because the agent's archive has no `programs`. */
+const diskFunctions = (): string =>
+  readFileSync(new URL('../../../../programs/host/disks.sh', import.meta.url), 'utf8');
 const FIND_EXISTING_ROOT = `${FIND_DATA_ROOT}[ -d "$root" ] || root=/var/lib\n`;
 
 /**
@@ -145,9 +147,9 @@ esac
  * Collects a server's host conditions. Read-only. Prints one line, which `parseHostConditions` parses. Runs as root, or with
  * fewer checks as another user.
  */
-export const HOST_CONDITIONS_SCRIPT = String.raw`export LC_ALL=C
+export const hostConditionsScript = (): string => String.raw`export LC_ALL=C
 renice -n 19 -p $$ >/dev/null 2>&1
-${DISK_FUNCTIONS}
+${diskFunctions()}
 # CHECKS REASON [DETAIL]
 skip() { printf 'unknown %s\t' "$*"; }
 # CHECKS TOOL
@@ -158,11 +160,11 @@ echo
 `;
 
 /**
- * The disk facts of `HOST_CONDITIONS_SCRIPT`, between two runs of it. Ends with the fact `complete yes`.
+ * The disk facts of `hostConditionsScript`, between two runs of it. Ends with the fact `complete yes`.
  * @param imagesAt the directory of Docker's images, if they are on a separate disk
  */
 export const diskCheckScript = (imagesAt: string | undefined): string => `export LC_ALL=C
-${DISK_FUNCTIONS}
+${diskFunctions()}
 ${FIND_EXISTING_ROOT}tell_disk "$root"
 tell_ext4_errors
 ${imagesAt === undefined ? '' : `tell_disk ${shellQuote(imagesAt)} ${shellQuote(imagesAt)}`}

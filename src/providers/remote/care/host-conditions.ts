@@ -8,7 +8,7 @@ import { isSameJson } from '../../../model/same-json.ts';
 import { NeedsRoot } from '../ssh/run-script.ts';
 import type { SshTarget } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { diskCheckScript, HOST_CONDITIONS_SCRIPT } from './conditions-script.ts';
+import { diskCheckScript, hostConditionsScript } from './conditions-script.ts';
 import { isDiskCheckComplete, parseDiskSpace, parseHostConditions, parseSkippedChecks } from './parse-conditions.ts';
 
 /** One check costs a server about a second of CPU time. */
@@ -106,7 +106,7 @@ export function createHostConditionMonitor(
       host.skipped = skipped;
       return hasChanged;
     };
-    const text = await gate(() => run(target, host, HOST_CONDITIONS_SCRIPT, CHECK_TIMEOUT_MS), closing).catch(
+    const text = await gate(() => run(target, host, hostConditionsScript(), CHECK_TIMEOUT_MS), closing).catch(
       (error: unknown) => {
         if (!closing.aborted && updateSkipped(skipAll(HOST_CHECKS, 'no-result'))) hints.notify(cluster);
         throw error;

@@ -16,7 +16,7 @@ const VOLUME_SCAN_INTERVAL_MS = 6 * 3_600_000;
 /** Tracks and removes unused service images, if the cluster spec enables it. */
 export interface Images {
   /**
-   * Returns a handler that reads disk usage from `HOST_CONDITIONS_SCRIPT` output. Undefined if image cleanup is
+   * Returns a handler that reads disk usage from `hostConditionsScript` output. Undefined if image cleanup is
    * disabled.
    */
   diskUsageHandler(

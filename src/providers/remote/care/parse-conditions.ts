@@ -15,7 +15,7 @@ const MIN_CERT_LIFETIME_FRACTION = 0.1;
 const STOPPED_CONTAINER_GRACE_S = 120;
 
 /**
- * Parses the output of `HOST_CONDITIONS_SCRIPT`. A missing fact yields no condition: see `parseSkippedChecks`.
+ * Parses the output of `hostConditionsScript`. A missing fact yields no condition: see `parseSkippedChecks`.
  * @param now skep's time when the output arrived, in ms since the epoch
  */
 export function parseHostConditions(text: string, now: number): readonly HostCondition[] {
