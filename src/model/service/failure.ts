@@ -4,7 +4,7 @@ import type { ServiceView } from '../swarm/swarm-view.ts';
 import { hasExited, isServing, newestFirst, type ServiceInspection, type TaskDetail } from './inspection.ts';
 import { isContainerLost, type TaskFailure } from './task-failure.ts';
 
-/** A replica that failed twice within this time is in a crash loop, even while its newest task is running. */
+/** A replica that failed twice within this time is in a crash loop, until it has not failed for this long. */
 export const CRASH_LOOP_MS = 120_000;
 export const SIGKILL_EXIT_CODE = 137;
 /** Docker's default task history for one replica. */
@@ -82,7 +82,10 @@ function failureOfReplica(
   const successors = replica.filter((task) => isDesired(task) && task.createdAt >= last.createdAt);
   // After a failed start-first update, the slot's desired task is older than the failed one.
   if (successors.length === 0) return replica.some(isDesired) || isMissing(subject, last, replicas) ? last : null;
-  const isRepeated = now !== undefined && earlier?.isCurrentSpec && now - earlier.changedAt < CRASH_LOOP_MS;
+  const isRepeated =
+    now !== undefined &&
+    earlier?.isCurrentSpec &&
+    Math.max(last.changedAt - earlier.changedAt, now - last.changedAt) < CRASH_LOOP_MS;
   if (successors.some(isServing))
     return isRepeated && hasCrashed(service, earlier) && hasCrashed(service, last) ? last : null;
   return isRepeated || !isContainerLost(last) ? last : null;
