@@ -277,3 +277,57 @@ tests:
               help: docs/guides/stacks.md#jobs
               link: ''
       - { alertname: SkepHeld, eval_time: 20m }
+
+  - name: a service that is down or keeps crashing has its own alert, and is no hold
+    interval: 30s
+    input_series:
+      - { series: 'skep_leading', values: '1x80' }
+      - { series: 'skep_problem{cluster="shop",reason="ServiceDown",severity="error",kind="Service",name="db"}', values: '1x80' }
+      - { series: 'skep_problem{cluster="shop",reason="ServiceDown",severity="error",kind="Service",name="web"}', values: '1 1 stale _ 1 1 stale _ 1 1 stale _ 1' }
+      - { series: 'skep_problem{cluster="shop",reason="ServiceDegraded",severity="warning",kind="Service",name="web"}', values: '_ _ 1 1 stale _ 1 1 stale _ 1 1 stale' }
+    alert_rule_test:
+      - alertname: SkepServiceDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: shop, name: db, reason: ServiceDown }
+            exp_annotations:
+              summary: db on shop is down
+              description: 'For the cause, run: skep explain shop db'
+              help: docs/guides/services.md#service-status
+              link: ''
+      - alertname: SkepServiceDegraded
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: shop, name: web }
+            exp_annotations:
+              summary: web on shop lacks tasks or keeps crashing
+              description: 'For the cause, run: skep explain shop web'
+              help: docs/guides/services.md#service-status
+              link: ''
+      - { alertname: SkepHeld, eval_time: 20m }
+
+  - name: missing data and an expiring root certificate
+    interval: 30s
+    input_series:
+      - { series: 'skep_leading', values: '1x80' }
+      - { series: 'skep_problem{cluster="shop",reason="NotRestored",severity="error",kind="Service",name="db"}', values: '1x80' }
+      - { series: 'skep_problem{cluster="shop",reason="RootCertificate",severity="warning",kind="Cluster",name="shop"}', values: '1x80' }
+    alert_rule_test:
+      - alertname: SkepDataMissing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: shop, name: db, reason: NotRestored }
+            exp_annotations:
+              summary: 'db on shop lacks its data: NotRestored'
+              description: 'For the backup to restore, run: skep status shop'
+              help: docs/guides/backups.md#warnings
+              link: ''
+      - alertname: SkepRootCertificate
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: shop, reason: RootCertificate }
+            exp_annotations:
+              summary: The root certificate of shop expires
+              description: 'For the date and the remediation, run: skep status shop'
+              help: docs/reference/problems.md#notices
+              link: ''

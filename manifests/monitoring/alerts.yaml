@@ -50,6 +50,51 @@ groups:
           help: docs/guides/disaster-recovery.md#one-server-is-lost
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 
+      - alert: SkepServiceDown
+        expr: max without (instance, pod, severity, kind) (skep_problem{reason="ServiceDown"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.name }} on {{ $labels.cluster }} is down'
+          description: 'For the cause, run: skep explain {{ $labels.cluster }} {{ $labels.name }}'
+          help: docs/guides/services.md#service-status
+          link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
+
+      - alert: SkepServiceDegraded
+        # A service in a crash loop is down and degraded in turn.
+        expr: max without (instance, pod, severity, kind, reason) (skep_problem{reason=~"ServiceDegraded|ServiceDown"}) > 0 unless on (fleet, cluster, name) ALERTS{alertname="SkepServiceDown", alertstate="firing"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.name }} on {{ $labels.cluster }} lacks tasks or keeps crashing'
+          description: 'For the cause, run: skep explain {{ $labels.cluster }} {{ $labels.name }}'
+          help: docs/guides/services.md#service-status
+          link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
+
+      - alert: SkepDataMissing
+        expr: max without (instance, pod, severity, kind) (skep_problem{reason=~"NotRestored|AwaitingRestore"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}{{ $labels.name }} on {{ $labels.cluster }} lacks its data: {{ $labels.reason }}'
+          description: 'For the backup to restore, run: skep status {{ $labels.cluster }}'
+          help: docs/guides/backups.md#warnings
+          link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
+
+      - alert: SkepRootCertificate
+        expr: max without (instance, pod, severity, kind, name) (skep_problem{reason="RootCertificate"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}The root certificate of {{ $labels.cluster }} expires'
+          description: 'For the date and the remediation, run: skep status {{ $labels.cluster }}'
+          help: docs/reference/problems.md#notices
+          link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
+
       - alert: SkepHeld
         expr: max without (instance, pod) (skep_cluster_trouble{reason!~"QuorumLost|DocumentMissing|Degraded|StepRefused|StacksNotReady|BackupOld|BackupShrank|RestoreOld|DataNodeLost|VolumeLeft|JobMissed|TrafficUnencrypted"}) > 0
         for: 15m

@@ -20,6 +20,8 @@ const REPEAT_DELAY_MS = 250;
  * therefore noticed at most a tenth of its age late.
  */
 const HOLD_POLL_MS = { min: 5_000, max: 60_000 } as const;
+/** Shorter than the shortest alert delay. */
+const STARTING_POLL_MS = 5_000;
 /** A requested retry delay below this uses the normal backoff, so that repeated requests cannot cause a busy loop. */
 const MIN_EXACT_DELAY_MS = 1_000;
 
@@ -33,7 +35,18 @@ export function scheduleNextReconcile(
   plan: Plan,
   ...rest: readonly [observed: Observed, failed: FailedSteps, before: StatusFile | null, begun: number]
 ): Outcome {
-  return withStacks(outcomeForNodes(plan, ...rest), plan.stacks ?? []);
+  return withStartingTasks(withStacks(outcomeForNodes(plan, ...rest), plan.stacks ?? []), rest[0]);
+}
+
+/** Docker sends no event when a task has started, so a service would seem down until the resync, and could be notified. */
+function withStartingTasks(outcome: Outcome, { swarm }: Observed): Outcome {
+  if (outcome.failed || !swarm.ok || !swarm.value) return outcome;
+  const failing = new Set(swarm.value.services.flatMap(({ id, failure }) => (failure ? id : [])));
+  const isStarting = swarm.value.tasks.some(
+    ({ serviceId, desired, state }) =>
+      (desired === 'running' || desired === 'ready') && state !== 'running' && !failing.has(serviceId),
+  );
+  return isStarting ? { ...outcome, nextMs: Math.min(outcome.nextMs ?? STARTING_POLL_MS, STARTING_POLL_MS) } : outcome;
 }
 
 /** The nodes may be settled while a Compose stack is still deploying. */

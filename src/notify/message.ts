@@ -6,7 +6,9 @@ import type { IndexFile } from '../model/status/fleet-status.ts';
 import { isReleased } from '../model/status/summary.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
-import { type AlertChanges, isDeletion, type TrackedAlert } from './troubles.ts';
+import { type AlertChanges, isAnnounced } from './alert-changes.ts';
+import { problemLines, type ReportedProblem, reportedProblemsOf, truncate } from './problem-lines.ts';
+import { isDeletion, type TrackedAlert } from './troubles.ts';
 
 /** A notification, before it is formatted for a receiver. */
 export interface Message {
@@ -22,6 +24,8 @@ export interface Message {
   readonly began: readonly string[];
   /** All clusters whose alert this message resolves. */
   readonly ended: readonly string[];
+  /** The problems that this message resolves in clusters that still have other alerts. Omitted if there are none. */
+  readonly recovered?: readonly Pick<TrackedAlert, 'cluster' | 'reason' | 'subject'>[];
 }
 
 interface NamedCluster {
@@ -29,13 +33,11 @@ interface NamedCluster {
   readonly simulated: boolean;
   /** The cluster's page in the web UI. */
   readonly url?: string;
-  readonly troubles: NonNullable<IndexFile['clusters'][number]['troubles']>;
+  readonly troubles: readonly ReportedProblem[];
 }
 
 /** Maximum clusters named in a message. One outage may affect a thousand. */
 const MAX_NAMED_CLUSTERS = 10;
-/** Generous, because a message ends with the command to run and should rarely be truncated. */
-const MAX_DETAIL_LENGTH = 600;
 
 /** The fleet that a message is about. */
 export interface Fleet {
@@ -48,7 +50,10 @@ export function helloMessage({ rows, fleet }: Fleet): Message {
   const managedCount = rows.filter(({ phase }) => phase !== 'Deleted').length;
   // The first message may precede the first reconciliation.
   const count = managedCount > 0 ? `Managing ${plural(managedCount, 'cluster')}. ` : '';
-  const line = `${count}Alerts are sent for problems that last ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes.`;
+  const exception = rows.some(({ alertDelayMs }) => alertDelayMs !== undefined)
+    ? ', or as long as spec.alerts.delay says'
+    : '';
+  const line = `${count}Alerts are sent for problems that last ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes${exception}.`;
   const lines = [line, ...(fleet.url ? [fleet.url] : [])];
   return withFleetName({ type: 'hello', title: 'skep will send alerts here', lines, ...NO_CLUSTERS }, fleet);
 }
@@ -94,25 +99,38 @@ function buildMessage(
   );
   const unresolvedLines =
     others.length === 0 ? [] : [`Previously reported and unresolved: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
-  const resolutions = resolutionsOf(detailCount, resolved, alerts, rows);
+  const recovered = changes.recovered.filter(isAnnounced);
+  const recoveries = recovered.length > 0 && {
+    recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
+  };
+  const resolutions = [...resolutionsOf(detailCount, resolved, alerts, rows), ...recoveriesOf(recovered)];
   if (names.length === 0) {
     const title = resolutions.map(({ title }) => title).join('; ');
     const lines = [
       ...resolutions.flatMap(({ line }) => line),
       ...(unresolvedLines.length > 0 ? unresolvedLines : ['No cluster has an active alert.']),
     ];
-    const [only = '', ...additional] = resolved;
+    const [only = '', ...additional] = [...resolved, ...namesOf(recovered)];
     const url = additional.length === 0 ? clusterUrl(fleet, only) : fleet.url;
-    return { type: 'over', title, lines: [...lines, ...(url ? [url] : [])], ...NO_CLUSTERS, ended: resolved };
+    return {
+      type: 'over',
+      title,
+      lines: [...lines, ...(url ? [url] : [])],
+      ...NO_CLUSTERS,
+      ended: resolved,
+      ...recoveries,
+    };
   }
+  const firingIn = (name: string) => firing.filter(({ cluster }) => cluster === name);
   const clusters = names.slice(0, detailCount).map((name) => {
     const row = rows.find((candidate) => candidate.name === name);
-    const isNew = (reason: string): boolean =>
-      firing.some((alert) => alert.cluster === name && alert.reason === reason);
-    const newProblems = (row?.troubles ?? []).filter(({ reason }) => isNew(reason));
-    const clipped = newProblems.map(({ reason, because }) => ({ reason, because: truncate(printable(because)) }));
     const url = clusterUrl(fleet, name);
-    return { name, simulated: row?.simulated === true, ...(url && { url }), troubles: clipped };
+    return {
+      name,
+      simulated: row?.simulated === true,
+      ...(url && { url }),
+      troubles: reportedProblemsOf(firingIn(name)),
+    };
   });
   const pendingDeletion = namesOf(firing.filter(isDeletion));
   const awaitsConfirmation = (name: string): boolean =>
@@ -129,11 +147,8 @@ function buildMessage(
         : []),
     ].join('; '),
     lines: [
-      ...clusters.flatMap(({ name, simulated, url, troubles: problems }) => [
-        ...problems.map(({ reason, because }) => {
-          const code = reason === AWAITING_CONFIRMATION ? '' : `${reason}. `;
-          return `${name}${simulated ? ' (simulated)' : ''}: ${code}${because}`;
-        }),
+      ...clusters.flatMap(({ name, simulated, url }) => [
+        ...problemLines(firingIn(name)).map((line) => `${name}${simulated ? ' (simulated)' : ''}: ${line}`),
         ...(url ? [url] : []),
       ]),
       ...omittedLines(detailCount, names),
@@ -144,6 +159,7 @@ function buildMessage(
     clusters,
     began: names,
     ended: resolved,
+    ...recoveries,
   };
 }
 
@@ -151,6 +167,15 @@ interface Resolution {
   readonly title: string;
   /** The names that the title only counts, or the state of clusters whose deletion was cancelled. */
   readonly line: readonly string[];
+}
+
+/** Names what is resolved in clusters that remain unhealthy. */
+function recoveriesOf(recovered: readonly TrackedAlert[]): readonly Resolution[] {
+  if (recovered.length === 0) return [];
+  const described = recovered.map(({ cluster, reason, subject }) => `${reason} of ${subject?.name} in ${cluster}`);
+  if (described.length === 1) return [{ title: `${described[0]} is resolved`, line: [] }];
+  const title = `${described.length} problems of ${subject(namesOf(recovered))} are resolved`;
+  return [{ title, line: [`${nameList(described, MAX_NAMED_CLUSTERS)}.`] }];
 }
 
 /** Groups resolved alerts by outcome, so that a deleted cluster is not reported as healthy. */
@@ -205,6 +230,3 @@ const subject = (names: readonly string[]): string =>
   names.length === 1 ? String(names[0]) : `${names.length} clusters`;
 const isOrAre = (names: readonly string[]): string => (names.length === 1 ? 'is' : 'are');
 const wasOrWere = (names: readonly string[]): string => (names.length === 1 ? 'was' : 'were');
-
-const truncate = (text: string): string =>
-  text.length <= MAX_DETAIL_LENGTH ? text : `${text.slice(0, MAX_DETAIL_LENGTH)}…`;

@@ -7,15 +7,24 @@ import { createNudge } from '../controller/loop/nudge.ts';
 import type { StatusStore } from '../controller/store/status-files.ts';
 import type { FleetName } from '../model/fleet-name.ts';
 import type { IndexFile, ObserverAlert } from '../model/status/fleet-status.ts';
+import {
+  afterDelivery,
+  alertChangesOf,
+  MIN_MESSAGE_INTERVAL_MS,
+  NO_CHANGES,
+  namesNewOutage,
+  POLL_INTERVAL_MS,
+} from './alert-changes.ts';
 import { fitsReceiver } from './body.ts';
 import { helloMessage, messageOf } from './message.ts';
 import { parseReceivers, type Receiver } from './receivers.ts';
 import { send } from './send.ts';
 import {
-  afterDelivery,
-  alertChangesOf,
+  fromSentAlert,
+  idOf,
   isDeletion,
   type TrackedAlert,
+  toSentAlert,
   updateAlerts,
   withSentAlert,
 } from './troubles.ts';
@@ -42,7 +51,7 @@ interface ReceiverState {
   troubles: readonly TrackedAlert[];
   /** True until the receiver has received a message. */
   isNew: boolean;
-  /** Monotonic time (ms) before which only deletion warnings are sent. */
+  /** Monotonic time (ms) before which only deletion warnings and new outages are sent. */
   quietUntil: number;
   /** Nothing is sent before this time, at the receiver's request. `Infinity` means until the notify file changes. */
   restsUntil: number;
@@ -53,11 +62,8 @@ interface ReceiverState {
   why: string | null;
 }
 
-const POLL_INTERVAL_MS = 10_000;
 /** The index reflects a status change within this time. */
 const INDEX_DELAY_MS = 1_000;
-/** Minimum interval between messages to one receiver. */
-const MIN_MESSAGE_INTERVAL_MS = 60_000;
 /** Maximum backoff. A receiver that keeps failing may still display each message, e.g. if it only responds too late. */
 const MAX_BACKOFF_MS = 900_000;
 
@@ -130,7 +136,7 @@ export async function notify(
 
   function initState({ id }: Receiver): ReceiverState {
     const since = clock.monotonic();
-    const alerts = (sentAlerts[id] ?? []).map((alert) => ({ ...alert, stands: true, since }));
+    const alerts = (sentAlerts[id] ?? []).map((alert) => fromSentAlert(alert, since));
     const delays = { quietUntil: since, restsUntil: since };
     const state = { troubles: alerts, isNew: !sentAlerts[id], ...delays, failed: null, failures: 0, why: null };
     states.set(id, state);
@@ -140,7 +146,7 @@ export async function notify(
   async function adoptObserverAlerts({ id }: Receiver, state: ReceiverState): Promise<void> {
     const before = adopted.size;
     for (const { receiver, ...alert } of observerAlerts?.() ?? []) {
-      const key = `${receiver} ${alert.cluster} ${alert.reason} ${alert.toldAt}`;
+      const key = `${receiver} ${alert.cluster} ${idOf(alert)} ${alert.toldAt}`;
       if (receiver !== id || adopted.has(key)) continue;
       adopted.add(key);
       state.troubles = withSentAlert(state.troubles, alert, clock.monotonic());
@@ -154,10 +160,12 @@ export async function notify(
     await adoptObserverAlerts(receiver, state);
     const [now, monotonic] = [clock.now(), clock.monotonic()];
     state.troubles = updateAlerts(state.troubles, rows, monotonic);
-    const changes = state.isNew ? { firing: [], resolved: [] } : alertChangesOf(state.troubles, { now, monotonic });
+    const changes = state.isNew ? NO_CHANGES : alertChangesOf(state.troubles, { now, monotonic });
     // An identical message about a later problem must get a new ID.
     if (!changes) state.failed = null;
-    if (!changes || monotonic < (changes.firing.some(isDeletion) ? state.restsUntil : state.quietUntil)) return;
+    if (!changes) return;
+    const isUrgent = changes.firing.some(isDeletion) || (state.failures === 0 && namesNewOutage(changes));
+    if (monotonic < (isUrgent ? state.restsUntil : state.quietUntil)) return;
     const buildMessage = state.isNew
       ? () => helloMessage({ rows, fleet })
       : () => messageOf(changes, state.troubles, { rows, fleet }, (candidate) => fitsReceiver(receiver, candidate));
@@ -196,9 +204,7 @@ export async function notify(
 
   async function persistSentAlerts(): Promise<void> {
     for (const [id, { troubles, isNew }] of states) {
-      const sent = troubles.flatMap(({ stands: _, since: __, toldAt, ...alert }) =>
-        toldAt === null ? [] : { ...alert, toldAt },
-      );
+      const sent = troubles.flatMap((alert) => toSentAlert(alert) ?? []);
       if (!isNew) sentAlerts[id] = sent;
     }
     const receivers = { ...sentAlerts };

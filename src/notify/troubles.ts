@@ -1,64 +1,128 @@
 import { fromIsoTime } from '../model/iso-time.ts';
 import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
-import type { IndexFile, SentAlert } from '../model/status/fleet-status.ts';
+import type { IndexFile, IndexProblem, SentAlert } from '../model/status/fleet-status.ts';
 import { DOCUMENT_MISSING } from '../model/status/pending-deletion.ts';
 import { troubleDelayMs } from '../model/status/troubles.ts';
 
-/** The alert state of one cluster problem, for one receiver. */
+/** Tracks which problems a receiver knows of. Pure. Times are monotonic, so that a wall clock jump cannot age a problem. */
+
+type Row = IndexFile['clusters'][number];
+
+/** The alert state of one problem of one subject, for one receiver. */
 export interface TrackedAlert extends Omit<SentAlert, 'toldAt'> {
   /** Whether the problem is active. */
   readonly stands: boolean;
-  /** When `stands` last changed, in ms. Monotonic, so that a wall clock jump cannot age a problem. */
+  /** When `stands` last changed, in ms. */
   readonly since: number;
+  /** When the problem started, in ms. The gaps of an intermittent problem do not reset it. */
+  readonly startedAt: number;
+  /** Since when the problem has been an error without interruption, in ms. Omitted if it is none. */
+  readonly errorSince?: number | undefined;
+  /** How to notify it. Omitted while the problem is muted or expected, and while it is not active. */
+  readonly policy?: IndexProblem['alert'];
+  /** How long the problem must be absent to count as resolved, in ms. */
+  readonly clearMs: number;
+  /** True if the problem was intermittent at any time. */
+  readonly isIntermittent?: boolean;
   /** When the receiver was notified, in ms since the epoch. Null if not yet. */
   readonly toldAt: number | null;
 }
 
-export interface Moment {
-  readonly now: number;
-  readonly monotonic: number;
-}
+export const idOf = ({ id, reason }: Pick<SentAlert, 'id' | 'reason'>): string => id ?? reason;
+const keyOf = (alert: Pick<SentAlert, 'cluster' | 'id' | 'reason'>): string => `${alert.cluster} ${idOf(alert)}`;
 
-/** The changes to report to a receiver. */
-export interface AlertChanges {
-  readonly firing: readonly TrackedAlert[];
-  /** Clusters that were reported to the receiver and no longer have a problem. */
-  readonly resolved: readonly string[];
-}
-
-/** An active problem is reported again after this time. */
-const REPEAT_INTERVAL_MS = 24 * 3_600_000;
+/** The rows of an earlier version have only `troubles`. */
+export const problemsOfRow = ({ problems, troubles = [] }: Row): readonly IndexProblem[] =>
+  problems ??
+  troubles.map(({ reason, because }) => ({
+    id: reason,
+    reason,
+    severity: 'error',
+    alert: { reason, because, delayMs: troubleDelayMs(reason) },
+  }));
 
 /** Updates the alerts from the fleet index. A problem that clears before it was reported is dropped. */
 export function updateAlerts(
   previous: readonly TrackedAlert[],
-  rows: IndexFile['clusters'],
+  rows: readonly Row[],
   monotonic: number,
 ): readonly TrackedAlert[] {
+  const deleting = new Set(previous.filter(isDeletion).map(({ cluster }) => cluster));
   const active = new Map<string, TrackedAlert>();
-  const unhealthy = new Set<string>();
-  for (const { name: cluster, phase, troubles = [], deletesAt } of rows) {
+  for (const row of rows) {
     // A deletion alert stays active until the cluster is gone.
-    const isDeleting = phase === 'Deleting' && previous.some((other) => other.cluster === cluster && isDeletion(other));
-    const reasons = new Set([...troubles.map(({ reason }) => reason), ...(isDeleting ? [DOCUMENT_MISSING] : [])]);
-    for (const reason of reasons) {
-      const alert = { cluster, reason, stands: true, since: monotonic, toldAt: null };
-      active.set(`${cluster} ${reason}`, { ...alert, ...(deletesAt && isDeletion(alert) && { deletesAt }) });
-      unhealthy.add(cluster);
+    const isDeleting = row.phase === 'Deleting' && deleting.has(row.name);
+    for (const problem of [...problemsOfRow(row), ...(isDeleting ? [DELETION] : [])]) {
+      const alert = newAlert(row, problem, monotonic);
+      if (!active.get(keyOf(alert))?.policy) active.set(keyOf(alert), alert);
     }
   }
   const retained = previous.flatMap((alert): readonly TrackedAlert[] => {
-    const key = `${alert.cluster} ${alert.reason}`;
-    const current = active.get(key);
-    const isResolved = isAlertResolved(alert, monotonic);
-    if (isResolved && (current || unhealthy.has(alert.cluster))) return [];
-    if (current && isDeletionPostponed(current, alert)) return [];
-    active.delete(key);
-    if (current) return [alert.stands ? alert : { ...alert, stands: true, since: monotonic }];
-    if (!alert.stands) return [alert];
-    return alert.toldAt === null ? [] : [{ ...alert, stands: false, since: monotonic }];
+    const current = active.get(keyOf(alert));
+    const isOver = isResolved(alert, monotonic);
+    if (current?.policy && (isOver || isDeletionPostponed(current, alert))) return [];
+    active.delete(keyOf(alert));
+    // A problem that is muted or expected is not resolved, but it starts no alert.
+    if (current && !isOver && (current.policy || alert.toldAt !== null)) return [continued(alert, current)];
+    if (alert.toldAt === null && (isOver || !alert.isIntermittent)) return [];
+    return [
+      alert.stands ? { ...alert, stands: false, since: monotonic, policy: undefined, errorSince: undefined } : alert,
+    ];
   });
-  return [...retained, ...active.values()];
+  return [...retained, ...[...active.values()].filter(({ policy }) => policy)];
+}
+
+const DELETION: IndexProblem = { id: DOCUMENT_MISSING, reason: DOCUMENT_MISSING, severity: 'error' };
+
+function newAlert({ name, deletesAt, alertDelayMs }: Row, problem: IndexProblem, monotonic: number): TrackedAlert {
+  const { id, subject, severity, alert: policy } = problem;
+  const reason = policy?.reason ?? problem.reason;
+  return {
+    cluster: name,
+    reason,
+    ...(id !== reason && { id }),
+    ...(subject && { subject }),
+    ...(deletesAt && isDeletion({ reason }) && { deletesAt }),
+    stands: true,
+    since: monotonic,
+    startedAt: monotonic,
+    errorSince: policy && severity === 'error' ? monotonic : undefined,
+    policy,
+    clearMs: Math.min(alertDelayMs ?? DEFAULT_ALERT_DELAY_MS, DEFAULT_ALERT_DELAY_MS),
+    isIntermittent: policy?.intermittent === true,
+    toldAt: null,
+  };
+}
+
+function continued(alert: TrackedAlert, current: TrackedAlert): TrackedAlert {
+  const { policy, clearMs, errorSince } = current;
+  return {
+    ...alert,
+    ...(policy && { reason: current.reason, ...(alert.id === undefined && current.id && { id: current.id }) }),
+    stands: true,
+    since: alert.stands ? alert.since : current.since,
+    // A summary becomes a problem of its own only when nothing else explains it.
+    startedAt: alert.policy?.summary ? current.startedAt : alert.startedAt,
+    errorSince: errorSince === undefined ? undefined : (alert.errorSince ?? errorSince),
+    policy,
+    clearMs,
+    isIntermittent: alert.isIntermittent === true || current.isIntermittent === true,
+  };
+}
+
+/** The state of an alert that was sent before this process started. */
+export const fromSentAlert = (sent: SentAlert, monotonic: number): TrackedAlert => ({
+  ...sent,
+  stands: true,
+  since: monotonic,
+  startedAt: monotonic,
+  clearMs: DEFAULT_ALERT_DELAY_MS,
+});
+
+/** What the next controller needs to know of an alert. Null if it was not sent. */
+export function toSentAlert(alert: TrackedAlert): SentAlert | null {
+  const { stands, since, startedAt, errorSince, policy, clearMs, isIntermittent, toldAt, ...sent } = alert;
+  return toldAt === null ? null : { ...sent, toldAt };
 }
 
 /** Tracks an alert that another controller sent, so that it is resolved like any other, and not repeated. */
@@ -67,65 +131,13 @@ export function withSentAlert(
   sent: SentAlert,
   monotonic: number,
 ): readonly TrackedAlert[] {
-  const known = alerts.find(({ cluster, reason }) => cluster === sent.cluster && reason === sent.reason);
-  if (known === undefined) return [...alerts, { ...sent, stands: true, since: monotonic }];
+  const known = alerts.find((alert) => keyOf(alert) === keyOf(sent));
+  if (known === undefined) return [...alerts, fromSentAlert(sent, monotonic)];
   return alerts.map((alert) => (alert === known ? { ...alert, toldAt: alert.toldAt ?? sent.toldAt } : alert));
 }
 
-/**
- * Returns what to report now, or null. A persistent problem is reported once, and again after a day. Problems that were
- * reported together are resolved together, so one outage ends with one message, regardless of other alerts. If only a
- * few of many remain, the others are resolved in one earlier message.
- */
-export function alertChangesOf(alerts: readonly TrackedAlert[], { now, monotonic }: Moment): AlertChanges | null {
-  const firing = alerts.filter(({ reason, stands, since, toldAt }) => {
-    const hasLasted = monotonic - since >= troubleDelayMs(reason);
-    return stands && hasLasted && (toldAt === null || now - toldAt >= REPEAT_INTERVAL_MS);
-  });
-  const open = alerts.filter((alert) => !isAlertResolved(alert, monotonic));
-  const openClusters = new Set(open.map(({ cluster }) => cluster));
-  const closed = alerts.filter(({ cluster }) => !openClusters.has(cluster));
-  const shouldReport = (alert: TrackedAlert): boolean => {
-    const rest = open.filter(({ toldAt }) => toldAt === alert.toldAt);
-    return rest.length === 0 || isDeletion(alert) || isMostlyResolved(closed, rest, alert.toldAt);
-  };
-  const resolved = firing.length > 0 ? closed : closed.filter(shouldReport);
-  if (firing.length + resolved.length === 0) return null;
-  return { firing, resolved: [...new Set(resolved.map(({ cluster }) => cluster))] };
-}
-
-/** The alert state after the changes were delivered. */
-export function afterDelivery(
-  alerts: readonly TrackedAlert[],
-  { firing, resolved }: AlertChanges,
-  now: number,
-): readonly TrackedAlert[] {
-  const resolvedClusters = new Set(resolved);
-  const sent = new Set(firing);
-  const resolvedSendTimes = new Set(
-    alerts.filter(({ cluster }) => resolvedClusters.has(cluster)).map(({ toldAt }) => toldAt),
-  );
-  return alerts
-    .filter(({ cluster }) => !resolvedClusters.has(cluster))
-    .map((alert): TrackedAlert => {
-      if (sent.has(alert)) return { ...alert, toldAt: now };
-      return resolvedSendTimes.has(alert.toldAt) ? { ...alert, isRest: true } : alert;
-    });
-}
-
-const isAlertResolved = (alert: TrackedAlert, monotonic: number): boolean =>
-  !alert.stands && monotonic - alert.since >= (isDeletion(alert) ? 0 : DEFAULT_ALERT_DELAY_MS);
-
-/** Whether most clusters of one message have recovered, and none of the others is about to. */
-function isMostlyResolved(
-  closed: readonly TrackedAlert[],
-  rest: readonly TrackedAlert[],
-  toldAt: number | null,
-): boolean {
-  const clustersOf = (alerts: readonly TrackedAlert[]): number => new Set(alerts.map(({ cluster }) => cluster)).size;
-  if (rest.some(({ stands, isRest }) => !stands || isRest)) return false;
-  return clustersOf(closed.filter((other) => other.toldAt === toldAt)) > clustersOf(rest);
-}
+export const isResolved = (alert: TrackedAlert, monotonic: number): boolean =>
+  !alert.stands && monotonic - alert.since >= (isDeletion(alert) ? 0 : alert.clearMs);
 
 /** A deletion that is this much later than announced may be mistaken for cancelled. */
 const POSTPONED_THRESHOLD_MS = 60_000;

@@ -12,7 +12,7 @@ export interface Branch {
   readonly tone: Tone;
   readonly children: readonly Branch[];
   /** Lets a caller select entries without parsing their text. */
-  readonly topic?: 'command' | 'service' | 'last-problem';
+  readonly topic?: 'command' | 'last-problem';
 }
 
 export function branch(sign: string, head: string, tail = '', tone: Tone = 'plain', children: Branch[] = []): Branch {

@@ -2,6 +2,8 @@ import { formatByteSize } from '../model/bytes.ts';
 import { holdPage } from '../model/hold.ts';
 import { formatUtcTime } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
+import { catalogRowOf } from '../model/problems/catalog.ts';
+import { problemsOf, withoutDismissedAdvice } from '../model/problems/collect.ts';
 import { isSimulated } from '../model/provider-traits.ts';
 import { countReadyNodes } from '../model/status/count-ready-nodes.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
@@ -9,7 +11,7 @@ import { describeInvalidSpec, summaryOf } from '../model/status/summary.ts';
 import { activityBranches } from './activity.ts';
 import { type Branch, branch } from './branch.ts';
 import { controllerBranches } from './controller-branch.ts';
-import { headlineOf } from './headline.ts';
+import { headlineOf, SEVERITY_STYLE } from './headline.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
 import { poolBranches } from './pool-branches.ts';
 import { rolloutOf } from './rollout.ts';
@@ -49,7 +51,8 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
     ...jobBranches(status, (timestamp) => ago(timestamp, now)),
     ...backupBranches(status, (timestamp) => ago(timestamp, now)),
     ...moveBranches(status),
-    ...remarkBranches(status),
+    ...remarkBranches(withoutDismissedAdvice(status)),
+    ...mutedBranch(status),
     ...activityBranches(status, now),
     ...nextStepBranches(status),
     ...status.endpoints.map((endpoint) => branch('→', endpoint, '', isFailing(endpoint, status) ? 'warn' : 'good')),
@@ -119,14 +122,27 @@ const remarkBranches = (status: ClusterStatus): Branch[] => [
   ...status.drift.map((drift) => branch('!', describeDrift(drift), '', 'warn')),
   ...status.strangers.map(({ what, why }) => branch('?', `unmanaged: ${what}`, why, 'warn')),
   ...status.warnings.map(warningBranch),
-  ...(status.notices ?? []).map(({ what, cure }) => branch('!', what, '', 'warn', [branch('', 'fix:', cure, 'good')])),
+  ...(status.notices ?? []).map(noticeBranch),
 ];
 
-/** Everything except nodes, holds and next steps, for pages that render those themselves. */
-export const otherBranches = (status: ClusterStatus): Branch[] => [
+function noticeBranch({ kind, condition, what, cure }: NonNullable<ClusterStatus['notices']>[number]): Branch {
+  const { sign, tone } = SEVERITY_STYLE[catalogRowOf(condition ?? kind).severity === 'error' ? 'error' : 'warning'];
+  return branch(sign, what, '', tone, [branch('', 'fix:', cure, 'good')]);
+}
+
+function mutedBranch(status: ClusterStatus): Branch[] {
+  const muted = status.alerts
+    ? problemsOf(status).filter(({ isMuted, severity }) => isMuted && severity !== 'advice')
+    : [];
+  const names = muted.map(({ reason, subject }) => (subject ? `${reason} of ${subject.name}` : reason));
+  return names.length === 0 ? [] : [branch('·', 'not notified (spec.alerts.mute):', nameList(names), 'dim')];
+}
+
+/** What keeps the reconciliation from finishing, besides holds. */
+export const reconcileErrorBranches = (status: ClusterStatus): Branch[] => [
   ...validationErrorBranches(status),
   ...failureBranches(status),
-  ...remarkBranches(status),
+  ...infrastructureBranch(status),
 ];
 
 /** A one-line summary of a cluster, for lists. */
@@ -233,7 +249,9 @@ function lastErrorBranches(status: ClusterStatus): Branch[] {
   return [{ ...branch('✗', `last error: ${lastProblem}`, '', 'bad'), topic: 'last-problem' }];
 }
 
-function serviceBranches({ services: all = [], servicesBelowStrength, pendingTasks }: ClusterStatus): Branch[] {
+function serviceBranches(status: ClusterStatus): Branch[] {
+  const { services: all = [], servicesBelowStrength, pendingTasks } = status;
+  const problems = servicesBelowStrength.length > 0 ? problemsOf(status) : [];
   const causeOf = (name: string): Branch[] =>
     all.flatMap(({ name: other, cause }) =>
       cause && other === name ? [branch('', 'cause:', cause.message), branch('', 'next step:', cause.nextStep)] : [],
@@ -245,16 +263,13 @@ function serviceBranches({ services: all = [], servicesBelowStrength, pendingTas
       return branch('', `${plural(count, 'task')} waiting:`, reason);
     });
     const children = [...causeOf(name), ...waiting];
-    return {
-      ...branch('!', `service ${name}`, `${running} of ${declared} running`, 'warn', children),
-      topic: 'service',
-    };
+    const severity = problems.find(({ source, subject }) => source === 'service' && subject?.name === name)?.severity;
+    const { sign, tone } = SEVERITY_STYLE[severity ?? 'progress'];
+    return branch(sign, `service ${name}`, `${running} of ${declared} running`, tone, children);
   });
   const failing = all
     .filter(({ name, cause, job }) => cause && !job && !servicesBelowStrength.some((other) => other.name === name))
-    .map(
-      ({ name }): Branch => ({ ...branch('!', `service ${name}`, 'failing', 'warn', causeOf(name)), topic: 'service' }),
-    );
+    .map(({ name }) => branch('!', `service ${name}`, 'failing', 'warn', causeOf(name)));
   return [...short, ...failing];
 }
 
@@ -266,7 +281,7 @@ const isFailing = (endpoint: string, { ports = [] }: ClusterStatus): boolean =>
 const outageBranches = ({ unreached: outages = [], because }: ClusterStatus): Branch[] =>
   outages
     .filter(({ what }) => !because.includes(what))
-    .map(({ what, answer }) => branch('!', what, '', 'warn', [branch('', 'fix:', answer, 'good')]));
+    .map(({ what, answer }) => branch('✗', what, '', 'bad', [branch('', 'fix:', answer, 'good')]));
 
 function infrastructureBranch({ infrastructure, phase }: ClusterStatus): Branch[] {
   if (!infrastructure || infrastructure.state === 'ready' || phase === 'Pending' || phase === 'Deleted') return [];

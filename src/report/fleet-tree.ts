@@ -1,4 +1,5 @@
 import { SKEP } from '../model/commands.ts';
+import { withoutDismissedAdvice } from '../model/problems/collect.ts';
 import { isSimulated } from '../model/provider-traits.ts';
 import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
@@ -30,7 +31,7 @@ export function fleetTree(raw: Fleet, { now, all, isInProcess = false }: TreeOpt
   const fleet = printableDeep(raw);
   const clusters = [...fleet.clusters].sort((a, b) => bySeverity(toneOf(a), toneOf(b)));
   const expanded = clusters.filter(
-    (file) => all || clusters.length === 1 || toneOf(file) !== 'good' || file.status.notices,
+    (file) => all || clusters.length === 1 || toneOf(file) !== 'good' || withoutDismissedAdvice(file.status).notices,
   );
   const collapsed = clusters.filter((file) => !expanded.includes(file));
   const isPendingDeletion = (file: StatusFile): boolean => pendingDeletionMessage(file) !== null;

@@ -1,9 +1,11 @@
-import { catalogRowOf, type ProblemReason } from '../model/problems/catalog.ts';
+import { affectsHealth, catalogRowOf, labelOf, type Severity } from '../model/problems/catalog.ts';
+import { problemsOf } from '../model/problems/collect.ts';
 import { headlineProblemOf } from '../model/status/health.ts';
+import { indexProblemsOf } from '../model/status/index-problems.ts';
 import type { ClusterStatus, Phase } from '../model/status/status.ts';
 import { isReleased } from '../model/status/summary.ts';
 import type { Tone } from './paint.ts';
-import { styleOfPhase } from './words.ts';
+import { bySeverity, styleOfPhase } from './words.ts';
 
 /** The state of a cluster in a word or two. Every command and the web page show this instead of the bare phase. */
 export interface Headline {
@@ -15,23 +17,34 @@ export interface Headline {
   readonly tone: Tone;
 }
 
-const SEVERITY_STYLE = {
+export const SEVERITY_STYLE = {
   error: { sign: '✗', tone: 'bad' },
   warning: { sign: '!', tone: 'warn' },
   progress: { sign: '◐', tone: 'busy' },
   advice: { sign: '·', tone: 'dim' },
-} as const;
+} as const satisfies Record<Severity, Pick<Headline, 'sign' | 'tone'>>;
 
-export function headlineFor(phase: Phase, reason?: ProblemReason): Headline {
-  if (reason === undefined) return { code: phase, label: phase, ...styleOfPhase(phase) };
+/** @param worst the severity of the cluster's worst problem. The headline is never calmer than that */
+export function headlineFor(phase: Phase, reason?: string, worst: Severity = 'advice'): Headline {
+  const headline =
+    reason === undefined ? { code: phase, label: phase, ...styleOfPhase(phase) } : withProblem(phase, reason);
+  const style = SEVERITY_STYLE[worst] ?? SEVERITY_STYLE.warning;
+  return bySeverity(style.tone, headline.tone) < 0 ? { ...headline, ...style } : headline;
+}
+
+function withProblem(phase: Phase, reason: string): Headline {
   const style = SEVERITY_STYLE[catalogRowOf(reason).severity];
-  const label = reason.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-  return phase === 'Ready'
-    ? { code: reason, label, ...style }
-    : { code: `${phase},${reason}`, label: `${phase}, ${label.toLowerCase()}`, ...style };
+  const label = labelOf(reason);
+  if (phase === 'Ready' && affectsHealth(reason)) return { code: reason, label, ...style };
+  const continued = label.replace(/^[A-Z](?![A-Z])/, (letter) => letter.toLowerCase());
+  return { code: `${phase},${reason}`, label: `${phase}, ${continued}`, ...style };
 }
 
 const RELEASED: Headline = { ...headlineFor('Deleted'), code: 'Released', label: 'Released' };
 
-export const headlineOf = (status: ClusterStatus): Headline =>
-  isReleased(status) ? RELEASED : headlineFor(status.phase, headlineProblemOf(status)?.reason);
+export function headlineOf(status: ClusterStatus): Headline {
+  if (isReleased(status)) return RELEASED;
+  const problems = problemsOf(status);
+  const [worst] = indexProblemsOf(status, problems);
+  return headlineFor(status.phase, headlineProblemOf(status, problems)?.reason, worst?.severity);
+}

@@ -12,5 +12,5 @@ const hasLostQuorum = (problems: readonly { readonly reason: string }[]): boolea
 export const badgeOfStatus = (status: ClusterStatus): Headline =>
   hasLostQuorum(status.holds) ? QUORUM_LOST : headlineOf(status);
 
-export const badgeOfRow = ({ phase, problem, troubles = [] }: IndexFile['clusters'][number]): Headline =>
-  hasLostQuorum(troubles) ? QUORUM_LOST : headlineFor(phase, problem?.reason);
+export const badgeOfRow = ({ phase, problem, problems, troubles = [] }: IndexFile['clusters'][number]): Headline =>
+  hasLostQuorum(problems ?? troubles) ? QUORUM_LOST : headlineFor(phase, problem?.reason, problems?.[0]?.severity);

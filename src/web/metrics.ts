@@ -29,8 +29,8 @@ const RECONCILE_DURATION_BUCKETS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100];
 const MISNAMED = ['handles', 'requests', 'resources'].map((kind) => `nodejs_active_${kind}_total`);
 
 /**
- * Label cardinality is kept low: no tasks, no free text, nodes only while they have a host condition, a network fault or
- * a skipped check, and services only if they have backups or an unreachable port.
+ * Label cardinality is kept low: no tasks, no free text, nodes only while they have a problem or a skipped check, and
+ * services only if they have a problem or backups.
  */
 export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsDependencies): Metrics {
   const registry = new Registry();
@@ -46,6 +46,15 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
   const oldest = gauge('queue_oldest_seconds', 'How long the oldest queued cluster has waited');
   const phase = gauge('cluster_phase', '1 for the current phase of the cluster', 'cluster', 'phase');
   const problem = gauge('cluster_trouble', '1 for each problem that needs operator attention', 'cluster', 'reason');
+  const problemBySubject = gauge(
+    'problem',
+    '1 for each error and warning that is not muted: docs/reference/problems.md',
+    'cluster',
+    'reason',
+    'severity',
+    'kind',
+    'name',
+  );
   const nodes = gauge('cluster_nodes', 'Nodes of the cluster: declared, ready, outdated', 'cluster', 'state');
   const margin = gauge(
     'cluster_margin',
@@ -101,6 +110,7 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
     for (const metric of [
       phase,
       problem,
+      problemBySubject,
       nodes,
       margin,
       hostCondition,
@@ -117,6 +127,8 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
       if (row.phase === 'Deleted') continue;
       phase.set({ cluster, phase: row.phase }, 1);
       for (const { reason } of row.troubles ?? []) problem.set({ cluster, reason }, 1);
+      for (const { reason, severity, subject = { kind: 'Cluster', name: cluster }, muted } of row.problems ?? [])
+        if (severity !== 'progress' && !muted) problemBySubject.set({ cluster, reason, severity, ...subject }, 1);
       nodes.set({ cluster, state: 'declared' }, row.declared);
       nodes.set({ cluster, state: 'ready' }, row.ready);
       nodes.set({ cluster, state: 'outdated' }, row.outdated ?? 0);

@@ -115,7 +115,7 @@ describe('skep without a command, on a terminal', () => {
     await declare(bench.dir, 'prod');
     expect(await bench.run()).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
-      "! prod  Held  3 of 3 nodes ready  local
+      "✗ prod  Held, quorum lost  3 of 3 nodes ready  local
       └─ All services are running. Nothing can be changed until one manager is back.
       skep explain prod  shows the cause and what to do
       skep help          common commands

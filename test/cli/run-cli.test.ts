@@ -227,7 +227,7 @@ describe('skep explain', () => {
     await putStatus(bench.dir, aStatus('demo', { notices }));
     await putController(bench.dir);
     expect(await bench.run('explain', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('Notices:\n  * little is left\n');
+    expect(bench.stdout.text()).toContain('Problems:\n  * little is left\n');
     expect(bench.stdout.text()).toContain('What you can do:\n  * make room\n');
   });
 

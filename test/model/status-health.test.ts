@@ -17,5 +17,5 @@ it('the summary does not count a stack and its failing services twice', () => {
 it('the summary reports a crash loop while all tasks are running', () => {
   const service = { name: 'web', running: 1, declared: 1, cause: { message: 'its process exits with code 3' } };
   expect(summaryOf({ services: [service] })).toBe('service web is failing: its process exits with code 3');
-  expect(summaryOf({ services: [{ ...service, job: true }] })).toBe('everything is as declared');
+  expect(summaryOf({ services: [{ ...service, job: true }] })).toBe('job web failed: its process exits with code 3');
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { IndexFile } from '../../src/model/status/fleet-status.ts';
-import { troublesOf } from '../../src/model/status/troubles.ts';
-import { alertChangesOf, type TrackedAlert, updateAlerts } from '../../src/notify/troubles.ts';
+import { indexRowOf } from '../../src/model/status/index-row.ts';
+import { alertChangesOf } from '../../src/notify/alert-changes.ts';
+import { type TrackedAlert, updateAlerts } from '../../src/notify/troubles.ts';
 import { aCluster, one, type SimulatedController } from '../support/planner/healing.ts';
 
 const NEWER = { engine: { config: { debug: true } } };
@@ -16,8 +16,7 @@ async function toldOf(sim: SimulatedController, ms: number): Promise<readonly st
     await sim.pass();
     const { status } = sim.status();
     const [now, monotonic] = [sim.clock.now(), sim.clock.monotonic()];
-    const row = { name: 'demo', phase: status.phase, troubles: troublesOf(status) } as IndexFile['clusters'][number];
-    troubles = updateAlerts(troubles, [row], monotonic);
+    troubles = updateAlerts(troubles, [indexRowOf(sim.status())], monotonic);
     for (const { reason } of alertChangesOf(troubles, { now, monotonic })?.firing ?? []) told.add(reason);
     if (status.phase === 'Ready') break;
     await sim.clock.step(LOOK_MS / 2);

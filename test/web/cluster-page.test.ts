@@ -27,7 +27,7 @@ describe("a cluster's page", () => {
     const notice = (kind: 'NotBackedUp' | 'DataNodeLost', what: string) => ({ kind, what, cure: 'act' });
     const notices = [notice('NotBackedUp', 'db1'), notice('NotBackedUp', 'db2'), notice('DataNodeLost', 'w1')];
     const [top = '', advice = ''] = (await pageOf({ notices })).split('<details class="advice" id="advice">');
-    expect(textOf(top)).toContain('1 problem ! Warning Data node lost w1 Next step: act');
+    expect(textOf(top)).toContain('1 problem ✗ Error Data node lost w1 Next step: act');
     expect(top).not.toContain('db1');
     expect(textOf(advice)).toMatch(/1 recommendation .*Volumes without backups \(2\) db1 Fix: act db2/);
   });

@@ -1,8 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import { holdPage } from '../../model/hold.ts';
-import { formatUtcTime, fromIsoTime } from '../../model/iso-time.ts';
+import { problemsOf, withoutDismissedAdvice } from '../../model/problems/collect.ts';
 import { isSimulated, TRAITS, usesExistingMachines } from '../../model/provider-traits.ts';
-import { healthProblemsOf } from '../../model/status/health.ts';
 import { parseConvergence } from '../../model/status/history-change.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
@@ -13,7 +12,7 @@ import type { Paint, Tone } from '../../report/paint.ts';
 import { printableDeep } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { ago, span } from '../../report/time.ts';
-import { describeDrift, nameList, styleOfNode } from '../../report/words.ts';
+import { nameList } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
 import { describeEstimate } from './forecast-notes.ts';
 
@@ -26,7 +25,7 @@ export interface ExplainFacts {
 
 /** Describes a cluster in prose: its state, the causes, the next steps, and what the operator can do. */
 export function explainText(raw: StatusFile, facts: ExplainFacts, width: number, paint: Paint): readonly string[] {
-  const file = printableDeep(raw);
+  const file = printableDeep({ ...raw, status: withoutDismissedAdvice(raw.status) });
   const sections = [
     headlineLines(file, facts),
     section('Problems', problemLines(file)),
@@ -73,8 +72,17 @@ function headlineLines({ metadata, status }: StatusFile, { alive }: ExplainFacts
 }
 
 function problemLines({ status }: StatusFile): string[] {
-  const unhealthy = status.nodes.filter((node) => ['bad', 'warn'].includes(styleOfNode(node).tone));
   const { managers } = status;
+  // Holds have their own section, and the headline has the phase.
+  const problems = problemsOf(status).filter(
+    ({ source, severity }) => severity !== 'advice' && source !== 'hold' && source !== 'cluster',
+  );
+  const unknown = status.nodes.filter(
+    ({ state, down, aside }) => aside || state === 'paused' || (state === 'unknown' && !down),
+  );
+  const pending = status.pendingTasks.filter(
+    ({ service }) => !status.services?.some(({ name, cause }) => name === service && cause),
+  );
   return [
     ...status.complaints,
     ...(managers && managers.margin < 0
@@ -82,30 +90,19 @@ function problemLines({ status }: StatusFile): string[] {
           `quorum is lost: ${managers.reachable} of ${managers.members} managers are reachable, ${managers.quorum} are required`,
         ]
       : []),
-    ...unhealthy.map((node) => `node ${node.name} is ${node.state}${node.message ? `: ${node.message}` : ''}`),
-    ...status.servicesBelowStrength.map(
-      ({ name, declared, running }) => `service ${name}: ${running} of ${declared} tasks running`,
+    ...problems.map(
+      ({ message, source, remedy, isMuted }) =>
+        `${message}${source === 'drift' ? `; ${remedy}` : ''}${isMuted ? ' (notifications are muted)' : ''}`,
     ),
-    ...(status.services ?? []).flatMap(({ name, cause }) => (cause ? [`service ${name}: ${cause.message}`] : [])),
-    ...(status.unreached ?? []).map(({ what, since }) => `${what}, since ${formatUtcTime(fromIsoTime(since))}`),
-    ...[
-      ...new Set(status.pendingTasks.map(({ service, detail }) => `service ${service} has pending tasks: ${detail}`)),
-    ],
-    ...(status.stacks ?? []).flatMap(({ name, state, because }) =>
-      state === 'Healthy' ? [] : [`stack ${name} is ${state}: ${because}`],
-    ),
-    ...healthProblemsOf({ ...status, stacks: [], services: [], servicesBelowStrength: [], notices: [], drift: [] }).map(
-      ({ message }) => message,
-    ),
-    ...status.drift.map(describeDrift),
+    ...unknown.map((node) => `node ${node.name} is ${node.state}${node.message ? `: ${node.message}` : ''}`),
+    ...new Set(pending.map(({ service, detail }) => `service ${service} has pending tasks: ${detail}`)),
     ...status.strangers.map(({ what, why }) => `unmanaged resource, ignored: ${what} (${why})`),
     ...(status.lastProblem && describeLostQuorum(status) === null ? [`last error: ${status.lastProblem}`] : []),
   ];
 }
 
 const noticeLines = ({ status }: StatusFile): string[] => [
-  ...status.warnings,
-  ...(status.notices ?? []).map(({ what }) => what),
+  ...problemsOf(status).flatMap(({ severity, message }) => (severity === 'advice' ? message : [])),
   ...(status.stacks ?? []).flatMap(({ name, notices = [] }) => notices.map((notice) => `stack ${name}: ${notice}`)),
   ...status.pools.flatMap(({ name, scaling }) => (scaling ? [`${name} has ${scaling}`] : [])),
 ];

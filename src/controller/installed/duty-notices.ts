@@ -1,4 +1,5 @@
 import { ON_SERVER } from '../../model/commands.ts';
+import { nodeSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Duty } from './copy-options.ts';
 
@@ -21,7 +22,12 @@ export function dutyNotices(
     if (why === null || !duty.copies().includes(peer)) return [];
     const what = `the copy of skep on ${peer} cannot take over: ${why}`;
     return [
-      { kind: 'StandbyUnavailable', what, cure: `start the server if it is off; otherwise see ${showLog(peer)}` },
+      {
+        kind: 'StandbyUnavailable',
+        subject: nodeSubject(peer),
+        what,
+        cure: `start the server if it is off; otherwise see ${showLog(peer)}`,
+      },
     ];
   });
   return [...unavailable, ...(hasHeartbeat ? [] : [NO_HEARTBEAT])];

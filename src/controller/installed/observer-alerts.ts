@@ -24,7 +24,9 @@ const alertsIn = (file: SentAlertsFile | null): readonly ObserverAlert[] =>
   Object.entries(file?.receivers ?? {}).flatMap(([receiver, alerts]) => alerts.map((sent) => ({ ...sent, receiver })));
 
 const isSameProblem = (one: ObserverAlert, other: ObserverAlert): boolean =>
-  one.receiver === other.receiver && one.cluster === other.cluster && one.reason === other.reason;
+  one.receiver === other.receiver &&
+  one.cluster === other.cluster &&
+  (one.id ?? one.reason) === (other.id ?? other.reason);
 
 const without = (alerts: readonly ObserverAlert[], others: readonly ObserverAlert[]): readonly ObserverAlert[] =>
   alerts.filter((alert) => !others.some((other) => isSameProblem(alert, other)));

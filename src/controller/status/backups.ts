@@ -2,6 +2,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
+import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
 import { lacksRepository, servicesNeedingBackup } from '../plan/backups/method.ts';
@@ -70,6 +71,7 @@ export const backupNotices = (cluster: string, backups: Backups, swarm: Observed
     ...(backup.warnings ?? []).map(
       ({ reason, message }): Notice => ({
         kind: reason === 'RowsLost' ? 'BackupShrank' : 'BackupWarning',
+        subject: serviceSubject(backup.service),
         what: message,
         cure: `see ${reason} in docs/guides/backups.md#warnings`,
       }),
@@ -78,7 +80,7 @@ export const backupNotices = (cluster: string, backups: Backups, swarm: Observed
 
 function stateNotice(cluster: string, { service, state, because }: Backups[number]): Notice[] {
   const notice = (kind: Notice['kind'], summary: string, remediation: string): Notice[] => [
-    { kind, what: `${summary}: ${because}`, cure: remediation },
+    { kind, subject: serviceSubject(service), what: `${summary}: ${because}`, cure: remediation },
   ];
   const backupCommand = SKEP.backUp(cluster, service);
   switch (state) {
@@ -117,6 +119,7 @@ function lostNodeNotice(cluster: string, backup: Backups[number], members: reado
   return [
     {
       kind: 'DataNodeLost',
+      subject: serviceSubject(service),
       what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
       cure: `bring ${node} back. If it is lost permanently, run ${SKEP.restoreLostNode(cluster, node)}`,
     },

@@ -1,5 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import { serviceSubject } from '../../model/problems/subject.ts';
 import { legacySkippedRuns } from '../../model/status/legacy-text.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Notice } from './notices.ts';
@@ -24,6 +25,7 @@ export const jobNotices = (cluster: string, jobs: Jobs): Notice[] =>
       ? [
           {
             kind: 'JobMissed',
+            subject: serviceSubject(service),
             what: `job ${service}: ${skipped ?? legacySkippedRuns(because)}`,
             cure: `${SKEP.retry(cluster)} runs it now`,
           },

@@ -1,6 +1,7 @@
 import { withName } from '../../model/commands.ts';
 import { isNetworkNotice } from '../../model/network.ts';
 import type { Observed } from '../../model/observed.ts';
+import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { confirmedFaults, remedyForFault } from '../plan/network-faults.ts';
 
@@ -22,7 +23,12 @@ export function networkNotices({ cluster, infrastructure, swarm, now }: Observed
     })),
     ...confirmedFaults(infrastructure.value, now).flatMap((fault) =>
       isNetworkNotice(fault.kind)
-        ? { kind: fault.kind, what: fault.saw, cure: withName(remedyForFault(fault, nameOf), cluster) }
+        ? {
+            kind: fault.kind,
+            ...(fault.service && { subject: serviceSubject(fault.service.name) }),
+            what: fault.saw,
+            cure: withName(remedyForFault(fault, nameOf), cluster),
+          }
         : [],
     ),
   ];

@@ -7,6 +7,7 @@ import { MANAGERS } from '../../model/ids.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import { unknownHash } from '../../model/machine-hash.ts';
 import type { Observed } from '../../model/observed.ts';
+import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -169,6 +170,7 @@ function disconnectedNodeNotices(observed: Observed, desired: Desired | null): N
   const members = swarm?.members.filter(({ id }) => swarm.withoutNetworks?.includes(id)) ?? [];
   return members.map(({ hostname }) => ({
     kind: 'NetworksLost',
+    subject: nodeSubject(hostname),
     what: `Docker on ${hostname} is disconnected from the swarm's overlay networks and cannot start tasks that use them`,
     cure: isContainer ? REMEDIATION_COMMANDS.restartNode(hostname) : `on ${hostname}: ${ON_SERVER.restartEngine()}`,
   }));
@@ -248,6 +250,7 @@ function closedPortNotices({ infrastructure, swarm }: Observed, desired: Desired
   const refused = followed.refused.map((publication) => ({ ...publication, cure: 'publish another port' }));
   return [...failedPorts, ...refused].map(({ port, services, why: reason, cure: remediation }) => ({
     kind: 'PortClosed',
+    subject: serviceSubject(services.join(', ')),
     what: `${services.join(', ')} cannot be reached on port ${port} of ${ports.at ?? 'the load balancer'}: ${reason}`,
     cure: remediation,
   }));

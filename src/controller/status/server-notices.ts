@@ -3,6 +3,7 @@ import { type HostCondition, type HostConditionName, hostConditionsOf } from '..
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
+import { nodeSubject } from '../../model/problems/subject.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { isRebootFutile } from '../../model/restart.ts';
@@ -124,8 +125,12 @@ function pendingUpdateNotices(conditions: readonly MachineCondition[]): readonly
 
 function unhealthyHostNotices({ machine, condition }: MachineCondition): readonly Notice[] {
   const messages = HOST_CONDITION_MESSAGES[condition.sign]?.(condition, machine);
-  return messages ? [{ kind: 'HostSick', what: `${machine.id}: ${messages[0]}`, cure: messages[1] }] : [];
+  if (!messages) return [];
+  return [{ ...hostSick(machine.id, condition.sign), what: `${machine.id}: ${messages[0]}`, cure: messages[1] }];
 }
+
+const hostSick = (machine: MachineId, condition: HostConditionName) =>
+  ({ kind: 'HostSick', subject: nodeSubject(machine), condition }) as const;
 
 const diskKeyOf = (machine: MachineId, imagesAt = ''): string => `${machine} ${imagesAt}`;
 
@@ -144,7 +149,10 @@ function fullDiskNotices({ infrastructure, swarm, record, stacks = [] }: Observe
       const suffix = names.length > 0 ? `; its largest volumes are ${names.join(', ')}` : '';
       const diskName = imagesAt === undefined ? 'its disk' : `the disk with ${imagesAt}`;
       const message = `${machine}: ${diskName} is more than ${spec.spec.care?.images?.above} full, and skep has no image to remove there${suffix}`;
-      return [diskKeyOf(machine, imagesAt), { kind: 'HostSick', what: message, cure: FREE_DISK_SPACE_ADVICE }];
+      return [
+        diskKeyOf(machine, imagesAt),
+        { ...hostSick(machine, 'DiskFull'), what: message, cure: FREE_DISK_SPACE_ADVICE },
+      ];
     }),
   );
 }

@@ -18,6 +18,7 @@ import { changeOf } from './change.ts';
 import { conditionsOf, messagesOf } from './conditions.ts';
 import { deploymentsOf } from './deployments.ts';
 import { recentActionsOf } from './done.ts';
+import { alertSettingsOf, withDowntime } from './downtime.ts';
 import { endpointsOf } from './endpoints.ts';
 import { generationsOf } from './generation.ts';
 import { historyOf } from './history.ts';
@@ -44,7 +45,8 @@ export function makeStatus(input: StatusInput): StatusFile {
   const stacks = stacksOf(input);
   const backups = backupsOf(input);
   const jobs = jobsOf(input);
-  const counts = withRetainedCauses(observedCountsOf(desired, observed, before?.status ?? null), stacks, input);
+  const observedCounts = observedCountsOf(desired, observed, before?.status ?? null);
+  const counts = withDowntime(withRetainedCauses(observedCounts, stacks, input), stacks, input);
   const driftEntries = driftOf(input);
   const ports = portsStatusOf(observed);
   const notices = [
@@ -87,6 +89,7 @@ export function makeStatus(input: StatusInput): StatusFile {
       holds: holdsOf(input),
       warnings: [...(desired?.warnings ?? [])],
       ...(notices.length > 0 ? { notices } : {}),
+      ...alertSettingsOf(input),
       complaints: declared.kind === 'broken' ? declared.complaints.map(formatValidationError) : [],
       ...withSizes(counts, input.plan.sizes),
       ...observedCostOf(input),

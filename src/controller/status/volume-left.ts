@@ -1,5 +1,6 @@
 import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
 import { describeDisplacement } from '../../model/data/volume-locations.ts';
+import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
@@ -12,7 +13,14 @@ export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notic
     const { name, displaced } = service;
     if (!displaced) return [];
     const remediation = withName(remedyOf(service, displaced.from, swarm), cluster);
-    return [{ kind: 'VolumeLeft', what: describeDisplacement(name, displaced), cure: remediation }];
+    return [
+      {
+        kind: 'VolumeLeft',
+        subject: serviceSubject(name),
+        what: describeDisplacement(name, displaced),
+        cure: remediation,
+      },
+    ];
   });
 
 function remedyOf(

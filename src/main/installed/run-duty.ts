@@ -105,7 +105,8 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
         return tunnels.run(targetOn(machine, record), script, limitMs, signal, input);
       },
       notice(key, notice) {
-        if (notice) taskNotices.set(key, { kind: 'ControllerTask', ...notice });
+        if (notice)
+          taskNotices.set(key, { kind: 'ControllerTask', subject: { kind: 'Controller', name: key }, ...notice });
         else taskNotices.delete(key);
       },
     };

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { MANAGERS, PROVIDER_KINDS } from '../ids.ts';
+import { alertsSchema } from './alerts-schema.ts';
 import { managerMachineSchema, workerMachineSchema } from './aws-machine.ts';
 import { awsSchema } from './aws-schema.ts';
 import { backupsSchema } from './backups-schema.ts';
@@ -257,6 +258,7 @@ export const clusterSpecSchema = z.strictObject({
       stacks: stacksSchema
         .optional()
         .describe('Compose stacks deployed and managed by skep: see docs/guides/stacks.md'),
+      alerts: alertsSchema.optional().describe('When problems are notified: see docs/guides/monitoring.md'),
       backups: backupsSchema.optional().describe('Backups of service data: see docs/guides/backups.md'),
       care: careSchema
         .optional()

@@ -31,6 +31,9 @@ const QUIET_WARNING = { severity: 'warning', alert: 'never' } as const;
 const PROGRESS = { severity: 'progress', alert: 'never' } as const;
 const ADVICE = { severity: 'advice', alert: 'never' } as const;
 
+const BACKUP_SHRANK = { ...WARNING, title: 'Backup shrank' } as const;
+const JOB_MISSED = { ...WARNING, title: 'Missed job' } as const;
+
 /** Stacks, services, backups and jobs. Within a severity, earlier rows are reported first. */
 const WORKLOAD_ROWS = {
   StackFailed: { ...ERROR, title: 'A deployment failed' },
@@ -45,7 +48,9 @@ const WORKLOAD_ROWS = {
   ServiceDegraded: { ...WARNING, title: 'A service lacks tasks, is in a crash loop, or its update failed' },
   BackupFailed: { ...QUIET_WARNING, title: 'The latest backup failed' },
   RestoreTestFailed: { ...QUIET_WARNING, title: 'The latest restore test failed' },
+  BackupShrank: BACKUP_SHRANK,
   JobFailed: { ...WARNING, title: 'The latest run of a job failed' },
+  JobMissed: JOB_MISSED,
   Drifted: { ...QUIET_WARNING, title: 'A node, a swarm option or the infrastructure was changed outside skep' },
   StackDeploying: { ...PROGRESS, title: 'A stack is being deployed' },
   StackWaiting: { ...PROGRESS, title: 'A deployment is waiting for the cluster or for another stack' },
@@ -54,12 +59,16 @@ const WORKLOAD_ROWS = {
   PlannedDowntime: { ...PROGRESS, title: 'skep stopped a service for a drain, a backup, a restore or a move' },
 } as const satisfies Record<string, CatalogRow>;
 
+/** The reason in notifications and in `skep_cluster_trouble` for a stack that failed, is degraded or is held. */
+export const STACKS_NOT_READY = 'StacksNotReady';
+
 const CLUSTER_ROWS = {
   // A deletion proceeds without a response.
   DocumentMissing: { ...ERROR, alert: 'immediate', title: 'The spec is missing, and the cluster will be deleted' },
   NodeDown: { ...ERROR, title: 'A node is down, stopped or unreachable' },
   Degraded: { ...ERROR, title: 'The phase is Degraded' },
   StepRefused: { ...WARNING, title: 'The provider rejects a step while the cluster is created' },
+  SpecWarning: { ...ADVICE, title: 'Discouraged spec settings' },
 } as const satisfies Record<string, CatalogRow>;
 
 /** See docs/holds.md. A hold that an operator requested never notifies. */
@@ -111,10 +120,10 @@ const NOTICE_ROWS = {
   PortClosed: { ...WARNING, title: 'Published port unreachable' },
   DiskLow: { ...WARNING, title: 'Disk nearly full' },
   InotifyLow: { ...ADVICE, title: 'Low inotify limits' },
-  JobMissed: { ...WARNING, title: 'Missed job' },
+  JobMissed: JOB_MISSED,
   NotBackedUp: { ...ADVICE, title: 'Volumes without backups' },
   BackupOld: { ...ERROR, title: 'Backup overdue' },
-  BackupShrank: { ...WARNING, title: 'Backup shrank' },
+  BackupShrank: BACKUP_SHRANK,
   RestoreOld: { ...WARNING, title: 'Restore tests fail' },
   BackupWarning: { ...ADVICE, title: 'Backup warnings' },
   DataNodeLost: { ...ERROR, title: 'Data node lost' },
@@ -139,7 +148,7 @@ const NOTICE_ROWS = {
   NoLeader: { ...ERROR, title: 'No leading controller' },
   StandbyUnavailable: { ...WARNING, title: 'Standby controller unavailable' },
   NoHeartbeat: { ...ADVICE, title: 'No heartbeat monitor' },
-  ControllerTask: { ...WARNING, title: 'A task of the controller fails' },
+  ControllerTask: { ...WARNING, title: 'Controller task fails' },
   ReceiverFailing: { ...WARNING, title: 'A notification receiver or heartbeat fails' },
 } as const satisfies Record<string, CatalogRow> & Record<NetworkNotice, CatalogRow>;
 
@@ -200,3 +209,18 @@ export const isProblemReason = (reason: string): reason is ProblemReason => Obje
 /** A reason from another version of skep is never assumed to be harmless. */
 export const catalogRowOf = (reason: string): CatalogRow =>
   isProblemReason(reason) ? CATALOG[reason] : { ...WARNING, title: reason };
+
+/** Whether the problem makes the condition `Healthy` False. The warnings about hosts and controllers do not. */
+export const affectsHealth = (reason: string): boolean =>
+  Object.hasOwn(WORKLOAD_ROWS, reason) || catalogRowOf(reason).severity === 'error';
+
+const MAX_LABEL_LENGTH = 30;
+
+/** A few words for a headline: the title of a notice if it is short, and otherwise the reason in words. */
+export function labelOf(reason: string): string {
+  if (Object.hasOwn(NETWORK_ROWS, reason)) return 'Network fault';
+  const { title } = catalogRowOf(reason);
+  const hasHeading = !Object.hasOwn(WORKLOAD_ROWS, reason) && (reason in NOTICE_ROWS || reason in HOST_ROWS);
+  if (hasHeading && title.length <= MAX_LABEL_LENGTH) return title;
+  return reason.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+}

@@ -1,3 +1,5 @@
+import { isSwarmWideHold } from '../hold.ts';
+import { DOCUMENT_MISSING } from '../status/pending-deletion.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { isProblemReason, PROBLEM_REASONS, SEVERITIES } from './catalog.ts';
 import { type ClusterProblem, clusterProblem } from './cluster-problem.ts';
@@ -12,7 +14,44 @@ import { type ServiceInputs, serviceProblemsOf } from './service-problems.ts';
 export function problemsOf(status: ClusterStatus): readonly ClusterProblem[] {
   const ofNodes = nodeProblemsOf(status);
   const ofWorkloads = workloadProblemsOf(status).map((problem) => withLostNode(problem, ofNodes, status));
-  return worstFirst([...ofNodes, ...ofWorkloads]);
+  return withMutes(worstFirst([...ofNodes, ...ofWorkloads, ...status.warnings.map(specWarning)]), status);
+}
+
+/** The status without the recommendations that `spec.alerts.mute` dismisses. */
+export function withoutDismissedAdvice(status: ClusterStatus): ClusterStatus {
+  if (!status.alerts) return status;
+  const isShown = (problem: ClusterProblem): boolean => problem.severity !== 'advice' || !isMuted(problem, status);
+  const { notices: all = [], ...rest } = status;
+  const notices = all.filter((notice) => isShown(noticeProblem(notice)));
+  const warnings = status.warnings.filter((warning) => isShown(specWarning(warning)));
+  return { ...rest, warnings, ...(notices.length > 0 && { notices }) };
+}
+
+const isMuted = ({ reason, subject, notification }: ClusterProblem, { alerts }: ClusterStatus): boolean =>
+  alerts?.mute.some(
+    (mute) =>
+      (mute.reason === reason || mute.reason === notification?.reason) &&
+      (mute.subject === undefined || mute.subject === subject?.name),
+  ) ?? false;
+
+/** Muting a node or a network fault also mutes the phase Degraded that it causes. */
+function withMutes(problems: readonly ClusterProblem[], status: ClusterStatus): readonly ClusterProblem[] {
+  const muted = problems.filter((problem) => isMuted(problem, status));
+  const isOfMuted = ({ source, explainedBy }: ClusterProblem): boolean =>
+    source === 'cluster' && muted.some(({ id }) => id === explainedBy);
+  return problems.map((problem) =>
+    muted.includes(problem) || isOfMuted(problem) ? { ...problem, isMuted: true } : problem,
+  );
+}
+
+/** A warning starts with its field. */
+function specWarning(message: string): ClusterProblem {
+  const name = /^(spec\S*): /.exec(message)?.[1];
+  return clusterProblem('SpecWarning', {
+    source: 'notice',
+    message,
+    subject: name ? { kind: 'Field', name } : undefined,
+  });
 }
 
 export type WorkloadInputs = ServiceInputs & DataInputs & Pick<ClusterStatus, 'notices'>;
@@ -28,7 +67,7 @@ export function workloadProblemsOf(status: WorkloadInputs): readonly ClusterProb
     if (!notice) return problem;
     notices.delete(notice);
     const { cause, remedy, notification } = noticeProblem(notice);
-    return { ...problem, cause, remedy, notification };
+    return { ...problem, cause: problem.cause === problem.message ? cause : problem.cause, remedy, notification };
   });
   return worstFirst([...serviceProblemsOf(status), ...ofData, ...[...notices].map(noticeProblem)]);
 }
@@ -54,9 +93,13 @@ function withLostNode(
   return lost ? { ...problem, explainedBy: lost.id } : problem;
 }
 
+const isOfWholeSwarm = (problem: ClusterProblem): boolean =>
+  problem.reason === DOCUMENT_MISSING || isSwarmWideHold(problem);
+
 const worstFirst = (problems: readonly ClusterProblem[]): readonly ClusterProblem[] =>
   [...problems].sort(
     (a, b) =>
       SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
+      Number(isOfWholeSwarm(b)) - Number(isOfWholeSwarm(a)) ||
       PROBLEM_REASONS.indexOf(a.reason) - PROBLEM_REASONS.indexOf(b.reason),
   );

@@ -1,4 +1,5 @@
 import { isSwarmWideHold } from '../hold.ts';
+import { formatUtcTime, fromIsoTime } from '../iso-time.ts';
 import { DOCUMENT_MISSING, pendingDeletionMessage } from '../status/pending-deletion.ts';
 import type { ClusterStatus, Phase } from '../status/status.ts';
 import type { ProblemReason } from './catalog.ts';
@@ -72,7 +73,14 @@ function networkProblem(fault: NonNullable<ClusterStatus['unreached']>[number]):
   const { kind, nodes, service, what, answer } = fault;
   const ofNodes = nodes.length > 0 ? nodeSubject(nodes.join(', ')) : undefined;
   const subject = service === null ? ofNodes : serviceSubject(service);
-  return clusterProblem(kind, { source: 'network', subject, message: what, remedy: answer, isIntermittent: true });
+  return clusterProblem(kind, {
+    source: 'network',
+    subject,
+    message: `${what}, since ${formatUtcTime(fromIsoTime(fault.since))}`,
+    cause: what,
+    remedy: answer,
+    isIntermittent: true,
+  });
 }
 
 function phaseProblem(

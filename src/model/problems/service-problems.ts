@@ -1,16 +1,13 @@
 import { withFirstCause } from '../status/service-causes.ts';
 import type { ServiceStatus } from '../status/service-status.ts';
 import type { ClusterStatus } from '../status/status.ts';
-import type { ProblemReason } from './catalog.ts';
+import { type ProblemReason, STACKS_NOT_READY } from './catalog.ts';
 import { type ClusterProblem, clusterProblem, described, problemId } from './cluster-problem.ts';
 import { serviceSubject, stackSubject } from './subject.ts';
 
 export type ServiceInputs = Pick<ClusterStatus, 'stacks' | 'services' | 'servicesBelowStrength' | 'drift'> &
-  Partial<Pick<ClusterStatus, 'pendingTasks'>>;
+  Partial<Pick<ClusterStatus, 'pendingTasks' | 'jobs' | 'staleSince'>>;
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
-
-/** The reason in notifications and in `skep_cluster_trouble` for a stack that failed, is degraded or is held. */
-export const STACKS_NOT_READY = 'StacksNotReady';
 
 /** The problems of stacks and of the tasks of services, and drift. */
 export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProblem[] {
@@ -19,14 +16,21 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
   const ofServices = [
     ...servicesBelowStrength.flatMap((shortfall) => shortfallProblem(shortfall, byName.get(shortfall.name), status)),
     ...services.flatMap((service) =>
-      servicesBelowStrength.some(({ name }) => name === service.name) ? [] : failureProblem(service),
+      servicesBelowStrength.some(({ name }) => name === service.name) ? [] : failureProblem(service, status),
     ),
+    ...stacks.flatMap((stack) => (status.staleSince ? [] : missingServiceProblems(stack, byName))),
   ];
   return [
     ...stacks.flatMap((stack) => stackProblem(stack, ofServices, status)),
     ...ofServices,
     ...drift.map(({ what, difference, answer }) =>
-      clusterProblem('Drifted', { source: 'drift', ...described(`${what} has drifted`, difference), remedy: answer }),
+      clusterProblem('Drifted', {
+        source: 'drift',
+        message: `${what} has drifted: ${difference}`,
+        cause: `${what}: ${difference}`,
+        remedy: answer,
+        isSummary: stacks.some(({ name, state }) => state !== 'Healthy' && what === `stack ${name}`),
+      }),
     ),
   ];
 }
@@ -83,10 +87,15 @@ function shortfallProblem(
   ];
 }
 
-/** A crash loop, a failed update, or a global service that fails on some nodes. */
-function failureProblem(service: ServiceStatus): readonly ClusterProblem[] {
+/** A crash loop, a failed update, a global service that fails on some nodes, or a failed job. */
+function failureProblem(service: ServiceStatus, { jobs = [] }: ServiceInputs): readonly ClusterProblem[] {
   const { name, cause, job, downtime } = service;
-  if (!cause || job || downtime === 'planned') return [];
+  // A scheduled job has its own state.
+  if (!cause || downtime === 'planned' || jobs.some((scheduled) => scheduled.service === name)) return [];
+  if (job) {
+    const failed = { ...described(`job ${name} failed`, cause.message), remedy: cause.nextStep };
+    return [clusterProblem('JobFailed', { source: 'job', subject: serviceSubject(name), ...failed })];
+  }
   return [
     clusterProblem('ServiceDegraded', {
       ...tasksOf(name),
@@ -95,6 +104,19 @@ function failureProblem(service: ServiceStatus): readonly ClusterProblem[] {
       isIntermittent: hasFailingTasks(service),
     }),
   ];
+}
+
+/** Services that were removed from the swarm, and that skep is not creating again. */
+function missingServiceProblems(
+  { state, because, services = [] }: Stack,
+  existing: ReadonlyMap<string, ServiceStatus>,
+): readonly ClusterProblem[] {
+  if (state !== 'Drifted' && state !== 'Held' && state !== 'Failed') return [];
+  return services
+    .filter(({ name, change }) => !existing.has(name) && (state === 'Drifted' || change !== undefined))
+    .map(({ name }) =>
+      clusterProblem('ServiceDown', { ...tasksOf(name), ...described(`service ${name} does not exist`, because) }),
+    );
 }
 
 const STACK_PROBLEMS: Readonly<Record<Exclude<Stack['state'], 'Healthy'>, readonly [ProblemReason, string]>> = {
@@ -126,10 +148,9 @@ function stackProblem(
   const problem = clusterProblem(reason, {
     source: 'stack',
     subject,
-    id: problemId('State', subject),
     ...described(`stack ${name} ${stateText}`, because),
     explainedBy: explanation?.id,
-    isSummary: explanation !== undefined || status.drift.some(({ what }) => what === `stack ${name}`),
+    isSummary: explanation !== undefined,
     notification: { reason: STACKS_NOT_READY, text: `stack ${name}: ${withFirstCause(status, stack)}` },
   });
   return [explanation?.severity === 'progress' ? { ...problem, severity: 'progress' } : problem];

@@ -2,7 +2,7 @@ import { z } from 'zod';
 
 /** What a problem is about. Each subject is notified separately. */
 export const subjectSchema = z.strictObject({
-  kind: z.enum(['Node', 'Stack', 'Service', 'Controller']).describe('The type of the subject'),
+  kind: z.enum(['Node', 'Stack', 'Service', 'Controller', 'Field']).describe('The type of the subject'),
   name: z.string().describe('Its name'),
 });
 export type Subject = Readonly<z.output<typeof subjectSchema>>;

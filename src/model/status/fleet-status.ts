@@ -2,13 +2,34 @@ import { z } from 'zod';
 import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
-import { PROBLEM_REASONS } from '../problems/catalog.ts';
+import { PROBLEM_REASONS, SEVERITIES } from '../problems/catalog.ts';
+import { type Subject, subjectSchema } from '../problems/subject.ts';
 import { PHASES } from './status.ts';
 import { time } from './time.ts';
 
 /** The fleet-wide files in a status directory. */
 
 const apiVersion = () => z.literal('skep/v1alpha1').describe('Format of this file');
+
+const indexProblemSchema = z.strictObject({
+  id: z.string().describe('Identifies the problem within its cluster for as long as it lasts'),
+  reason: z.string().describe('See docs/reference/problems.md'),
+  severity: z.enum(SEVERITIES).describe('See docs/reference/problems.md'),
+  subject: subjectSchema.optional().describe('What it is about; if absent: the cluster'),
+  muted: z.literal(true).optional().describe('Present only if spec.alerts.mute selects the problem'),
+  alert: z
+    .strictObject({
+      reason: z.string().describe('The reason in notifications'),
+      because: z.string().describe('The problem, and how to resolve it'),
+      delayMs: z.int().describe('How long the problem must last before it is notified, ms'),
+      group: z.string().optional().describe('The ID of the problem that causes this one; if absent: none'),
+      summary: z.literal(true).optional().describe('Present only if it is notified only together with its group'),
+      intermittent: z.literal(true).optional().describe('Present only if brief absences do not restart the delay'),
+    })
+    .optional()
+    .describe('How the problem is notified; if absent: it is not'),
+});
+export type IndexProblem = z.output<typeof indexProblemSchema>;
 
 /** `index.json`: a summary of the fleet. Fields that older versions did not write are optional. */
 export const indexFileSchema = z.strictObject({
@@ -47,7 +68,12 @@ export const indexFileSchema = z.strictObject({
             }),
           )
           .optional()
-          .describe('Problems that need attention, one per reason'),
+          .describe('The problems behind skep_cluster_trouble, one per reason. `problems` is complete'),
+        problems: z
+          .array(indexProblemSchema)
+          .optional()
+          .describe('Every problem, worst first; if absent: none, or unknown'),
+        alertDelayMs: z.int().optional().describe('spec.alerts.delay, ms; if absent: the default'),
         signs: z
           .array(
             z.strictObject({
@@ -189,8 +215,16 @@ export type ControllerFile = z.output<typeof controllerFileSchema>;
 /** An alert that was sent to a notification receiver. */
 export interface SentAlert {
   readonly cluster: string;
-  /** The reason of one of the `troubles` in `index.json`. */
   readonly reason: string;
+  /** The ID of one of the `problems` in `index.json`. Omitted if it equals the reason. */
+  readonly id?: string;
+  readonly subject?: Subject;
+  /** The ID of the problem with which this one was reported as one incident. */
+  readonly group?: string;
+  /** True if it was sent as a warning. It is sent again if it becomes an error. */
+  readonly isWarning?: true;
+  /** True if it only accompanied the other alerts of its group. */
+  readonly isSummary?: true;
   /** ms since the epoch */
   readonly toldAt: number;
   /** True if the receiver knows that most of the alerts sent together with this one are resolved. */

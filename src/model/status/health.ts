@@ -1,5 +1,6 @@
+import { affectsHealth } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
-import { type WorkloadInputs, workloadProblemsOf } from '../problems/collect.ts';
+import { problemsOf, type WorkloadInputs, workloadProblemsOf } from '../problems/collect.ts';
 import type { ClusterStatus } from './status.ts';
 
 /** The phase and the `Ready` condition describe nodes only. The `Healthy` condition adds this view of the problems. */
@@ -8,7 +9,11 @@ export type HealthProblem = ClusterProblem;
 
 /** What makes a Ready cluster unhealthy, worst first: any problem of a workload or drift, and the errors among notices. */
 export const healthProblemsOf = (status: WorkloadInputs): readonly HealthProblem[] =>
-  workloadProblemsOf(status).filter(({ source, severity }) => source !== 'notice' || severity === 'error');
+  workloadProblemsOf(status).filter((problem) => affectsHealth(problem.reason) && !isExpectedState(problem));
+
+/** A stack that is degraded only by planned downtime or an update, which is reported instead. */
+const isExpectedState = ({ reason, severity }: ClusterProblem): boolean =>
+  reason === 'StackDegraded' && severity === 'progress';
 
 /** In a crash loop, all tasks run most of the time. A failed update is reported by its stack. */
 export const crashLoopsOf = ({ services = [], servicesBelowStrength }: WorkloadInputs) =>
@@ -32,11 +37,18 @@ export const managesWorkloads = (phase: ClusterStatus['phase']): boolean =>
   !['Pending', 'Deleting', 'Deleted', 'Orphaned'].includes(phase);
 
 /**
- * The problem that belongs in the headline. Any phase other than Ready already shows that the cluster is not as declared,
- * so only an error is added to it.
+ * The problem that belongs in the headline. A phase other than Ready already shows that the cluster is not as declared,
+ * so it gets only the errors of workloads and hosts, and the problems that are worse than the phase suggests.
  */
-export function headlineProblemOf(status: ClusterStatus): HealthProblem | undefined {
-  if (!managesWorkloads(status.phase)) return undefined;
-  const [worst] = healthProblemsOf(status);
-  return worst && (status.phase === 'Ready' || worst.severity === 'error') ? worst : undefined;
+export function headlineProblemOf(status: ClusterStatus, problems = problemsOf(status)): HealthProblem | undefined {
+  const { phase } = status;
+  if (!managesWorkloads(phase)) return undefined;
+  const isChanging = phase === 'Creating' || phase === 'Updating';
+  return problems.find((problem) => {
+    const { severity, source } = problem;
+    if (severity === 'advice' || source === 'cluster' || isExpectedState(problem)) return false;
+    if (source === 'hold' || source === 'node' || source === 'network')
+      return severity === 'error' && phase !== 'Degraded';
+    return phase === 'Ready' || severity === 'error' || (severity === 'warning' && isChanging);
+  });
 }

@@ -1,6 +1,8 @@
+import { problemsOf } from '../problems/collect.ts';
 import { countReadyNodes } from './count-ready-nodes.ts';
 import type { IndexFile } from './fleet-status.ts';
 import { headlineProblemOf } from './health.ts';
+import { indexProblemsOf } from './index-problems.ts';
 import type { StatusFile } from './status.ts';
 import { isReleased, summaryOf } from './summary.ts';
 import { troublesOf } from './troubles.ts';
@@ -21,7 +23,9 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
   const skippedChecks = status.nodes.flatMap(({ name: node, skippedChecks = [] }) =>
     skippedChecks.map((entry) => ({ node, ...entry })),
   );
-  const problem = headlineProblemOf(status);
+  const all = problemsOf(status);
+  const problem = headlineProblemOf(status, all);
+  const problems = indexProblemsOf(status, all);
   return {
     name,
     phase: status.phase,
@@ -35,7 +39,14 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
     ...(problem && { problem: { reason: problem.reason, message: problem.message } }),
     outdated: status.pools.reduce((sum, pool) => sum + pool.outdated, 0),
     margin: status.managers?.margin ?? null,
-    troubles: [...troublesOf(status)],
+    troubles: [
+      ...troublesOf(
+        status,
+        all.filter(({ isMuted }) => !isMuted),
+      ),
+    ],
+    ...(problems.length > 0 && { problems: [...problems] }),
+    ...(status.alerts && { alertDelayMs: status.alerts.delayMs }),
     ...(signs.length > 0 ? { signs } : {}),
     ...(networkFaults.length > 0 ? { networkFaults } : {}),
     ...(failingPorts.length > 0 ? { failingPorts } : {}),

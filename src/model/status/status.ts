@@ -199,6 +199,20 @@ const clusterStatus = z.strictObject({
   holds: z.array(holdSchema).describe('Steps that are blocked until an operator confirms or something changes'),
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
   notices: z.array(notice).optional().describe('Potential problems; absent if there are none'),
+  alerts: z
+    .strictObject({
+      delayMs: z.int().describe('How long a problem must last before it is notified, ms'),
+      mute: z
+        .array(
+          z.strictObject({
+            reason: z.string().describe('See docs/reference/problems.md'),
+            subject: z.string().optional().describe('The name of the subject; if absent: every subject'),
+          }),
+        )
+        .describe('Problems that are not notified, and recommendations that are not shown'),
+    })
+    .optional()
+    .describe('spec.alerts of the spec in effect; if absent: the defaults'),
   complaints: z.array(z.string()).describe('Validation errors in the spec file, as path:line:column: message'),
   pools: z.array(poolStatusSchema).describe('Nodes counted by pool'),
   managers: managersStatusSchema.nullable().describe('Raft state; if null: unknown'),

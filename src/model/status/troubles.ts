@@ -1,12 +1,11 @@
 import { alertPolicyOf, delayOfPolicy, notificationOf } from '../problems/alert-policy.ts';
-import { catalogRowOf } from '../problems/catalog.ts';
+import { catalogRowOf, STACKS_NOT_READY } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
 import { problemsOf } from '../problems/collect.ts';
-import { STACKS_NOT_READY } from '../problems/service-problems.ts';
 import type { ClusterStatus } from './status.ts';
 
 /** An entry of `troubles` in `index.json`. */
-export interface Trouble {
+interface Trouble {
   /** A hold reason, or another identifier that is stable while the problem lasts. */
   readonly reason: string;
   /** A human-readable sentence, which may contain times. */
@@ -34,9 +33,9 @@ const RELEASED_REASONS: readonly string[] = [
 /** How long a trouble must last before `skep wait --well-for` fails, in ms. */
 export const troubleDelayMs = (reason: string): number => delayOfPolicy(catalogRowOf(reason).alert);
 
-/** Nothing is deployed to simulated clusters, so only the problems of their nodes count. */
+/** A simulated cluster has no real stacks, backups or servers, so only the problems of its nodes and tasks count. */
 export const appliesTo = ({ simulated }: Pick<ClusterStatus, 'simulated'>, { source }: ClusterProblem): boolean =>
-  !simulated || source === 'cluster' || source === 'hold' || source === 'network';
+  !simulated || ['cluster', 'hold', 'node', 'network', 'service'].includes(source);
 
 /**
  * The view behind `skep_cluster_trouble` and `skep wait --well-for`: one problem for each reason, in the order of

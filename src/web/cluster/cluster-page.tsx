@@ -19,7 +19,7 @@ import { Timed } from '../time.tsx';
 import { ActivityPanels } from './activity.tsx';
 import { Backups, Jobs } from './data-tables.tsx';
 import { Deployments } from './deployments.tsx';
-import { adviceOf, problemsOf } from './findings.ts';
+import { adviceOf, problemItemsOf } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Advice, Problems } from './problems.tsx';
 import { NextSteps, RolloutProgress } from './progress.tsx';
@@ -54,7 +54,7 @@ export const ClusterPage = (props: ClusterProps) => {
   const tabSign = badge.tone === 'bad' || badge.tone === 'warn' ? `${badge.sign} ` : '';
   const actions = viewer.mayAct ? otherActions(status) : [];
   const rows = serviceRowsOf(status);
-  const problems = problemsOf(status, rows);
+  const problems = problemItemsOf(status, rows);
   const services = <Services file={file} rows={rows} filter={filter} showsAll={showsAllServices} now={now} />;
   return (
     <Frame

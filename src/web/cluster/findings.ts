@@ -1,18 +1,21 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { catalogRowOf } from '../../model/problems/catalog.ts';
+import type { ClusterProblem } from '../../model/problems/cluster-problem.ts';
+import { problemsOf } from '../../model/problems/collect.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Branch } from '../../report/branch.ts';
-import { otherBranches } from '../../report/cluster-branch.ts';
+import { reconcileErrorBranches } from '../../report/cluster-branch.ts';
+import { headlineOf, SEVERITY_STYLE } from '../../report/headline.ts';
 import { describeLostQuorum } from '../../report/lost-quorum.ts';
-import { SERVICE_STYLE, type ServiceRow } from '../../report/services.ts';
-import { bySeverity, styleOfBackup, styleOfJob, styleOfNode, styleOfStack } from '../../report/words.ts';
+import type { ServiceRow } from '../../report/services.ts';
+import { bySeverity } from '../../report/words.ts';
 import { type StateProps, toWords } from '../table.tsx';
 
-/** Divides what a status reports into problems, which the page shows first, and advice, which it collapses. */
+/** Lays out a cluster's problems, which the page shows first, and its recommendations, which it collapses. */
 
-export interface Problem {
+export interface ProblemItem {
   readonly state: StateProps;
   readonly subject: string;
   /** The service whose page has the details. */
@@ -21,142 +24,94 @@ export interface Problem {
   readonly nextStep?: string | undefined;
   /** The last change to the service, which is the first suspect. */
   readonly change?: ServiceChange | null;
+  readonly isMuted?: boolean | undefined;
 }
 
 export interface AdviceGroup {
   readonly title: string;
-  readonly items: readonly { readonly text: string; readonly fix?: string }[];
+  readonly items: readonly { readonly text: string; readonly fix?: string | undefined }[];
 }
 
-/** Worst first. Holds are excluded, because they have their own cards. */
-export function problemsOf(status: ClusterStatus, rows: readonly ServiceRow[]): readonly Problem[] {
-  const unhealthy = rows.filter(({ health }) => isUnhealthy(health));
-  const problems = [
-    ...nodeProblems(status),
-    ...outageProblems(status),
-    ...unhealthy.map((row) => serviceProblem(row, status)),
-    ...stackProblems(status, unhealthy),
-    ...dataProblems(status, unhealthy),
-    ...noticeProblems(status),
-    ...clusterProblems(status),
-  ];
-  return problems.sort((a, b) => bySeverity(a.state.tone, b.state.tone));
+/** Worst first. Holds and the phase are excluded, because they have their own places on the page. */
+export function problemItemsOf(status: ClusterStatus, rows: readonly ServiceRow[]): readonly ProblemItem[] {
+  const items = problemsOf(status)
+    .filter(({ severity }) => severity === 'error' || severity === 'warning')
+    .filter(({ source, isSummary }) => source !== 'hold' && source !== 'cluster' && !isSummary)
+    .map((problem): ProblemItem => {
+      const { label, ...heading } = headingOf(problem, status, rows);
+      const { severity, cause, remedy: nextStep, isMuted } = problem;
+      return { state: { ...SEVERITY_STYLE[severity], label }, cause, nextStep, isMuted, ...heading };
+    });
+  return [...items, ...reconcileErrors(status)].sort((a, b) => bySeverity(a.state.tone, b.state.tone));
 }
 
-const nodeProblems = ({ nodes }: ClusterStatus): Problem[] =>
-  nodes
-    .filter((node) => styleOfNode(node).tone === 'bad')
-    .map((node) => ({
-      state: { ...styleOfNode(node), label: node.state },
-      subject: `${toWords(node.role)} ${node.name}`,
-      cause: node.message ?? `the node is ${node.state}`,
-    }));
+type Heading = Pick<ProblemItem, 'subject' | 'service' | 'change'> & { readonly label: string };
 
-const outageProblems = ({ unreached: outages = [] }: ClusterStatus): Problem[] =>
-  outages.map(({ kind, nodes, what, answer }) => ({
-    state: { sign: '✗', tone: 'bad', label: kind === 'TrafficUnencrypted' ? 'Security fault' : 'Outage' },
-    subject: nodes.length > 0 ? `Network on ${nodes.join(', ')}` : 'Network',
-    cause: what,
-    nextStep: answer,
-  }));
-
-function serviceProblem(
-  { name, stack, health, cause, change, running, desired }: ServiceRow,
-  status: ClusterStatus,
-): Problem {
-  const waiting = status.pendingTasks.find(({ service }) => service === name)?.detail;
-  const owner = status.stacks?.find((other) => other.name === stack && other.state !== 'Healthy');
-  const tasks = `${running} of ${desired ?? running} tasks are running`;
-  const observed = health === 'Missing' || health === 'Failing' ? owner?.because : waiting && `${tasks}: ${waiting}`;
-  return {
-    state: { ...SERVICE_STYLE[health], label: health },
-    subject: name,
-    service: name,
-    cause: cause?.message ?? observed ?? (health === 'Missing' ? 'the service does not exist in the swarm' : tasks),
-    nextStep: cause?.nextStep,
-    change,
-  };
+function headingOf(problem: ClusterProblem, status: ClusterStatus, rows: readonly ServiceRow[]): Heading {
+  const { reason, severity, source, subject } = problem;
+  const name = subject?.name ?? '';
+  const label = severity === 'error' ? 'Error' : 'Warning';
+  switch (source) {
+    case 'service': {
+      const row = rows.find((candidate) => candidate.name === name);
+      const health = row && isUnhealthy(row.health) ? row.health : reason === 'ServiceDown' ? 'Down' : 'Degraded';
+      return { label: health, subject: name, service: name, change: row?.change ?? null };
+    }
+    case 'stack':
+      return { label: status.stacks?.find((stack) => stack.name === name)?.state ?? label, subject: `Stack ${name}` };
+    case 'node': {
+      const node = status.nodes.find((candidate) => candidate.name === name);
+      return {
+        label: node?.down ? 'down' : (node?.state ?? label),
+        subject: `${toWords(node?.role ?? 'node')} ${name}`,
+      };
+    }
+    case 'network':
+      return {
+        label: reason === 'TrafficUnencrypted' ? 'Security fault' : 'Outage',
+        subject: subject ? `Network ${subject.kind === 'Node' ? 'on' : 'of'} ${name}` : 'Network',
+      };
+    case 'job':
+      return { label: reason === 'JobMissed' ? 'Missed' : 'Failed', subject: `Job ${name}`, service: name };
+    case 'backup':
+      if (reason === 'AwaitingRestore' || reason === 'NotRestored')
+        return { label: 'No data', subject: name, service: name };
+      return {
+        label: reason.endsWith('Failed') ? 'Failed' : label,
+        subject: `${reason === 'RestoreTestFailed' ? 'Restore test' : 'Backup'} of ${name}`,
+        service: name,
+      };
+    case 'drift':
+      return { label, subject: 'Drift' };
+    default:
+      return { label, subject: catalogRowOf(reason).title };
+  }
 }
 
-/** A stack that only reflects the failure of its services adds nothing to them. */
-const stackProblems = ({ stacks = [] }: ClusterStatus, unhealthy: readonly ServiceRow[]): Problem[] =>
-  stacks.flatMap(({ name, state, because, hash }) => {
-    const style = styleOfStack(state);
-    const isOfServices = hash !== null && (state === 'Failed' || state === 'Degraded' || state === 'RolledBack');
-    const isExplained = isOfServices && unhealthy.some(({ stack }) => stack === name);
-    if (style.tone === 'good' || style.tone === 'busy' || isExplained) return [];
-    return [{ state: { ...style, label: state }, subject: `Stack ${name}`, cause: because }];
-  });
-
-/** Failed jobs and backups. Those that have a notice are listed with it, since it has the fix. */
-function dataProblems({ backups = [], jobs = [] }: ClusterStatus, unhealthy: readonly ServiceRow[]): Problem[] {
-  const failedBackups = backups.flatMap(({ service, state, because, restoreTestFailed }): Problem[] => {
-    const failed = { ...styleOfBackup('Failed'), label: 'Failed' };
-    if (state === 'Failed') return [{ state: failed, subject: `Backup of ${service}`, service, cause: because }];
-    if (state === 'AwaitingRestore')
-      return [{ state: { sign: '✗', tone: 'bad', label: 'No data' }, subject: service, service, cause: because }];
-    if (restoreTestFailed === undefined || state === 'Unproved') return [];
-    return [{ state: failed, subject: `Restore test of ${service}`, service, cause: restoreTestFailed }];
-  });
-  const unrestored = backups.flatMap(({ service, warnings = [] }) =>
-    warnings
-      .filter(({ reason }) => reason === 'NotRestored')
-      .map(
-        ({ message }): Problem => ({
-          state: { sign: '✗', tone: 'bad', label: 'No data' },
-          subject: service,
-          service,
-          cause: message,
-        }),
-      ),
-  );
-  const failedJobs = jobs
-    .filter(({ service, state }) => state === 'Failed' && !unhealthy.some(({ name }) => name === service))
-    .map(({ service, state, because }) => ({
-      state: { ...styleOfJob(state), label: state },
-      subject: `Job ${service}`,
-      service,
-      cause: because,
-    }));
-  return [...failedBackups, ...unrestored, ...failedJobs];
-}
-
-const noticeProblems = ({ notices = [] }: ClusterStatus): Problem[] =>
-  notices.flatMap(({ kind, what, cure }) => {
-    const { title: subject, severity } = catalogRowOf(kind);
-    return severity !== 'advice'
-      ? [{ state: { sign: '!', tone: 'warn', label: 'Warning' }, subject, cause: what, nextStep: cure }]
-      : [];
-  });
-
-/** Validation errors, failed steps and drift, as `skep status` words them. */
-function clusterProblems(status: ClusterStatus): Problem[] {
-  const stacks = new Set(status.stacks?.map(({ name, state }) => state !== 'Healthy' && `stack ${name}`));
-  const drift = status.drift.filter(({ what }) => !stacks.has(what));
-  const rest = { ...status, drift, unreached: [], notices: [], warnings: [], strangers: [] };
+/** Validation errors and failed steps, as `skep status` words them. They explain the headline, and take its severity. */
+function reconcileErrors(status: ClusterStatus): readonly ProblemItem[] {
   const hasLostQuorum = describeLostQuorum(status) !== null;
   const isShownElsewhere = ({ head, topic }: Branch): boolean =>
-    topic === 'service' ||
-    (hasLostQuorum ? topic === 'last-problem' : status.holds.some(({ why }) => why.includes(head)));
-  return otherBranches(rest)
+    hasLostQuorum ? topic === 'last-problem' : status.holds.some(({ why }) => why.includes(head));
+  const headline = headlineOf(status);
+  return reconcileErrorBranches(status)
     .filter((branch) => !isShownElsewhere(branch))
-    .map(({ sign, tone, head, tail, children }) => ({
-      state: { sign, tone, label: tone === 'bad' ? 'Error' : tone === 'busy' ? 'Pending' : 'Warning' },
-      subject: head,
-      cause: tail,
-      nextStep: children[0]?.tail,
-    }));
+    .map(({ head, tail, children, ...own }) => {
+      const { sign, tone } = bySeverity(own.tone, headline.tone) < 0 ? headline : own;
+      const label = tone === 'bad' ? 'Error' : tone === 'warn' ? 'Warning' : 'Pending';
+      return { state: { sign, tone, label }, subject: head, cause: tail, nextStep: children[0]?.tail };
+    });
 }
 
-/** One group per kind. */
-export function adviceOf({ notices = [], warnings, strangers, stacks = [] }: ClusterStatus): readonly AdviceGroup[] {
-  const standing = notices.filter(({ kind }) => catalogRowOf(kind).severity === 'advice');
+/** One group per reason. Dismissed recommendations are left out. */
+export function adviceOf(status: ClusterStatus): readonly AdviceGroup[] {
+  const { strangers, stacks = [] } = status;
+  const advice = problemsOf(status).filter(({ severity, isMuted }) => severity === 'advice' && !isMuted);
   const groups = [
-    ...[...groupedBy(standing, ({ kind }) => kind)].map(([kind, group]) => ({
-      title: catalogRowOf(kind).title,
-      items: group.map(({ what, cure }) => ({ text: what, fix: cure })),
+    ...[...groupedBy(advice, ({ reason }) => reason)].map(([reason, group]) => ({
+      title: catalogRowOf(reason).title,
+      items: group.map(({ message, remedy }) => ({ text: message, fix: remedy })),
     })),
-    { title: 'Discouraged spec settings', items: warnings.map((text) => ({ text })) },
     {
       title: 'Compose file warnings',
       items: stacks.flatMap(({ name, notices: texts = [] }) =>

@@ -3,14 +3,14 @@ import { capitalizeSentence } from '../hold-card.tsx';
 import { Sentence } from '../sentence.tsx';
 import { State, servicePath } from '../table.tsx';
 import { Relative } from '../time.tsx';
-import type { AdviceGroup, Problem } from './findings.ts';
+import type { AdviceGroup, ProblemItem } from './findings.ts';
 
 /** These fit on the first screen of a laptop. */
 const MAX_OPEN_PROBLEMS = 6;
 
 interface ProblemsProps {
   readonly cluster: string;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ProblemItem[];
   readonly now: number;
 }
 
@@ -37,13 +37,14 @@ export const Problems = ({ cluster, problems, now }: ProblemsProps) => {
 
 const ProblemList = ({ cluster, problems, now }: ProblemsProps) => (
   <ul>
-    {problems.map(({ state, subject, service, cause, nextStep, change }) => (
+    {problems.map(({ state, subject, service, cause, nextStep, change, isMuted }) => (
       <li>
         <State {...state} />
         <div>
           <p>
             <b>{service ? <a href={servicePath(cluster, service)}>{subject}</a> : <Sentence text={subject} />}</b>{' '}
             <Sentence text={capitalizeSentence(cause)} />
+            {isMuted && <span class="quiet"> Notifications are muted.</span>}
           </p>
           {nextStep && (
             <p class="quiet">

@@ -93,7 +93,7 @@ describe('the status tree', () => {
     expect(
       draw(fleetOf([aStatus('demo', { provider: 'simulated', simulated: true }), troubled()]), 80),
     ).toMatchInlineSnapshot(`
-      "! edge  Held  3 of 4 nodes ready  local
+      "✗ edge  Held, node down  3 of 4 nodes ready  local
       ├─ ! held: remove edge-web-a1a1  LocalDataHeld, for 3m20s
       │  ├─ why: volume pg of service db lives there
       │  ├─ to resolve: set localData: Discard on pool web, or scale it up again
@@ -119,7 +119,7 @@ describe('the status tree', () => {
 
   it('uses the full width at 200 columns', () => {
     expect(draw(fleetOf([troubled()]), 200)).toMatchInlineSnapshot(`
-      "! edge  Held  3 of 4 nodes ready  local
+      "✗ edge  Held, node down  3 of 4 nodes ready  local
       ├─ ! held: remove edge-web-a1a1  LocalDataHeld, for 3m20s
       │  ├─ why: volume pg of service db lives there
       │  ├─ to resolve: set localData: Discard on pool web, or scale it up again

@@ -35,6 +35,7 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
     expect(notices([W2])).toEqual([
       {
         kind: 'VolumeLeft',
+        subject: { kind: 'Service', name: 'db' },
         what: `db runs on ${W1}, but its earlier volume db-data is on ${W2}`,
         cure: `to continue without that data, remove the earlier volume on ${W2}; to return to it, run skep docker demo -- service update --constraint-add node.hostname==${W2} db`,
       },

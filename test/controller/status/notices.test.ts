@@ -163,7 +163,14 @@ describe('notices', () => {
     const swarm = aSwarm({ members, withoutNetworks: [(members[1] as Member).id] });
     const told = (value: SwarmView) =>
       noticesOf(anObserved({ swarm: { ok: true, value } }), aDesired({ spec: { provider } }), null);
-    expect(told(swarm)).toEqual([{ kind: 'NetworksLost', what: expect.stringContaining('Docker on m1'), cure }]);
+    expect(told(swarm)).toEqual([
+      {
+        kind: 'NetworksLost',
+        subject: { kind: 'Node', name: 'm1' },
+        what: expect.stringContaining('Docker on m1'),
+        cure,
+      },
+    ]);
     expect(told(aSwarm({ members }))).toEqual([]);
   });
 

@@ -25,7 +25,7 @@ export function outageMessage(line: string, clusters: number, problems: number):
     troubles,
   }));
   const firing = updateAlerts([], rows, 0);
-  return messageOf({ firing, resolved: [] }, firing, { rows, fleet: {} }, (message) =>
+  return messageOf({ firing, resolved: [], recovered: [] }, firing, { rows, fleet: {} }, (message) =>
     fitsReceiver(receiverOf(line), message),
   );
 }

@@ -9,7 +9,7 @@ const NOTIFIED: Record<AlertPolicy, string> = {
 
 const DETAILS: Record<keyof typeof CATALOG_SECTIONS, string> = {
   'Stacks, services, backups and jobs':
-    'See [stacks](../guides/stacks.md#states), [services](../guides/services.md#service-status) and [backups](../guides/backups.md#states).',
+    'See [stacks](../guides/stacks.md#states), [services](../guides/services.md#service-status) and [backups](../guides/backups.md#states). In notifications, every problem of a stack has the reason `StacksNotReady`, and `BackupOverdue` has `BackupOld`.',
   'Cluster and nodes': 'See [phases](status.md#phases) and [failure modes](../failure-modes.md).',
   Holds: 'See [holds](../holds.md). A hold that an operator requested is never notified.',
   'Network faults': 'See [network checks](../guides/networks.md#faults).',

@@ -1,0 +1,74 @@
+import { durationMs } from '../../model/cluster-spec/duration.ts';
+import { servicesStoppedBy } from '../../model/data/operation.ts';
+import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
+import { DEFAULT_ALERT_DELAY_MS } from '../../model/problems/alert-policy.ts';
+import { hasFailingTasks } from '../../model/problems/service-problems.ts';
+import type { ServiceStatus } from '../../model/status/service-status.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import { meetsConstraints } from '../../model/swarm/constraints.ts';
+import type { Member } from '../../model/swarm/swarm-view.ts';
+import { intentOf } from '../plan/nodes.ts';
+import { moveOf } from './move.ts';
+import type { StatusInput } from './status-input.ts';
+
+type Services = Pick<ClusterStatus, 'services' | 'servicesBelowStrength' | 'staleSince'>;
+type Stacks = NonNullable<ClusterStatus['stacks']>;
+
+/** The alert settings of the effective spec, for the readers of the status. */
+export function alertSettingsOf({ desired, before }: StatusInput): Pick<ClusterStatus, 'alerts'> {
+  if (desired === null) return before?.status.alerts ? { alerts: before.status.alerts } : {};
+  const { alerts } = desired.spec.spec;
+  return alerts ? { alerts: { delayMs: durationMs(alerts.delay), mute: alerts.mute } } : {};
+}
+
+/** Marks the services whose missing tasks skep planned, and those that an update has left down for too long. */
+export function withDowntime<T extends Services>(current: T, stacks: Stacks, input: StatusInput): T {
+  if (!current.services || current.staleSince !== undefined) return current;
+  const delayMs = alertSettingsOf(input).alerts?.delayMs ?? DEFAULT_ALERT_DELAY_MS;
+  const { now } = input.observed;
+  const services = current.services.map((service): ServiceStatus => {
+    const shortfall = current.servicesBelowStrength.find(({ name }) => name === service.name);
+    if (!shortfall) return service;
+    const previous = input.before?.status.services?.find(({ name }) => name === service.name);
+    if (isPlanned(service, previous, input)) return { ...service, downtime: 'planned' };
+    if (shortfall.running > 0) return service;
+    const downSince = previous?.downSince ?? (isReplaced(service, previous, stacks, input) ? isoTime(now) : null);
+    if (downSince === null) return service;
+    return { ...service, downSince, ...(now - fromIsoTime(downSince) >= delayMs && { downtime: 'overdue' }) };
+  });
+  return { ...current, services };
+}
+
+/** Whether an update is replacing the service's tasks. A service that a deployment creates has no outage yet. */
+function isReplaced(
+  { stack, update }: ServiceStatus,
+  previous: ServiceStatus | undefined,
+  stacks: Stacks,
+  { before }: StatusInput,
+): boolean {
+  const isDeploying = (all: Stacks = []) => all.some(({ name, state }) => name === stack && state === 'Deploying');
+  if (update === 'updating') return true;
+  if (!isDeploying(stacks) || !previous) return false;
+  return previous.running > 0 || previous.downtime === 'planned' || !isDeploying(before?.status.stacks);
+}
+
+/** Tasks that fail are never planned. During a hold, maintenance does not end by itself. */
+function isPlanned(service: ServiceStatus, previous: ServiceStatus | undefined, input: StatusInput): boolean {
+  const { plan, record, observed, before } = input;
+  if (hasFailingTasks(service) || plan.holds.length > 0) return false;
+  const { move } = moveOf(input);
+  const moving = move?.state === 'Away' ? [move.service, ...(move.with ?? [])] : [];
+  if (!service.cause && [...servicesStoppedBy(record?.backups?.operation), ...moving].includes(service.name))
+    return true;
+  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  const constraints = swarm?.services.find(({ name }) => name === service.name)?.constraints ?? [];
+  // skep also drains a failed node before it removes it, which is no maintenance.
+  const leftHealthyNode = ({ hostname, state }: Member): boolean =>
+    state !== 'down' &&
+    before?.status.nodes.find(({ name }) => name === hostname)?.services?.[service.name] !== undefined;
+  const waitsFor = (member: Member): boolean =>
+    previous?.downtime === 'planned' && meetsConstraints(constraints, member);
+  return (swarm?.members ?? [])
+    .filter((member) => member.availability === 'drain' && intentOf(member) !== null)
+    .some((member) => leftHealthyNode(member) || waitsFor(member));
+}

@@ -1,0 +1,134 @@
+import { groupedBy } from '../base/grouped-by.ts';
+import { idOf, isDeletion, isResolved, type TrackedAlert } from './troubles.ts';
+
+/** Decides what the next message to a receiver reports. Pure. */
+
+export interface Moment {
+  readonly now: number;
+  readonly monotonic: number;
+}
+
+/** The changes to report to a receiver. */
+export interface AlertChanges {
+  readonly firing: readonly TrackedAlert[];
+  /** Clusters that were reported to the receiver and no longer have a problem. */
+  readonly resolved: readonly string[];
+  /** The resolved alerts of clusters that still have other alerts. */
+  readonly recovered: readonly TrackedAlert[];
+}
+
+export const NO_CHANGES: AlertChanges = { firing: [], resolved: [], recovered: [] };
+
+/** How often the alerts are evaluated. */
+export const POLL_INTERVAL_MS = 10_000;
+/** Minimum interval between messages to one receiver, unless they are urgent. */
+export const MIN_MESSAGE_INTERVAL_MS = 60_000;
+/** An active problem is reported again after this time. */
+const REPEAT_INTERVAL_MS = 24 * 3_600_000;
+
+/**
+ * Returns what to report now, or null. A persistent problem is reported once, and again after a day. Problems that were
+ * reported together are resolved together, so one outage ends with one message, regardless of other alerts. If only a
+ * few of many remain, the others are resolved in one earlier message.
+ */
+export function alertChangesOf(alerts: readonly TrackedAlert[], moment: Moment): AlertChanges | null {
+  const { monotonic } = moment;
+  const firing = firingAlertsOf(alerts, moment);
+  const open = alerts.filter((alert) => !isResolved(alert, monotonic));
+  const openClusters = new Set(open.map(({ cluster }) => cluster));
+  const closed = alerts.filter(({ cluster }) => !openClusters.has(cluster));
+  const shouldReport = (alert: TrackedAlert): boolean => {
+    const rest = open.filter(({ toldAt }) => toldAt === alert.toldAt);
+    return rest.length === 0 || isDeletion(alert) || isMostlyResolved(closed, rest, alert.toldAt);
+  };
+  const resolved = firing.length > 0 ? closed : closed.filter(shouldReport);
+  const recovered = [...groupedBy(alerts, ({ cluster }) => cluster).values()].flatMap((own) =>
+    recoveredAlertsOf(own, monotonic),
+  );
+  if (firing.length + resolved.length === 0 && !recovered.some(isAnnounced)) return null;
+  return { firing, resolved: [...new Set(resolved.map(({ cluster }) => cluster))], recovered };
+}
+
+/** Whether the message may not wait for the minimum interval: it names a service that is down or failing. */
+export const namesNewOutage = ({ firing }: AlertChanges): boolean =>
+  firing.some(({ reason, toldAt }) => toldAt === null && (reason === 'ServiceDown' || reason === 'ServiceDegraded'));
+
+/** Whether the end of the problem gets a line of its own while the cluster has other alerts. */
+export const isAnnounced = ({ subject, isSummary }: TrackedAlert): boolean => subject !== undefined && !isSummary;
+
+const groupOf = (alert: TrackedAlert): string => `${alert.cluster} ${alert.policy?.group ?? idOf(alert)}`;
+
+/**
+ * The alerts that are due. A message also reports the problems with the same cause, and the problems of nodes, stacks
+ * and services that are halfway to their own alert, so that one incident is one message.
+ */
+function firingAlertsOf(alerts: readonly TrackedAlert[], { now, monotonic }: Moment): readonly TrackedAlert[] {
+  const isDue = ({ policy, startedAt, errorSince, isWarning, toldAt }: TrackedAlert): boolean => {
+    if (!policy || policy.summary || monotonic - startedAt < policy.delayMs) return false;
+    const hasEscalated = isWarning && errorSince !== undefined && monotonic - errorSince >= policy.delayMs;
+    return toldAt === null || hasEscalated || now - toldAt >= REPEAT_INTERVAL_MS;
+  };
+  const due = alerts.filter(isDue);
+  if (due.length === 0) return [];
+  const isHalfway = ({ policy, subject, startedAt, toldAt }: TrackedAlert): boolean =>
+    toldAt === null && subject !== undefined && policy !== undefined && monotonic - startedAt >= policy.delayMs / 2;
+  const leading = new Set([...due, ...alerts.filter(isHalfway)]);
+  const groups = new Set([...leading].map(groupOf));
+  return alerts.filter(
+    (alert) => leading.has(alert) || (alert.policy && alert.toldAt === null && groups.has(groupOf(alert))),
+  );
+}
+
+/**
+ * The resolved alerts of one cluster that has other reported problems. They wait while another is about to be resolved.
+ * Only a service does not wait for the problems that were reported with it.
+ */
+function recoveredAlertsOf(alerts: readonly TrackedAlert[], monotonic: number): readonly TrackedAlert[] {
+  const remaining = alerts.filter((alert) => alert.toldAt !== null && !isResolved(alert, monotonic));
+  if (remaining.length === 0 || remaining.some(({ stands }) => !stands)) return [];
+  const waits = ({ subject, group }: TrackedAlert): boolean =>
+    subject?.kind !== 'Service' && group !== undefined && remaining.some((other) => other.group === group);
+  return alerts.filter((alert) => isResolved(alert, monotonic) && !waits(alert));
+}
+
+/** The alert state after the changes were delivered. */
+export function afterDelivery(
+  alerts: readonly TrackedAlert[],
+  { firing, resolved, recovered }: AlertChanges,
+  now: number,
+): readonly TrackedAlert[] {
+  const resolvedClusters = new Set(resolved);
+  const [sent, ended] = [new Set(firing), new Set(recovered)];
+  const resolvedSendTimes = new Set(
+    alerts.filter(({ cluster }) => resolvedClusters.has(cluster)).map(({ toldAt }) => toldAt),
+  );
+  return alerts
+    .filter((alert) => !resolvedClusters.has(alert.cluster) && !ended.has(alert))
+    .map((alert): TrackedAlert => {
+      if (sent.has(alert)) return asSent(alert, now);
+      return resolvedSendTimes.has(alert.toldAt) ? { ...alert, isRest: true } : alert;
+    });
+}
+
+function asSent({ isWarning: _, isSummary: __, ...alert }: TrackedAlert, toldAt: number): TrackedAlert {
+  const { subject, policy, errorSince } = alert;
+  const group = policy?.group ?? alert.id;
+  return {
+    ...alert,
+    toldAt,
+    ...(group !== undefined && { group }),
+    ...(subject && errorSince === undefined && { isWarning: true }),
+    ...(policy?.summary && { isSummary: true }),
+  };
+}
+
+/** Whether most clusters of one message have recovered, and none of the others is about to. */
+function isMostlyResolved(
+  closed: readonly TrackedAlert[],
+  rest: readonly TrackedAlert[],
+  toldAt: number | null,
+): boolean {
+  const clustersOf = (alerts: readonly TrackedAlert[]): number => new Set(alerts.map(({ cluster }) => cluster)).size;
+  if (rest.some(({ stands, isRest }) => !stands || isRest)) return false;
+  return clustersOf(closed.filter((other) => other.toldAt === toldAt)) > clustersOf(rest);
+}

@@ -1,0 +1,98 @@
+import { describe, expect, it } from 'vitest';
+import { HOLD_REASONS } from '../../src/model/hold.ts';
+import { isNetworkNotice, NETWORK_FAULTS } from '../../src/model/network.ts';
+import { NOTICE_KINDS } from '../../src/model/problems/catalog.ts';
+import { problemsOf, withoutDismissedAdvice } from '../../src/model/problems/collect.ts';
+import { STACK_STATES } from '../../src/model/stack.ts';
+import { indexRowOf } from '../../src/model/status/index-row.ts';
+import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { headlineOf, SEVERITY_STYLE } from '../../src/report/headline.ts';
+import { serviceRowsOf } from '../../src/report/services.ts';
+import { bySeverity } from '../../src/report/words.ts';
+import { badgeOfRow, badgeOfStatus } from '../../src/web/badge.ts';
+import { problemItemsOf } from '../../src/web/cluster/findings.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
+
+type Fields = Partial<ClusterStatus>;
+
+const since = '2026-01-01T00:00:00Z';
+const [node] = aStatus().status.nodes as [ClusterStatus['nodes'][number]];
+const DOWN: Fields = { servicesBelowStrength: [{ name: 'web', running: 0, declared: 1 }] };
+const notice = (kind: (typeof NOTICE_KINDS)[number]): Fields => ({ notices: [{ kind, what: 'it', cure: 'that' }] });
+
+/** A status with each kind of problem. */
+const FAULTS: readonly Fields[] = [
+  DOWN,
+  { nodes: [{ ...node, state: 'down' }] },
+  { jobs: [{ service: 'report', schedule: '@daily', state: 'Failed', because: 'so', last: null, nextAt: null }] },
+  ...NOTICE_KINDS.map(notice),
+  ...HOLD_REASONS.map((reason) => ({ holds: [{ reason, what: 'it', why: 'so', release: 'that', since }] })),
+  ...NETWORK_FAULTS.filter((kind) => !isNetworkNotice(kind)).map((kind) => ({
+    unreached: [{ kind, nodes: ['w1'], service: null, what: 'it', answer: 'that', since }],
+  })),
+  ...STACK_STATES.map((state) => ({
+    stacks: [{ name: 'shop', state, because: 'so', running: 0, declared: 1, hash: 'h', commit: null, since }],
+  })),
+];
+const FILES = (['Ready', 'Updating', 'Held', 'Paused', 'Degraded'] as const).flatMap((phase) =>
+  FAULTS.map((fault) => aStatus('prod', { phase, ...fault })),
+);
+
+describe('every view of a cluster', () => {
+  it('is at least as alarming as its worst problem', () => {
+    for (const file of FILES) {
+      const { status } = file;
+      const tones = [
+        ...problemsOf(status).map(({ severity }) => SEVERITY_STYLE[severity].tone),
+        ...problemItemsOf(status, serviceRowsOf(status)).map(({ state }) => state.tone),
+      ];
+      for (const view of [headlineOf(status), badgeOfStatus(status), badgeOfRow(indexRowOf(file))])
+        expect(
+          tones.filter((tone) => bySeverity(tone, view.tone) < 0),
+          view.code,
+        ).toEqual([]);
+    }
+  });
+
+  it('notifies every error', () => {
+    for (const file of FILES) {
+      const errors = problemsOf(file.status).filter(({ severity }) => severity === 'error');
+      const notified = (indexRowOf(file).problems ?? []).flatMap(({ id, alert }) => (alert ? id : []));
+      expect(notified).toEqual(expect.arrayContaining(errors.map(({ id }) => id)));
+    }
+  });
+
+  it.each<readonly [Fields, string, string]>([
+    [notice('RootCertificate'), 'Ready, root certificate expires', 'warn'],
+    [notice('Autolock'), 'Ready', 'good'],
+    [
+      { notices: [{ kind: 'HostSick', condition: 'DiskReadOnly', what: '', cure: '' }] },
+      'Read-only file system',
+      'bad',
+    ],
+    [{ ...DOWN, ...notice('RootCertificate'), phase: 'Updating' }, 'Updating, service down', 'bad'],
+    [{ phase: 'Paused', nodes: [{ ...node, state: 'down' }] }, 'Paused, node down', 'bad'],
+  ])('names the worst problem: %#', (fields, label, tone) => {
+    expect(headlineOf(aStatus('prod', fields).status)).toMatchObject({ label, tone });
+  });
+});
+
+describe('spec.alerts.mute', () => {
+  const mute = [
+    { reason: 'ServiceDown' },
+    { reason: 'Autolock' },
+    { reason: 'SpecWarning', subject: 'spec.managers.count' },
+  ];
+  const warnings = ['spec.managers.count: one manager', 'spec.workers: none'];
+  const { status } = aStatus('prod', { ...DOWN, ...notice('Autolock'), warnings, alerts: { delayMs: 120_000, mute } });
+
+  it('leaves a problem visible', () => {
+    expect(headlineOf(status).code).toBe('ServiceDown');
+    expect(problemItemsOf(status, [])).toMatchObject([{ subject: 'web', isMuted: true }]);
+  });
+
+  it('dismisses the recommendations that it selects', () => {
+    const shown = withoutDismissedAdvice(status);
+    expect([shown.notices, shown.warnings]).toEqual([undefined, ['spec.workers: none']]);
+  });
+});

@@ -1,0 +1,233 @@
+import { describe, expect, it } from 'vitest';
+import { indexRowOf } from '../../src/model/status/index-row.ts';
+import type { ServiceStatus } from '../../src/model/status/service-status.ts';
+import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { notificationsOf } from '../../src/simulation/notifications.ts';
+import type { Trace } from '../../src/simulation/trace.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
+
+type Fields = Partial<ClusterStatus>;
+type Period = readonly [seconds: number, status: Fields];
+type Stack = NonNullable<ClusterStatus['stacks']>[number];
+
+/** The messages that a receiver gets while the cluster has these statuses, each for some seconds. */
+function messagesFor(...periods: readonly Period[]) {
+  let at = 0;
+  const entries = [...periods, [0, {}] as const].map(([seconds, fields]) => {
+    const text = JSON.stringify({ clusters: [indexRowOf(aStatus('prod', fields))] });
+    const entry = { kind: 'status', at, by: 'c1', path: '/status/index.json', text };
+    at += seconds * 1_000;
+    return entry;
+  });
+  return notificationsOf({ entries } as unknown as Trace).map(({ at, message }) => ({
+    second: at / 1_000,
+    ...message,
+  }));
+}
+
+/** As `second: REASON subject, …`, or the title of a resolution. */
+const told = (...periods: readonly Period[]) =>
+  messagesFor(...periods).map(({ second, title, clusters: [cluster] }) => {
+    const problems = cluster?.troubles.map(({ reason, subject }) => `${reason} ${subject?.name ?? ''}`.trim());
+    return `${second}: ${problems?.join(', ') ?? title}`;
+  });
+
+const CRASHED = { reason: 'Crashed', message: 'its process exits with code 1', nextStep: 'read its log' } as const;
+const PENDING = { reason: 'InsufficientResources', message: 'no node has the memory', nextStep: 'add a node' } as const;
+
+const service = (name: string, fields: Partial<ServiceStatus> = {}): ServiceStatus => ({
+  name,
+  running: 0,
+  declared: 1,
+  ...(name.includes('_') && { stack: name.split('_')[0] }),
+  ...fields,
+});
+const withServices = (...services: ServiceStatus[]): Fields => ({
+  services,
+  servicesBelowStrength: services.flatMap(({ name, running, declared }) =>
+    declared !== null && running < declared ? [{ name, running, declared }] : [],
+  ),
+});
+const stack = (name: string, state: Stack['state']): Stack => ({
+  name,
+  state,
+  because: 'so',
+  running: 0,
+  declared: 1,
+  hash: 'h',
+  commit: null,
+  since: '2026-01-01T00:00:00Z',
+});
+const repeated = <T>(times: number, ...periods: T[]): T[] => Array.from({ length: times }, () => periods).flat();
+
+describe('an outage', () => {
+  it('of a service outside a stack is notified with its cause and remedy, and then resolved', () => {
+    const [alert, over] = messagesFor([300, withServices(service('web', { cause: CRASHED }))], [200, {}]);
+    expect(alert).toMatchObject({
+      second: 120,
+      began: ['prod'],
+      lines: [
+        'prod: ServiceDown. service web is down: 0 of 1 tasks running; its process exits with code 1; to resolve: read its log',
+      ],
+    });
+    expect(over).toMatchObject({ second: 420, type: 'over', ended: ['prod'] });
+  });
+
+  it('is notified and resolved while another stack stays broken', () => {
+    const old = { stacks: [stack('blog', 'Failed')] };
+    const both = { ...withServices(service('shop_db')), stacks: [...old.stacks, stack('shop', 'Degraded')] };
+    expect(told([600, old], [300, both], [300, old])).toEqual([
+      '120: StacksNotReady blog',
+      '720: ServiceDown shop_db, StacksNotReady shop',
+      '1020: ServiceDown of shop_db in prod is resolved',
+    ]);
+    expect(messagesFor([600, old], [300, both], [300, old]).at(-1)).toMatchObject({
+      ended: [],
+      recovered: [{ cluster: 'prod', reason: 'ServiceDown', subject: { kind: 'Service', name: 'shop_db' } }],
+    });
+  });
+
+  it('does not wait for the minimum interval between messages', () => {
+    const [a, b] = [service('a'), service('b')];
+    expect(told([70, withServices(a)], [40, withServices(a, b)], [200, withServices(a, b, service('c'))])).toEqual([
+      '120: ServiceDown a',
+      '190: ServiceDown b, ServiceDown c',
+    ]);
+    const late = { ...withServices(b), alerts: { delayMs: 20_000, mute: [] } };
+    expect(told([20, late], [60, { ...late, ...withServices(a, b) }])).toEqual([
+      '20: ServiceDown b',
+      '40: ServiceDown a',
+    ]);
+  });
+
+  it('during a deployment is notified, with or without a known cause', () => {
+    const deploying = (fields: Partial<ServiceStatus>) => ({
+      ...withServices(service('shop_db', fields)),
+      stacks: [stack('shop', 'Deploying')],
+    });
+    expect(told([300, deploying({ cause: PENDING })])).toEqual(['120: ServiceDown shop_db']);
+    expect(told([120, deploying({})], [60, deploying({ downtime: 'overdue' })])).toEqual(['120: ServiceDown shop_db']);
+  });
+
+  it('that flaps keeps its timer, and is not reported as resolved', () => {
+    const down = [20, withServices(service('web', { cause: CRASHED }))] as const;
+    const failing = [20, withServices(service('web', { running: 1, cause: CRASHED }))] as const;
+    expect(told(...repeated<Period>(10, down, failing, [80, {}]))).toEqual(['120: ServiceDown web']);
+  });
+
+  it('is notified again when a degraded service goes down', () => {
+    const degraded = withServices(service('web', { running: 1, declared: 2 }));
+    expect(told([300, degraded], [300, withServices(service('web'))], [300, degraded])).toEqual([
+      '120: ServiceDegraded web',
+      '420: ServiceDown web',
+    ]);
+  });
+
+  it('is not resolved by an update, by maintenance or by muting it', () => {
+    const down = withServices(service('web'));
+    for (const next of [
+      withServices(service('web', { update: 'updating' })),
+      withServices(service('web', { downtime: 'planned' })),
+      { ...down, alerts: { delayMs: 120_000, mute: [{ reason: 'ServiceDown' }] } },
+    ])
+      expect(told([200, down], [600, next], [200, {}])).toEqual([
+        '120: ServiceDown web',
+        '920: prod is no longer unhealthy',
+      ]);
+  });
+
+  it('is resolved even if a brief problem appears at that moment', () => {
+    const periods = [
+      [200, withServices(service('a'))],
+      [110, {}],
+      [30, withServices(service('b'))],
+      [60, {}],
+    ] as const;
+    expect(told(...periods)).toEqual(['120: ServiceDown a', '340: prod is no longer unhealthy']);
+  });
+});
+
+describe('a lost node', () => {
+  const [node] = aStatus().status.nodes as [ClusterStatus['nodes'][number]];
+  const lost: Fields = {
+    phase: 'Degraded',
+    because: 'waiting: w1 is down.',
+    nodes: [
+      { ...node, name: 'w1', state: 'unknown', down: true, message: null, services: { db: 1, shop_db: 1, web: 2 } },
+    ],
+  };
+  const withOutages = {
+    ...lost,
+    ...withServices(service('db'), service('shop_db')),
+    stacks: [stack('shop', 'Degraded')],
+  };
+
+  it('is one message that lists its services, and one when it is back', () => {
+    const messages = messagesFor([90, lost], [600, withOutages], [30, withServices(service('db'))], [300, {}]);
+    expect(messages.map(({ lines }) => lines)).toEqual([
+      [
+        'prod: affected: w1, db, shop_db',
+        'prod: NodeDown. node w1 is down; it ran tasks of db, shop_db, web',
+        'prod: Degraded. waiting: w1 is down.',
+        'prod: ServiceDown. service db is down: 0 of 1 tasks running',
+        'prod: ServiceDown. service shop_db is down: 0 of 1 tasks running',
+      ],
+      ['No cluster has an active alert.'],
+    ]);
+  });
+
+  it('can be muted without muting its services', () => {
+    const alerts = { delayMs: 120_000, mute: [{ reason: 'NodeDown', subject: 'w1' }] };
+    expect(told([600, { ...lost, alerts }])).toEqual([]);
+    expect(told([600, { ...withOutages, alerts }])).toEqual([
+      '120: ServiceDown db, ServiceDown shop_db, StacksNotReady shop',
+    ]);
+  });
+});
+
+describe('no alert is sent', () => {
+  it('for a long rolling update, for planned downtime, or for tasks that start again and again', () => {
+    const updating = withServices(service('web', { running: 19, declared: 20, update: 'updating' }));
+    const planned = {
+      ...withServices(service('shop_db', { downtime: 'planned', cause: PENDING })),
+      stacks: [stack('shop', 'Degraded')],
+    };
+    const scaledUp = withServices(service('web', { running: 1, declared: 2 }));
+    expect(told([900, updating], [900, planned], ...repeated<Period>(9, [20, scaledUp], [40, {}]))).toEqual([]);
+  });
+
+  it('for a muted subject, although other subjects are notified', () => {
+    const alerts = { delayMs: 120_000, mute: [{ reason: 'ServiceDown', subject: 'shop_db' }] };
+    const status = { ...withServices(service('shop_db'), service('web')), stacks: [stack('shop', 'Degraded')], alerts };
+    expect(told([600, status])).toEqual(['120: ServiceDown web']);
+  });
+});
+
+describe('problems of hosts, certificates and data', () => {
+  const disk = (name: string) =>
+    ({
+      kind: 'HostSick',
+      condition: 'DiskFull',
+      subject: { kind: 'Node', name },
+      what: 'full',
+      cure: 'free it',
+    }) as const;
+  const backup = { service: 'db', state: 'Good', because: '', lastGoodAt: null, bytes: null } as const;
+  const old: Fields = {
+    ...withServices(service('web')),
+    notices: [{ kind: 'RootCertificate', what: 'it expires', cure: 'rotate it' }],
+    backups: [{ ...backup, warnings: [{ reason: 'NotRestored', message: 'it started empty' }] }],
+  };
+  const withDisks = (...names: string[]) => ({ ...old, notices: [...(old.notices ?? []), ...names.map(disk)] });
+
+  it('that exist when the controller starts are one message, and each later subject is another', () => {
+    expect(told([40, old], [600, withDisks('w1')], [600, withDisks('w1', 'w2')])).toEqual([
+      '120: ServiceDown web, NotRestored db, RootCertificate, DiskFull w1',
+      '760: DiskFull w2',
+    ]);
+  });
+
+  it('are no troubles, which skep wait and the rule SkepHeld read', () => {
+    expect(indexRowOf(aStatus('prod', withDisks('w1'))).troubles).toEqual([]);
+  });
+});
