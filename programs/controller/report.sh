@@ -7,7 +7,13 @@ echo "now=$(date +%s)"
 [ -e $PREFIX/complete ] || exit 0
 echo installed=yes
 # Only root can ask systemd on a server without D-Bus. A running copy listens on its socket (flag 00010000).
-! grep -q " 00010000 .* $DATA/copy.sock\$" /proc/net/unix || echo active=yes
+if grep -q " 00010000 .* $DATA/copy.sock\$" /proc/net/unix; then
+  echo active=yes
+  # A copy that cannot write its report still answers on its socket. It drops the request if the input ends at once.
+  if [ -z "$(find $DATA/status/_copy.json -newermt '15 seconds ago' 2>/dev/null)" ]; then
+    echo "response=$({ echo '{"kind":"report"}' && sleep 2; } | timeout 8 $DATA/copy-relay 2>/dev/null | base64 | tr -d '\n')"
+  fi
+fi
 for file in $FILES; do
   [ ! -r "$DATA/status/$file" ] || echo "$file=$(base64 <"$DATA/status/$file" | tr -d '\n')"
 done

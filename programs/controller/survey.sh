@@ -33,5 +33,6 @@ if [ -e $PREFIX ] || [ -e $DATA ]; then echo present=yes; fi
 [ ! -r $DATA/installed.json ] || echo "config=$(tr -d '\n' <$DATA/installed.json)"
 [ ! -r $PREFIX/key.pub ] || echo "publicKey=$(cut -d ' ' -f 1,2 $PREFIX/key.pub)"
 [ ! -e $PREFIX/complete ] || echo "current=$(basename "$(readlink $PREFIX/current)")"
+if [ -e $PREFIX/complete ] && ! { [ -e $DATA/installed.json ] && [ -d $DATA/.ssh ]; }; then echo wiped=yes; fi
 [ ! -e $PREFIX/unverified ] || echo unverified=yes
 for release in "$PREFIX"/releases/*; do [ ! -d "$release" ] || echo "release=${release##*/}"; done

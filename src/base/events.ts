@@ -70,6 +70,8 @@ export const EVENTS = {
   SKP424: { level: 'warn', text: 'this copy could not synchronize with the others' },
   SKP425: { level: 'info', text: 'SSH keys of lost managers revoked' },
   SKP426: { level: 'warn', text: 'SSH keys of lost managers could not be revoked, skep will retry' },
+  SKP427: { level: 'error', text: 'this copy cannot store its state' },
+  SKP428: { level: 'error', text: 'the state directory of this copy was wiped, so it exits' },
 
   SKP501: { level: 'info', text: 'command' },
   SKP502: { level: 'info', text: 'web UI started' },

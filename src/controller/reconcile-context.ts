@@ -75,8 +75,8 @@ export interface Reconciliation extends ReconcileDeps {
   readonly claimIntent?: (id: string) => boolean;
   /** Problems of the controller itself, for the status. */
   readonly notices?: StatusFile['status']['notices'];
-  /** The digest of the pushed files, for the status. */
-  readonly lastPush?: string | undefined;
+  /** The push whose files the specs directory has, for the status. */
+  readonly lastPush?: StatusFile['status']['lastPush'];
   /** The roles of the installed copies, for the status. */
   readonly controllers?: StatusFile['status']['controllers'];
   /** Called when the intent is on the record, or when its cluster does not exist. */

@@ -4,6 +4,7 @@ import { badInput, CliError } from '../base/exit.ts';
 import { SKEP } from '../model/commands.ts';
 import {
   type FileSet,
+  type FileSetHead,
   headOf,
   layerDigest,
   MAX_FILE_SET_BYTES,
@@ -64,12 +65,12 @@ export async function publishLayer(
   destination: FileDestination,
   cluster: string,
   request: PublishRequest,
-): Promise<void> {
+): Promise<FileSetHead> {
   if (JSON.stringify(request).length > MAX_FILE_SET_BYTES)
     throw badInput(`The cluster's files are too large: ${TOO_LARGE}.`);
   const result = await destination.publish(request);
   if (result.kind === 'failed') throw new CliError(`The files were not published: ${result.reason}`);
-  if (result.kind !== 'conflict') return;
+  if (result.kind !== 'conflict') return result.head;
   const author = result.current?.by ?? 'someone else';
   const stored = (await destination.read())?.[request.layer];
   throw new CliError(

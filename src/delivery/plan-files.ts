@@ -124,6 +124,12 @@ export async function publishPlannedFiles(
   const files = { ...kept, ...planned.settings, ...extra, ...planned.project };
   const ownCommit = planned.project && !planned.git ? await cleanCommitOf(paths.specs, caller) : null;
   const commit = planned.project ? ownCommit : (pushed?.commit ?? null);
-  await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, base: pushed?.digest ?? null });
-  if (planned.project) await rememberPush(cluster, { files, own: planned.project }, paths);
+  const head = await publishLayer(destination, cluster, {
+    layer: 'pushed',
+    files,
+    commit,
+    by,
+    base: pushed?.digest ?? null,
+  });
+  if (planned.project) await rememberPush(cluster, { files, own: planned.project, head }, paths);
 }

@@ -68,9 +68,9 @@ export async function pushFiles(
   const commit = git === null ? await cleanCommitOf(paths.specs, caller) : null;
   // After a recovery, the swarm may name files that no surviving manager has. No base would match those.
   const base = force ? {} : { base: current.pushed?.digest ?? null };
-  await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, ...base });
+  const head = await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, ...base });
   const own = filterFiles(local, (path) => existsSync(join(paths.specs, specsPath(path))));
-  await rememberPush(cluster, { files, own }, paths);
+  await rememberPush(cluster, { files, own, head }, paths);
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
   return { changes: describeChanges(before, files), git, overridden: overridden.map(specsPath) };
 }

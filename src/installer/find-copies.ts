@@ -42,6 +42,7 @@ const MAX_REPORT_AGE_MS = 20_000;
 const REQUEST_TIMEOUT_MS = 20_000;
 
 const reportFileSchema = copyReportSchema.extend({ at: z.number() });
+const responseSchema = z.object({ value: copyReportSchema });
 const statusTermSchema = z.object({ status: z.object({ controller: z.object({ term: z.number() }) }) });
 const ROLE_ORDER = ['leader', 'observer', 'standby', 'starting', undefined, 'excluded'];
 
@@ -57,7 +58,8 @@ async function readCopy(
   if (value('installed') === '') return null;
   const now = Number(value('now')) * 1_000;
   const files = Object.fromEntries(names.flatMap((name) => (value(name) ? [[name, decodeFile(value(name))]] : [])));
-  const report = parseJson(reportFileSchema, files[REPORT_FILE] ?? '');
+  const response = parseJson(responseSchema, decodeFile(value('response')));
+  const report = response ? { ...response.value, at: now } : parseJson(reportFileSchema, files[REPORT_FILE] ?? '');
   if (report !== null && report.cluster !== access.cluster) return null;
   const isRunning = report !== null && value('active') === 'yes' && now - report.at < MAX_REPORT_AGE_MS;
   const statusTerm = parseJson(statusTermSchema, files[status] ?? '')?.status.controller.term;

@@ -35,6 +35,8 @@ interface InstalledCopy {
   readonly current: string | null;
   /** An upgrade to `current` was interrupted. */
   readonly isUnverified: boolean;
+  /** The release is installed, but the settings or the SSH key are gone. */
+  readonly isWiped?: boolean;
   readonly releases: readonly string[];
 }
 
@@ -104,6 +106,7 @@ function factsOf({ name, ssh, address }: Machine, { value, values }: ScriptOutpu
             publicKey: value('publicKey') || null,
             current: value('current') || null,
             isUnverified: value('unverified') === 'yes',
+            isWiped: value('wiped') === 'yes',
             releases: values('release'),
           },
   };

@@ -28,7 +28,7 @@ export interface CopiesState {
 
 export interface CopiesPlan {
   readonly managers: readonly ServerFacts[];
-  /** Managers without a complete installation. */
+  /** Managers without a complete installation, or with a wiped one. */
   readonly install: readonly ServerFacts[];
   /** Servers with a copy that are certainly not managers. */
   readonly remove: readonly ServerFacts[];
@@ -51,7 +51,7 @@ export function planCopies({ config, routes, lost, inUse }: CopiesState, { reach
   const gone = routes.filter(({ name }) => hasLeft(name) && !lost.includes(name));
   return {
     managers,
-    install: managers.filter(({ copy }) => !copy?.current),
+    install: managers.filter(({ copy }) => !copy?.current || copy.isWiped),
     remove: demoted.filter((server) => server.copy !== null && isOurs(server)),
     revoke: [...new Set([...demoted, ...gone].map(({ name }) => name))],
     retire: servers.filter(({ name }) => hasLeft(name)),
@@ -99,13 +99,15 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
   });
 
   const keys: ManagerKey[] = plan.managers.flatMap(({ name, copy }) =>
-    copy?.current && copy.publicKey ? [{ route: routeOf(name), publicKey: copy.publicKey }] : [],
+    copy?.current && !copy.isWiped && copy.publicKey ? [{ route: routeOf(name), publicKey: copy.publicKey }] : [],
   );
   const prepared: string[] = [];
   await forEach(plan.install, async (server) => {
-    const problems = [...missingPrerequisites(server, options.needs), ...otherProcessor(server, options.target)];
-    if (problems.length > 0) throw new CliError(problems.join('; '));
-    await uploadRelease(access, server, release);
+    if (!server.copy?.current) {
+      const problems = [...missingPrerequisites(server, options.needs), ...otherProcessor(server, options.target)];
+      if (problems.length > 0) throw new CliError(problems.join('; '));
+      await uploadRelease(access, server, release);
+    }
     keys.push(await setUpCopy(access, { ...server, route: routeOf(server.name) }, config, routes));
     prepared.push(server.name);
   });

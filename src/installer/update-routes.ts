@@ -2,19 +2,30 @@ import type { Clock } from '../base/clock.ts';
 import type { HostEntry } from '../model/cluster-spec/hosts-schema.ts';
 import type { Route } from '../model/installed/routes.ts';
 import { authorizeKeys, probeReachability, unreachedTargets } from './access.ts';
+import { setUpCopy } from './add-copies.ts';
 import { mergeRoutes } from './routes.ts';
 import type { ServerAccess } from './server-scripts.ts';
-import { surveyServers } from './survey.ts';
+import { failuresOf } from './server-scripts.ts';
+import { type ServerFacts, surveyServers } from './survey.ts';
 
-/** Only the operator can log in to a server that is new in the spec, so the push authorizes the managers' keys there. */
-export async function grantAccessToNewServers(
+/**
+ * The routes for a push. Only the operator can log in to a server that is new in the spec, or that has a new host key,
+ * so the push records its keys, and authorizes the managers' keys there.
+ */
+export async function updateRoutes(
   opened: ServerAccess & { readonly machines: readonly HostEntry[] },
   previous: readonly Route[],
   { clock }: { readonly clock: Clock },
 ): Promise<{ readonly routes: readonly Route[]; readonly failures: readonly string[] }> {
   const declared = opened.machines.map(({ name }) => name);
-  const isKnown = ({ name, ssh }: { name: string; ssh: string }): boolean =>
-    previous.some((route) => route.name === name && route.ssh === ssh && route.removedAt === undefined);
+  const isKnown = ({ name, ssh, hostKey }: HostEntry): boolean =>
+    previous.some(
+      (route) =>
+        route.name === name &&
+        route.ssh === ssh &&
+        route.removedAt === undefined &&
+        (!hostKey || route.hostKeys.includes(hostKey)),
+    );
   const added = opened.machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);
   if (added.length === 0) return { routes: mergeRoutes(previous, [], declared, clock.now()), failures: [] };
 
@@ -35,5 +46,17 @@ export async function grantAccessToNewServers(
   }
   // A server whose keys were removed needs them again, so its old route must not make it look known.
   const usable = previous.filter(({ name, removedAt }) => removedAt === undefined || !added.includes(name));
-  return { routes: mergeRoutes(usable, fresh, declared, clock.now()), failures };
+  const routes = mergeRoutes(usable, fresh, declared, clock.now());
+  // The managers also have the host keys of the installation, and would continue to trust a replaced one.
+  const isReplaced = fresh.some(({ name }) => previous.some((route) => route.name === name));
+  const update = async (server: ServerFacts) =>
+    server.copy?.config && setUpCopy(opened, server, server.copy.config, routes);
+  if (isReplaced)
+    failures.push(
+      ...(await failuresOf(
+        reached.filter(({ role }) => role === 'manager'),
+        update,
+      )),
+    );
+  return { routes, failures };
 }

@@ -25,6 +25,7 @@ import type { StatusStore } from '../controller/store/status-files.ts';
 import type { GitFollower } from '../delivery/git/follow.ts';
 import type { ClusterName, ProviderKind } from '../model/ids.ts';
 import { commitOf, type FileSetHead } from '../model/installed/file-set.ts';
+import { isoTime } from '../model/iso-time.ts';
 import type { RunOptions } from '../model/run-options.ts';
 import type { ObserverAlert } from '../model/status/fleet-status.ts';
 import { createWatchdog } from '../notify/watchdog.ts';
@@ -54,7 +55,7 @@ interface ManageClustersDeps extends Pick<ProviderDeps, 'clock' | 'random' | 'fa
   /** Null if metrics are not served. */
   readonly metrics: Pick<Metrics, 'trackLeadership' | 'observeReconcile'> | null;
   /** Its state and problems appear in the status files. The caller runs it. */
-  readonly git?: Pick<GitFollower, 'status' | 'notices'> | undefined;
+  readonly git?: Pick<GitFollower, 'status' | 'notices' | 'onChange'> | undefined;
   /** The file set that is unpacked in the specs directory, if the files arrive that way. */
   readonly activeFiles?: () => FileSetHead | null;
   /** Runs while this controller leads. Must return soon after `signal` aborts, and never reject. */
@@ -160,7 +161,8 @@ export async function withControllerParts<T>(
     const checked = fileLedger ? withCheckedSpec(context, fileLedger, paths.specs) : context;
     const notices = [...(context.notices ?? []), ...(git?.notices() ?? []), ...watchdog.notices()];
     // Read before the files, so that old files never appear under a new push.
-    const lastPush = activeFiles?.()?.pushed?.digest;
+    const pushed = activeFiles?.()?.pushed;
+    const lastPush = pushed ? { digest: pushed.digest, at: isoTime(pushed.at) } : undefined;
     const outcome = await reconcile(cluster, { ...shared, ...checked, notices, lastPush }, planner);
     watchdog.onReconciled();
     metrics?.observeReconcile(clock.monotonic() - startedAt);
@@ -202,6 +204,7 @@ export async function withControllerParts<T>(
     hints: (onHint, stop) => {
       for (const provider of providerList) provider.infrastructure.hints(onHint, stop);
       stacks.hints(onHint, stop);
+      git?.onChange(() => void statuses.list(({ metadata }) => onHint(metadata.name as ClusterName)), stop);
     },
     changedStacks: stacks.changed,
     relistMs: RELIST_MS,

@@ -5,6 +5,7 @@ import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { type Branch, branch } from './branch.ts';
 import { clusterBranch, clusterLine, SIMULATED } from './cluster-branch.ts';
+import { earlierTermBranches, gitBranches } from './controller-branch.ts';
 import { headlineOf } from './headline.ts';
 import { printableDeep } from './printable.ts';
 import { type Fleet, isAlive } from './status-files.ts';
@@ -38,6 +39,8 @@ export function fleetTree(raw: Fleet, { now, all, isInProcess = false }: TreeOpt
   const toBranches = (files: readonly StatusFile[]) => files.map((file) => clusterBranch(file, now));
   return [
     ...(isInProcess ? [] : controllerProblemBranches(fleet, now)),
+    ...earlierTermBranches(fleet, now),
+    ...gitBranches(fleet, now),
     ...toBranches(expanded.filter(isPendingDeletion)),
     ...directoryProblemBranches(fleet, new Set(expanded.flatMap(({ status }) => status.complaints))),
     ...toBranches(expanded.filter((file) => !isPendingDeletion(file))),

@@ -1,5 +1,3 @@
-import { realpath } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { Option } from 'commander';
 import { badInput, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -46,7 +44,7 @@ export const addWait: AddCommand = ({ program, context, action }) => {
       parsePositiveDuration,
     )
     .addOption(timeoutFlag('time out after this long, not counting time spent healthy'));
-  withPaths(command, 'specs', 'status').action(
+  withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string | undefined, flags: Flags) => {
       if ((name === undefined) === (flags.file === undefined)) throw badInput('specify either NAME or --file FILE');
       if (flags.wellFor && flags.for === 'Deleted') throw badInput('--well-for cannot be used with --for Deleted');
@@ -96,25 +94,22 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
     desired?.ok === false ? `stack ${stack}: ${desired.problem}` : [],
   );
   if (unrendered === undefined) return { name, target: { ...target, stacks } };
-  // CI runners usually lack the secrets, the sops key or the docker client. The commit identifies the files just as well.
-  const commit = flags.for === 'Deployed' ? await commitOf(file.path) : null;
-  if (commit === null) throw badInput(unrendered);
+  // CI runners usually lack the secrets, the sops key or the docker client. A commit or a push identifies the files too.
+  if (flags.for !== 'Deployed') throw badInput(unrendered);
+  const { localVersionOf } = await import('../../delivery/local-version.ts');
+  const found = await localVersionOf({ document, file }, pathsOf(flags, context), context);
+  if (!found.ok)
+    throw badInput(
+      `Cannot tell whether ${name} runs your files: ${found.problem}, and a stack cannot be rendered here (${unrendered})`,
+    );
+  const { caveat, ...version } = found.value;
+  const awaited = version.commit ? `commit ${version.commit.slice(0, 8)}` : 'your last push';
   printStderr(
     context,
-    printable(
-      `${name}: waiting for commit ${commit.slice(0, 8)}, because a stack cannot be rendered here (${unrendered})`,
-    ),
+    printable(`${name}: waiting for ${awaited}, because a stack cannot be rendered here (${unrendered})`),
   );
-  return { name, target: { ...target, stacks, commit } };
-}
-
-/** The checked-out commit of the git work tree that contains the file. Null if the file is not in a work tree. */
-async function commitOf(path: string): Promise<string | null> {
-  const [{ readCheckout }, { realFiles }] = await Promise.all([
-    import('../../controller/loop/git-commit.ts'),
-    import('../../controller/loop/file-access.ts'),
-  ]);
-  return (await readCheckout(realFiles, dirname(await realpath(path))))?.commit ?? null;
+  if (caveat) printStderr(context, printable(`${name}: ${caveat}`));
+  return { name, target: { ...target, stacks, ...version } };
 }
 
 async function fileTargets(flags: Flags, context: CliContext): Promise<readonly NamedTarget[]> {

@@ -3,7 +3,7 @@ import type { Settings } from '../../delivery/settings.ts';
 import { managerDestination } from '../../installer/manager-files.ts';
 import { deliverQueuedRequests } from '../../installer/queued-requests.ts';
 import { routeFiles, routesIn } from '../../installer/routes.ts';
-import { grantAccessToNewServers } from '../../installer/update-routes.ts';
+import { updateRoutes } from '../../installer/update-routes.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -30,7 +30,7 @@ export async function push(
   const { machine } = await waitForCopy(opened, context);
   let failures: readonly string[] = [];
   async function extra(before: Files): Promise<Files> {
-    const updated = await grantAccessToNewServers(opened, routesIn(before), context);
+    const updated = await updateRoutes(opened, routesIn(before), context);
     failures = updated.failures;
     return routeFiles(updated.routes);
   }

@@ -1,18 +1,18 @@
+import type { LocalVersion } from '../../delivery/local-version.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import { withFirstCause } from '../../model/status/service-causes.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
 import { unrequestedRestores } from './awaited-restores.ts';
 
-export interface WaitTarget {
+/** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */
+export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   /** `Deployed`: both `Ready` and `StacksReady`, and no service of a stack is in a crash loop. */
   readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
   /** The hash of the spec to wait for. If null, the version in the status. */
   readonly specHash: string | null;
   /** The hash of each stack's current files, by stack name. */
   readonly stacks?: Readonly<Record<string, string>>;
-  /** With `Deployed`: the commit that the controller must have reconciled, for stacks whose hash cannot be computed here. */
-  readonly commit?: string;
 }
 
 export type WaitResult =
@@ -46,15 +46,29 @@ function evaluateRunning(file: StatusFile | null, target: WaitTarget): WaitResul
 }
 
 function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResult {
-  const { commit } = target;
-  if (file && commit !== undefined && file.status.source?.commit !== commit)
-    return unseen(`the repository (commit ${commit.slice(0, 8)})`);
+  const otherVersion = file && evaluateVersion(file, target);
+  if (otherVersion) return otherVersion;
   const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
   if (result || !file) return result ?? { kind: 'done' };
   // Between two crashes, all tasks are running and the stack is healthy.
   const failing = crashLoopsOf(file.status).find(({ stack }) => file.status.stacks?.some(({ name }) => name === stack));
   return failing ? waiting(`service ${failing.name} is failing: ${failing.cause?.message}`) : { kind: 'done' };
+}
+
+/** Null if the controller has reconciled the commit or the push. */
+function evaluateVersion({ status }: StatusFile, { commit, push }: WaitTarget): WaitResult | null {
+  const { lastPush, source } = status;
+  if (push && lastPush && lastPush.digest !== push.digest && Date.parse(lastPush.at) < push.at)
+    return unseen('the pushed files');
+  if (push?.isComplete && lastPush?.digest === push.digest) return null;
+  if (commit !== undefined)
+    return source?.commit === commit ? null : unseen(`the repository (commit ${commit.slice(0, 8)})`);
+  if (!push) return null;
+  const reason = lastPush
+    ? 'a later push has replaced yours'
+    : 'the controller is too old to report which push it runs';
+  return failed(`skep cannot tell whether your uncommitted files are deployed, because ${reason}`);
 }
 
 /** Does not require all nodes to be ready. */

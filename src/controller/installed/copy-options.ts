@@ -26,6 +26,8 @@ export interface Duty {
   mode(): 'manage' | 'recover' | 'observe';
   /** Why this copy cannot lead. Null if it can. */
   problem(): string | null;
+  /** Why this copy cannot write its state. Null if it can. */
+  diskProblem(): string | null;
   /** The `writer` for the cluster record. */
   writer(): string;
   record(): ClusterRecord | null;
@@ -50,6 +52,8 @@ export interface CopyOptions {
   readonly files: FileSetStore;
   readonly replica: StateReplica;
   readonly isSole: DurableFlag;
+  /** Resolves to why this copy cannot write its state, or to null. */
+  readonly checkDisk: () => Promise<string | null>;
   /** Runs the controller until the duty's signal aborts. */
   readonly work: (duty: Duty) => Promise<void>;
   /** Called every second. */

@@ -18,7 +18,7 @@ import { createRaftLink, hasQuorum } from './raft-link.ts';
 import { withRegistration } from './registration.ts';
 import { submitIntent } from './submit.ts';
 import { createSwarmLease } from './swarm-lease.ts';
-import { SWARM_LEASE_TIMES } from './times.ts';
+import { DISK_CHECK_MS, SWARM_LEASE_TIMES } from './times.ts';
 
 const TICK_MS = 1_000;
 
@@ -40,6 +40,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
   /** Ends background calls. Requests cannot do that with their own signals, because polls are shared. */
   const closing = new AbortController();
   let replicating: Promise<void> = Promise.resolve();
+  let disk: CopyFacts['disk'] = null;
 
   const link = createRaftLink(swarm, clock, times);
   const record = createLocalRecord(swarm, link, clock);
@@ -59,6 +60,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
     unreadable: record.unreadable(),
     peers: watch.peers(),
     activeFiles: files.active(),
+    disk,
   });
   const appointment = createAppointment(facts, clock, sink);
   const isLeading = (): boolean => duties.role() === 'leader';
@@ -107,8 +109,15 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
       files: now.activeFiles,
       copies: Object.entries(now.raft.state?.copies ?? {}).map(([name, its]) => ({ machine: name, version: its })),
       writer: now.record?.writer ?? null,
-      problem: problem(),
+      problem: disk && !isLeading() ? (exclusionOf(now) ?? disk.problem) : problem(),
+      ...(disk && { diskProblem: disk.problem }),
     };
+  }
+
+  async function checkDisk(): Promise<void> {
+    const found = await options.checkDisk();
+    if (found !== null && found !== disk?.problem) sink.emit('SKP427', { what: found });
+    disk = found === null ? null : { problem: found, since: disk?.since ?? clock.monotonic() };
   }
 
   /** Statuses come from the leader or, without one, from any copy whose statuses are newer. History comes from all. */
@@ -135,14 +144,14 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
     await link.update(change, signal);
   }
 
-  async function repeat(signal: AbortSignal, task: () => Promise<void> | void): Promise<void> {
+  async function repeat(signal: AbortSignal, task: () => Promise<void> | void, ms = TICK_MS): Promise<void> {
     while (!signal.aborted) {
       try {
         await task();
       } catch (error) {
         if (!signal.aborted) sink.emit('SKP424', { what: describeError(error) });
       }
-      await sleepUnlessAborted(clock, TICK_MS, signal);
+      await sleepUnlessAborted(clock, ms, signal);
     }
   }
 
@@ -163,6 +172,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
     async run(signal) {
       try {
         await runTaskGroup(signal, (inner) => [
+          repeat(inner, checkDisk, DISK_CHECK_MS),
           elect(inner),
           repeat(inner, () => record.refreshIfDue(inner).then(() => register(false, inner))),
           repeat(inner, () => fileSync.follow(inner)),

@@ -5,7 +5,7 @@ import type { Leadership } from '../loop/lease.ts';
 import { sleepUnlessAborted } from '../loop/lease-times.ts';
 import type { Appointment } from './appointment.ts';
 import type { CopyOptions, Duty } from './copy-options.ts';
-import { type CopyFacts, defersToObserver, exclusionOf, otherLeaderOf } from './eligibility.ts';
+import { type CopyFacts, defersToObserver, exclusionOf, otherLeaderOf, reasonToResign } from './eligibility.ts';
 import type { FileSync } from './file-sync.ts';
 import type { LocalRecord } from './local-record.ts';
 import type { PeerWatch } from './peer-watch.ts';
@@ -67,6 +67,7 @@ export function createDuties(options: DutiesOptions): Duties {
     mode,
     writer,
     problem: options.problem,
+    diskProblem: () => facts().disk?.problem ?? null,
     record: record.get,
     peers: watch.peers,
     copies: () => Object.keys(facts().raft.state?.copies ?? {}),
@@ -97,7 +98,8 @@ export function createDuties(options: DutiesOptions): Duties {
     leading.wasAppointed ||= appointment.isActive();
     if (mayEndAppointment(leading)) appointment.end();
     const isOver = leading.wasAppointed && !appointment.isActive();
-    const reason = exclusionOf(facts()) ?? (isOver ? 'its appointment for a recovery has ended' : null);
+    const ending = isOver ? 'its appointment for a recovery has ended' : null;
+    const reason = exclusionOf(facts()) ?? (leading.wasAppointed ? ending : reasonToResign(facts()));
     if (reason === null) return;
     sink.emit('SKP421', { what: reason });
     leading.resign.abort();

@@ -1,4 +1,5 @@
-import { ON_SERVER } from '../../model/commands.ts';
+import { ON_SERVER, withName } from '../../model/commands.ts';
+import type { InstalledConfig } from '../../model/installed/layout.ts';
 import { nodeSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Duty } from './copy-options.ts';
@@ -7,8 +8,8 @@ export type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Problems of the installed copies themselves, for the cluster's status. */
 export function dutyNotices(
-  duty: Pick<Duty, 'mode' | 'problem' | 'peers' | 'copies'>,
-  machine: string,
+  duty: Pick<Duty, 'mode' | 'problem' | 'diskProblem' | 'peers' | 'copies'>,
+  { cluster, machine }: Pick<InstalledConfig, 'cluster' | 'machine'>,
   hasHeartbeat: boolean,
 ): readonly Notice[] {
   const showLog = (name: string): string => `on ${name}: ${ON_SERVER.showControllerLog()}`;
@@ -20,7 +21,7 @@ export function dutyNotices(
   const unavailable = duty.peers().flatMap(({ machine: peer, error, report }): readonly Notice[] => {
     const why = error ?? (report?.role === 'excluded' ? report.problem : null);
     if (why === null || !duty.copies().includes(peer)) return [];
-    const what = `the copy of skep on ${peer} cannot take over: ${why}`;
+    const what = `the copy of skep on ${peer} cannot take over: ${withName(why, cluster)}`;
     return [
       {
         kind: 'StandbyUnavailable',
@@ -30,7 +31,18 @@ export function dutyNotices(
       },
     ];
   });
-  return [...unavailable, ...(hasHeartbeat ? [] : [NO_HEARTBEAT])];
+  const disks = [
+    { name: machine, problem: duty.diskProblem(), effect: 'leads, but its files and statuses are not stored' },
+    ...duty
+      .peers()
+      .map(({ machine: name, report }) => ({ name, problem: report?.diskProblem, effect: 'cannot take over' })),
+  ].flatMap(({ name, problem, effect }): readonly Notice[] => {
+    if (!problem) return [];
+    const what = `the copy of skep on ${name} ${effect}, because ${problem}`;
+    const cure = `free space on that file system of ${name}, or make it writable. The copy then recovers by itself`;
+    return [{ kind: 'ControllerDisk', subject: nodeSubject(name), what, cure }];
+  });
+  return [...disks, ...unavailable, ...(hasHeartbeat ? [] : [NO_HEARTBEAT])];
 }
 
 const NO_HEARTBEAT: Notice = {

@@ -7,7 +7,7 @@ import { type ClusterRecord, compareRecordVersions } from '../../model/record.ts
 import { NotAManagerError } from '../../providers/installed.ts';
 import type { Peer } from './peer-watch.ts';
 import { hasQuorum, type RaftView } from './raft-link.ts';
-import { PEER_REPORT_TTL_MS, SWARM_LEASE_TIMES } from './times.ts';
+import { PEER_REPORT_TTL_MS, RESIGN_AFTER_MS, SWARM_LEASE_TIMES } from './times.ts';
 
 /** Everything that decides a copy's role. The functions in this file are pure. */
 export interface CopyFacts {
@@ -22,6 +22,8 @@ export interface CopyFacts {
   readonly unreadable: string | null;
   readonly peers: readonly Peer[];
   readonly activeFiles: FileSetHead | null;
+  /** Why this copy cannot write its state, and since when. Null if it can. */
+  readonly disk: { readonly problem: string; readonly since: number } | null;
 }
 
 /** Why this copy must neither lead nor notify. Null if it may. */
@@ -50,9 +52,23 @@ export function obstacleTo(facts: CopyFacts, state: SharedState | null, isAppoin
   const exclusion = exclusionOf(facts);
   if (exclusion !== null) return exclusion;
   if (facts.record === null) return 'this manager has no cluster record';
+  if (facts.disk && !isAppointed && hasSuccessor(facts)) return facts.disk.problem;
   // An appointed copy does not use its files.
   const missingFiles = isAppointed ? null : missingFilesIn(facts, state);
   return missingFiles ?? peerObstacle(facts, state);
+}
+
+/** Whether another copy reports that it could lead. One that cannot write its state reports that as its problem. */
+const hasSuccessor = ({ peers }: CopyFacts): boolean =>
+  peers.some(({ report }) => report?.problem === null && (report.role === 'standby' || report.role === 'observer'));
+
+/**
+ * Why a leader should hand the lease over. Null if it should not. If no copy can write, the leader stays: it still
+ * repairs the swarm and notifies, and the lease would otherwise move from one to the next.
+ */
+export function reasonToResign(facts: CopyFacts): string | null {
+  const { disk, now } = facts;
+  return disk && now - disk.since >= RESIGN_AFTER_MS && hasSuccessor(facts) ? disk.problem : null;
 }
 
 function missingFilesIn({ activeFiles, record }: CopyFacts, state: SharedState | null): string | null {

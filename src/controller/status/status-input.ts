@@ -23,7 +23,7 @@ export interface StatusInput extends VerdictInput {
   /** The next scheduled reconciliation, in ms since the epoch. Null for the next resync. */
   readonly nextLookAt: number | null;
   readonly controllerNotices?: StatusFile['status']['notices'];
-  readonly lastPush?: string | undefined;
+  readonly lastPush?: StatusFile['status']['lastPush'];
   readonly controllers?: StatusFile['status']['controllers'];
   readonly controller: { readonly owner: string; readonly id: string; readonly term: number };
 }

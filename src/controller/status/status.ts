@@ -79,7 +79,13 @@ export function makeStatus(input: StatusInput): StatusFile {
       observedGeneration,
       specHash: declaredSpec?.specHash ?? null,
       observedSpecHash: record?.specHash ?? fallback?.observedSpecHash ?? null,
-      source: declaredSpec?.source ?? record?.source ?? fallback?.source ?? null,
+      // While the spec is invalid, the last valid commit still runs. The record has the one that last changed the spec.
+      source:
+        declaredSpec?.source ??
+        (declared.kind === 'broken' && record ? before?.status.source : null) ??
+        record?.source ??
+        fallback?.source ??
+        null,
       provider,
       ...(isSimulated(provider) ? { simulated: true as const } : {}),
       phase: verdict.phase,

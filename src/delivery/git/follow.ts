@@ -35,6 +35,8 @@ export interface GitFollower {
   status(): GitStatus | null;
   /** The problem of the last poll, if any. */
   notices(): readonly Notice[];
+  /** Calls `listener` whenever the notices change, until `signal` aborts. */
+  onChange(listener: () => void, signal: AbortSignal): void;
 }
 
 export interface GitFollowerOptions {
@@ -49,6 +51,7 @@ export function createGitFollower({ target, cluster, clock, sink }: GitFollowerO
   const subject = cluster ? { cluster } : {};
   let status: GitStatus | null = null;
   let notice: Notice | null = null;
+  const changes = new EventTarget();
 
   /** Returns the problem, if there is one. */
   async function synchronize({ clone, current, apply, publishStatus }: GitPoll): Promise<Notice | null> {
@@ -93,14 +96,17 @@ export function createGitFollower({ target, cluster, clock, sink }: GitFollowerO
       found = { kind: 'ControllerTask', what: `skep cannot follow the git repository: ${describeError(error)}`, cure };
     }
     signal.throwIfAborted();
-    if (found && found.what !== notice?.what) sink.emit('SKP525', { ...subject, what: found.what });
+    const isChanged = found?.what !== notice?.what;
     notice = found;
+    if (found && isChanged) sink.emit('SKP525', { ...subject, what: found.what });
+    if (isChanged) changes.dispatchEvent(new Event('change'));
   }
 
   return {
     poll,
     status: () => status,
     notices: () => (notice ? [notice] : []),
+    onChange: (listener, signal) => changes.addEventListener('change', listener, { signal }),
     async run(signal) {
       try {
         for (;;) {

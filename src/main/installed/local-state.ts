@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
@@ -6,6 +6,7 @@ import { CliError } from '../../base/exit.ts';
 import { writeAtomic } from '../../base/write-atomic.ts';
 import type { DurableFlag } from '../../controller/installed/swarm-lease.ts';
 import { syncDirectory } from '../../controller/store/file-sets.ts';
+import type { InstalledLayout } from '../../model/installed/layout.ts';
 
 /** Ensures that one copy runs per manager. The kernel releases the lock when the process dies. Returns `unlock`. */
 export function lockInstallation(path: string): () => void {
@@ -39,4 +40,29 @@ export function createFileFlag(path: string): DurableFlag {
       return written;
     },
   };
+}
+
+/**
+ * Returns a function that names a part of the installation which existed at an earlier call and is now gone. A wiped
+ * copy would otherwise keep answering on its open connections, and count as a standby.
+ */
+export function createWipeCheck({
+  config,
+  sshKey,
+  socket,
+  status,
+  state,
+  currentFiles,
+}: InstalledLayout): () => string | undefined {
+  const seen = new Set<string>();
+  return () =>
+    [config, sshKey, socket, status, state, currentFiles].find((path) => {
+      try {
+        statSync(path);
+        seen.add(path);
+        return false;
+      } catch (error) {
+        return (error as NodeJS.ErrnoException).code === 'ENOENT' && seen.has(path);
+      }
+    });
 }

@@ -33,7 +33,7 @@ export const manageCopies: LeaderTask = async (context, signal) => {
     if (state === null || !context.mayStart()) continue;
     const key = JSON.stringify(state);
     if (key === last.key && clock.monotonic() < last.dueAt) continue;
-    const result = await sync(state.wanted, context, signal).catch((error: Error): SyncResult => {
+    const result = await sync(state, context, signal).catch((error: Error): SyncResult => {
       signal.throwIfAborted();
       return { installed: [], removed: [], retired: [], failures: [error.message], isComplete: false };
     });
@@ -52,7 +52,7 @@ export const manageCopies: LeaderTask = async (context, signal) => {
   }
 };
 
-/** Null until the leader has files, a record and a status. `roles` only triggers a synchronization when it changes. */
+/** Null until the leader has files, a record and a status. `roles` and `absent` only trigger a synchronization when they change. */
 async function readWanted(context: LeaderContext, retired: ReadonlySet<string>) {
   const { config, layout } = context;
   const [fileSet, record, status] = await Promise.all([
@@ -75,12 +75,19 @@ async function readWanted(context: LeaderContext, retired: ReadonlySet<string>) 
       usesGit: gitSourceIn(files) !== null,
     },
   };
-  return { wanted, roles: status.status.nodes.map(({ name, role }) => `${name} ${role}`) };
+  const absent = context.peers().flatMap(({ machine, error }) => (error === null ? [] : machine));
+  // The operator may have accepted a new host key in a commit, which does not update the routes.
+  const hostKeys = Object.fromEntries((hosts?.machines ?? []).map(({ name, hostKey }) => [name, hostKey]));
+  return { wanted, hostKeys, absent, roles: status.status.nodes.map(({ name, role }) => `${name} ${role}`) };
 }
 
-async function sync(wanted: Wanted, { layout, clock }: LeaderContext, signal: AbortSignal): Promise<SyncResult> {
+async function sync(
+  { wanted, hostKeys }: { readonly wanted: Wanted; readonly hostKeys: Readonly<Record<string, string | null>> },
+  { layout, clock }: LeaderContext,
+  signal: AbortSignal,
+): Promise<SyncResult> {
   const machines = wanted.routes.map(({ name, user, address, port }) => {
-    return { name, ssh: destinationText({ user, host: address, port: String(port) }), hostKey: null };
+    return { name, ssh: destinationText({ user, host: address, port: String(port) }), hostKey: hostKeys[name] ?? null };
   });
   const ssh = { user: null, jump: null, config: layout.sshConfig, identityFile: layout.sshKey };
   const servers = createServers(machines, ssh, clock);

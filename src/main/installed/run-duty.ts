@@ -72,7 +72,7 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
 
   async function notices(): Promise<Notice[]> {
     const hasHeartbeat = notifyFile !== undefined && (await readReceivers(notifyFile)).heartbeats.length > 0;
-    return [...dutyNotices(duty, config.machine, hasHeartbeat), ...taskNotices.values()];
+    return [...dutyNotices(duty, config, hasHeartbeat), ...taskNotices.values()];
   }
 
   async function fileSet(): Promise<FileSet | null> {

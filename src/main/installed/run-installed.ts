@@ -5,6 +5,9 @@ import { badInput } from '../../base/exit.ts';
 import { writeAtomic } from '../../base/write-atomic.ts';
 import { createInstalledCopy, type InstalledCopy } from '../../controller/installed/copy.ts';
 import { openObserverAlerts } from '../../controller/installed/observer-alerts.ts';
+import { createBufferedDisk } from '../../controller/store/buffered-disk.ts';
+import { realDisk } from '../../controller/store/disk.ts';
+import { createDiskCheck } from '../../controller/store/disk-check.ts';
 import { openFileSets } from '../../controller/store/file-sets.ts';
 import { createHistory } from '../../controller/store/history.ts';
 import { assertSqliteLoads } from '../../controller/store/need-sqlite.ts';
@@ -30,7 +33,7 @@ import type { RunDeps } from '../run-skep.ts';
 import { serveCopy } from './copy-socket.ts';
 import type { Installation } from './environment.ts';
 import { installedServices } from './installed-services.ts';
-import { createFileFlag, lockInstallation } from './local-state.ts';
+import { createFileFlag, createWipeCheck, lockInstallation } from './local-state.ts';
 
 /** The report file is rewritten when it changes, and at this interval to show that the copy is alive. */
 const REPORT_INTERVAL_MS = 5_000;
@@ -48,7 +51,8 @@ export async function runInstalled(
   for (const path of [paths.status, paths.state]) await mkdir(path, { recursive: true });
   const unlock = lockInstallation(join(paths.state, 'copy.lock'));
   const fleet = options.fleet ? { fleet: options.fleet } : {};
-  const statuses = createStatusFiles(paths.status);
+  const statusDisk = createBufferedDisk(realDisk);
+  const statuses = createStatusFiles(paths.status, statusDisk);
   const own = openLog(options, deps);
   const metrics = options.web && (await import('../../web/metrics.ts')).createMetrics({ ...deps, ...fleet, statuses });
   const log = metrics ? fanOut([own, metrics]) : own;
@@ -64,6 +68,7 @@ export async function runInstalled(
   const hostStore = createHostStore(hostTexts, createSshMachines(SPEC_INVENTORY_MESSAGES));
   const id = copyId(config.machine, deps.pid, random.id(4));
   const alerts = await openObserverAlerts(join(paths.state, 'observer-alerts.json'), statuses);
+  const [checkDisk, findWiped, wiped] = [createDiskCheck(layout.home), createWipeCheck(layout), new AbortController()];
   const copy = createInstalledCopy({
     ...config,
     id,
@@ -73,9 +78,17 @@ export async function runInstalled(
     files,
     replica: alerts.extend(createStateReplica(paths, history)),
     isSole: createFileFlag(join(paths.state, 'sole-manager')),
+    checkDisk() {
+      const missing = findWiped();
+      if (missing !== undefined && !wiped.signal.aborted) {
+        log.emit('SKP428', { what: `${missing} is missing` });
+        wiped.abort();
+      }
+      return checkDisk();
+    },
     async work(duty) {
       const { runDuty } = await import('./run-duty.ts');
-      await runDuty(duty, { ...deps, options, id, files, alerts, tunnels, sink, metrics });
+      await runDuty(duty, { ...deps, options, id, files, alerts, tunnels, sink, metrics }).finally(statusDisk.discard);
     },
     onReport: reportWriter(join(paths.status, COPY_REPORT_FILE), deps),
     clock,
@@ -93,9 +106,10 @@ export async function runInstalled(
   const web = metrics && (await serve(options, { ...webDeps, metrics }));
   log.emit('SKP407', { id, owner: config.owner });
   try {
-    await copy.run(signal);
+    // systemd restarts a wiped copy. It then fetches what it lacks, or fails until the leader has set it up again.
+    await copy.run(AbortSignal.any([signal, wiped.signal]));
     log.emit('SKP408', { id });
-    return 0;
+    return wiped.signal.aborted ? 1 : 0;
   } finally {
     others.close();
     engine.close();

@@ -28,5 +28,7 @@ export const copyReportSchema = z.object({
   writer: z.string().nullable(),
   /** Why this copy cannot lead now, or null if it can. */
   problem: z.string().nullable(),
+  /** Why this copy cannot write its state. Omitted if it can. */
+  diskProblem: z.exactOptional(z.string()),
 });
 export type CopyReport = Readonly<z.infer<typeof copyReportSchema>>;

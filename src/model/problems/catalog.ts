@@ -147,6 +147,7 @@ const NOTICE_ROWS = {
   CheckSkipped: { ...ADVICE, title: 'Checks that cannot run' },
   NoLeader: { ...ERROR, title: 'No leading controller' },
   StandbyUnavailable: { ...WARNING, title: 'Standby controller unavailable' },
+  ControllerDisk: { ...WARNING, title: 'A controller cannot write to its disk' },
   NoHeartbeat: { ...ADVICE, title: 'No heartbeat monitor' },
   ControllerTask: { ...WARNING, title: 'Controller task fails' },
   ReceiverFailing: { ...WARNING, title: 'A notification receiver or heartbeat fails' },

@@ -181,9 +181,9 @@ const clusterStatus = z.strictObject({
     .nullable()
     .describe('Current or last known location of the spec'),
   lastPush: z
-    .string()
+    .strictObject({ digest: z.string().describe('Identifies the pushed files'), at: time('When they were stored') })
     .optional()
-    .describe('Digest of the pushed files that were reconciled; if absent: none were pushed'),
+    .describe('The push that was reconciled; if absent: the controller does not receive pushes'),
   provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; if null: unknown"),
   simulated: z.literal(true).optional().describe('Present only if the cluster is simulated'),
   phase: z.enum(PHASES).describe('State of the cluster, in one word'),

@@ -3,7 +3,7 @@ import { encodeFile } from '../../../src/delivery/cluster-files.ts';
 import { type ScriptName, scriptText } from '../../../src/installer/server-scripts.ts';
 import type { ServerFacts } from '../../../src/installer/survey.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
-import { type FileSet, layerDigest, type PublishRequest } from '../../../src/model/installed/file-set.ts';
+import { type FileSet, headOf, layerDigest, type PublishRequest } from '../../../src/model/installed/file-set.ts';
 import type { Route } from '../../../src/model/installed/routes.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { Servers } from '../../../src/providers/servers.ts';
@@ -125,7 +125,7 @@ export async function installedBench(more = '') {
       return JSON.stringify({ kind: 'conflict', current: { by: 'bob', digest: managers.lostDigest } });
     const pushed = { files, commit, by, at: bench.clock.now(), digest: layerDigest(files) };
     managers.fileSet = { sequence: (managers.fileSet?.sequence ?? 0) + 1, git: null, pushed };
-    return JSON.stringify({ kind: 'published' });
+    return JSON.stringify({ kind: 'published', head: headOf(managers.fileSet) });
   }
 
   const servers: Servers = {

@@ -47,6 +47,28 @@ describe('installed copies', () => {
     }
   });
 
+  it('hand over within a lease time if the leader cannot write, and do not return to it', async () => {
+    const site = await startSite();
+    const first = site.leader();
+    site.inject(first, { kind: 'disk', ms: 200_000 });
+    expect(await site.failoverMs()).toBeLessThan(20_000);
+    expect(await site.reportOf(first)).toMatchObject({ role: 'standby', problem: 'the disk is full' });
+    const second = site.leader();
+    site.inject(second, { kind: 'exit', ms: 20_000 });
+    await site.failoverMs();
+    expect([first, second]).not.toContain(site.leader());
+  });
+
+  it('retain a leader if none of them can write', async () => {
+    const site = await startSite();
+    const { term } = site.checker.last();
+    for (const manager of site.managers) site.inject(manager, { kind: 'disk', ms: 300_000 });
+    await site.run(120_000);
+    expect(await site.reportOf(site.leader())).toMatchObject({ role: 'leader', term, diskProblem: 'the disk is full' });
+    site.inject(site.leader(), { kind: 'exit', ms: 60_000 });
+    expect(await site.failoverMs()).toBeLessThan(10_000);
+  });
+
   it('forward a request from a standby, and reject it without a quorum', async () => {
     const site = await startSite();
     const [first, second] = site.standbys();

@@ -8,6 +8,8 @@ export const COPY_INVARIANTS = {
   C4: 'no request is accepted late, or after it was rejected, and none is lost after it was accepted',
   C5: 'a lost quorum is reported',
   C6: 'after the faults, one copy leads with the current files and none observes',
+  C7: 'a leader whose writes fail steps down within a lease time if another copy can lead',
+  C8: 'the lease does not move while the writes of all copies fail, and one of them leads',
 } as const;
 
 /** A write that was sent before the sender gave up may arrive within this time. */
@@ -23,7 +25,7 @@ export function createChecker(now: () => number) {
     requests.set(id, request);
     return request;
   };
-  let last = { by: '', term: 0, files: 0 };
+  let last = { by: '', term: 0, files: 0, at: 0 };
   let reportedAt = Number.NEGATIVE_INFINITY;
   const breaks = (invariant: keyof typeof COPY_INVARIANTS, why: string): void =>
     void broken.push({ invariant, at: now(), why });
@@ -41,7 +43,7 @@ export function createChecker(now: () => number) {
       else if (term < last.term || by !== last.by)
         breaks('C1', `${by} acts in term ${term} after ${last.by} in term ${last.term}`);
       if (files !== null && files < last.files) breaks('C2', `${by} acts on files ${files} after ${last.files}`);
-      last = { by, term, files: files ?? last.files };
+      last = { by, term, files: files ?? last.files, at: now() };
     },
     reported(): void {
       counts.reports += 1;

@@ -47,21 +47,27 @@ const NO_REPLICA: StateReplica = {
   apply: async () => {},
 };
 
-function memoryFileSets(): FileSetStore {
+function memoryFileSets(assertWritable: () => void): FileSetStore {
   const sets = new Map<string, FileSet>();
   let active: FileSetHead | null = null;
   return {
     active: () => active,
     get: async (id) => sets.get(id) ?? null,
-    put: async (set) => void sets.set(fileSetId(set), set),
+    async put(set) {
+      assertWritable();
+      sets.set(fileSetId(set), set);
+    },
     async activate(set) {
+      assertWritable();
       active = headOf(set);
     },
   };
 }
 
 export function createManager({ world, server, managerOf, checker, guard, clock, random, sink }: ManagerDeps): Manager {
-  const files = memoryFileSets();
+  const files = memoryFileSets(() => {
+    if (world.has(server, 'disk')) throw new Error('no space left on device');
+  });
   let isSole = false;
   let lives = 0;
   let downUntil = 0;
@@ -141,6 +147,7 @@ export function createManager({ world, server, managerOf, checker, guard, clock,
           isSole = value;
         },
       },
+      checkDisk: async () => (world.has(server, 'disk') ? 'the disk is full' : null),
       work: (duty) =>
         work(duty, { world, server, process, files, checker, revokesKeys: guard === 'keys', clock: process.clock }),
       clock: process.clock,

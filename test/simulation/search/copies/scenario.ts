@@ -9,10 +9,10 @@ export type CopyFault =
   /**
    * - `power`: the server is off. `crash`, `exit`: skep is down. `suspend`: its process is frozen.
    * - `docker`: its engine is down. `partition`: it reaches no other server. `ssh`: the same, but raft still works.
-   * - `lossy`: requests are delayed, and responses lost.
+   * - `lossy`: requests are delayed, and responses lost. `disk`: its writes fail.
    */
   | {
-      readonly kind: 'power' | 'crash' | 'exit' | 'suspend' | 'docker' | 'partition' | 'ssh' | 'lossy';
+      readonly kind: 'power' | 'crash' | 'exit' | 'suspend' | 'docker' | 'partition' | 'ssh' | 'lossy' | 'disk';
       readonly ms: number;
     }
   | { readonly kind: 'push' }
@@ -48,7 +48,7 @@ export function drawScenario(seed: number): CopiesScenario {
     event({ kind: 'push' }, at - 3_000 + upTo(pick([3_000, 40_000]))),
     event({ kind: 'request', ms: upTo(pick([1_500, 120_000])) }, at - 3_000 + upTo(pick([4_000, 20_000]))),
   ]);
-  // Chance alone rarely produces these two sequences.
+  // Chance alone rarely produces these sequences.
   const start = 20_000 + upTo(FAULTS_MS);
   const onLeader = (what: CopyFault, afterMs: number) => ({ at: start + afterMs, on: 'leader' as const, what });
   const missedPush = [
@@ -60,7 +60,17 @@ export function drawScenario(seed: number): CopiesScenario {
     onLeader({ kind: 'lossy', ms: 30_000 }, 0),
     ...Array.from({ length: 8 }, () => onLeader({ kind: 'request', ms: upTo(4_000) }, upTo(20_000))),
   ];
-  const events = [...outages, ...actions, ...pick([missedPush, impatientRequests, []])].sort((a, b) => a.at - b.at);
+  const fullDisk = [
+    onLeader({ kind: 'disk', ms: 40_000 + upTo(120_000) }, 0),
+    onLeader({ kind: 'push' }, upTo(40_000)),
+  ];
+  const allDisksFull = MANAGERS.map((on) => ({
+    at: start + upTo(20_000),
+    on,
+    what: { kind: 'disk', ms: 150_000 } as const,
+  }));
+  const sequence = pick([missedPush, impatientRequests, fullDisk, allDisksFull, []]);
+  const events = [...outages, ...actions, ...sequence].sort((a, b) => a.at - b.at);
   const quietAt = Math.max(...events.map(({ at, what }) => at + ('ms' in what ? what.ms : 0)));
   const recovery = upTo(4) === 0 ? { survivor: upTo(3), guard: pick(['keys', 'record'] as const) } : null;
   return { seed, events, quietAt, recovery };

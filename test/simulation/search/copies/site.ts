@@ -1,6 +1,7 @@
 import type { EventSink } from '../../../../src/base/events.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
 import { createVirtualClock } from '../../../../src/base/virtual-clock.ts';
+import { SWARM_LEASE_TIMES } from '../../../../src/controller/installed/times.ts';
 import type { PublishResult } from '../../../../src/model/installed/file-set.ts';
 import type { SubmitResult } from '../../../../src/model/installed/protocol.ts';
 import type { Intent } from '../../../../src/model/record.ts';
@@ -12,6 +13,8 @@ import { createWorld } from './world.ts';
 const START = Date.UTC(2027, 0, 2, 12);
 /** A copy must report a lost quorum within this time, if it keeps running. */
 const REPORT_WITHIN_MS = 90_000;
+/** After another fault has ended, the copies agree on a leader within this time. */
+const SETTLE_MS = 60_000;
 
 interface SiteOptions {
   readonly names?: readonly string[];
@@ -30,6 +33,8 @@ export function createSite(seed: number, { names = MANAGERS, guard = 'keys', sin
     createManager({ world, server, managerOf, checker, guard, clock, random, sink }),
   );
   let serial = 0;
+  let writes = { situation: '', since: 0, term: 0 };
+  let disturbedAt = 0;
   let unreported = { since: 0, copies: '' };
 
   /** The clock restarts whenever a copy starts or stops, or the network changes. */
@@ -43,6 +48,34 @@ export function createSite(seed: number, { names = MANAGERS, guard = 'keys', sin
     if (now - Math.max(unreported.since, checker.reportedAt()) < REPORT_WITHIN_MS) return;
     checker.breaks('C5', `the quorum has been lost for ${REPORT_WITHIN_MS / 1_000} s, and no copy observes`);
     unreported = { since: now, copies };
+  }
+
+  /** The clock restarts with every fault, because these invariants are about failing writes alone. */
+  function checkFailingWrites(): void {
+    const now = clock.monotonic();
+    const isCalm = managers.every(
+      ({ server, process }) =>
+        process()?.state() === 'running' && world.hasQuorum(server) && !world.has(server, 'ssh', 'lossy'),
+    );
+    const failing = managers.filter(({ server }) => world.has(server, 'disk'));
+    const { by, term, at } = checker.last();
+    const situation = isCalm ? failing.map(({ process }) => process()?.id).join() : '';
+    if (situation !== writes.situation) writes = { situation, since: now, term };
+    if (!isCalm) disturbedAt = now;
+    if (situation === '' || now - disturbedAt < SETTLE_MS || now - writes.since < SWARM_LEASE_TIMES.leaseMs) {
+      writes.term = term;
+      return;
+    }
+    const current = world.servers[0]?.raft.state?.files?.sequence;
+    if (failing.length < managers.length) {
+      if (failing.some(({ process }) => process()?.id === by) && now - at < 3_000)
+        checker.breaks(
+          'C7',
+          `${by} still leads, although its writes have failed for ${(now - writes.since) / 1_000} s`,
+        );
+    } else if (term !== writes.term) checker.breaks('C8', `${by} leads in term ${term}, after term ${writes.term}`);
+    else if (now - at > 10_000 && managers.some(({ files }) => files.active()?.sequence === current))
+      checker.breaks('C8', 'no copy leads');
   }
 
   async function push(on: Manager): Promise<PublishResult['kind']> {
@@ -81,6 +114,7 @@ export function createSite(seed: number, { names = MANAGERS, guard = 'keys', sin
         for (const manager of managers) manager.supervise();
         await clock.step(Math.min(left, 1_000));
         checkReported();
+        checkFailingWrites();
       }
     },
     inject(on: Manager, fault: CopyFault): void {

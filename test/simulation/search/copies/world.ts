@@ -15,7 +15,7 @@ interface Raft {
   electedAt: number;
 }
 
-type Outage = 'power' | 'docker' | 'partition' | 'ssh' | 'lossy';
+type Outage = 'power' | 'docker' | 'partition' | 'ssh' | 'lossy' | 'disk';
 
 export interface Server {
   readonly name: string;
@@ -49,7 +49,7 @@ export function createWorld(names: readonly string[], clock: VirtualClock, rando
       raft,
       recordCopy: record,
       revoked: [],
-      until: { power: 0, docker: 0, partition: 0, ssh: 0, lossy: 0 },
+      until: { power: 0, docker: 0, partition: 0, ssh: 0, lossy: 0, disk: 0 },
       lastRead: null,
     }),
   );
