@@ -121,5 +121,5 @@ export function describeAbsence(cluster: string, { copies, failures }: Copies): 
   );
   const reasons = [`Cannot reach the controller of ${cluster}:`, ...[...failures, ...stopped].sort()].join('\n  ');
   if (copies.length > 0) return reasons;
-  return `${reasons}\nOnly if all managers are permanently lost: remove spec.controller from the spec, start ${SKEP.run()} on this computer, and repeat this command. After the recovery: ${SKEP.install(cluster)}`;
+  return `${reasons}\nOnly if all managers are permanently lost, rebuild the cluster: see docs/guides/disaster-recovery.md#if-skep-ran-on-the-managers`;
 }

@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { HostEntry } from '../model/cluster-spec/hosts-schema.ts';
+import { isSameHostKey } from '../model/hosts/host-key.ts';
 import type { Route } from '../model/installed/routes.ts';
 import { authorizeKeys, probeReachability, unreachedTargets } from './access.ts';
 import { setUpCopy } from './add-copies.ts';
@@ -24,7 +25,7 @@ export async function updateRoutes(
         route.name === name &&
         route.ssh === ssh &&
         route.removedAt === undefined &&
-        (!hostKey || route.hostKeys.includes(hostKey)),
+        (!hostKey || route.hostKeys.some((key) => isSameHostKey(key, hostKey))),
     );
   const added = opened.machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);
   if (added.length === 0) return { routes: mergeRoutes(previous, [], declared, clock.now()), failures: [] };

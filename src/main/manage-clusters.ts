@@ -88,6 +88,8 @@ interface PartsDeps extends Omit<ManageClustersDeps, 'state' | 'log' | 'lease' |
   /** An installed copy always has a path for the notify file, but may have no such file. */
   readonly isInstalled?: boolean;
   readonly fileLedger?: FileLedger | undefined;
+  /** See `createWatchdog`. */
+  readonly diskProblem?: () => string | null;
   /** Default: true. */
   readonly sendsHeartbeats?: boolean;
   /** Set for an installed leader. See `notify`. */
@@ -125,7 +127,7 @@ export async function withControllerParts<T>(
 ): Promise<T> {
   const { paths, owner, maxDeletions } = options;
   const { clock, random, version, pid, failpoint } = deps;
-  const watchdog = createWatchdog(clock, options.resyncMs + MAX_RECONCILE_DELAY_MS);
+  const watchdog = createWatchdog(clock, options.resyncMs + MAX_RECONCILE_DELAY_MS, deps.diskProblem);
   const statuses = watchdog.watch(unwatchedStatuses);
   const providerList: readonly Provider[] = Object.values(providers);
   const knownProviders = await statuses.list(({ status }) => status.provider ?? '');

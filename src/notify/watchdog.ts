@@ -37,8 +37,15 @@ export interface Watchdog {
 /** Three attempts to deliver a message fail within this time. A shorter outage of a chat service is no emergency. */
 const MAX_UNDELIVERABLE_MS = 5 * 60_000;
 
-/** @param maxGapMs the longest time between two reconciliations of a healthy controller */
-export function createWatchdog(clock: Pick<Clock, 'monotonic'>, maxGapMs: number): Watchdog {
+/**
+ * @param maxGapMs the longest time between two reconciliations of a healthy controller
+ * @param diskProblem for a store that holds its files in memory instead of failing
+ */
+export function createWatchdog(
+  clock: Pick<Clock, 'monotonic'>,
+  maxGapMs: number,
+  diskProblem?: () => string | null,
+): Watchdog {
   let reconciledAt: number | null = null;
   let undeliverableSince: number | null = null;
   let deliveries: DeliveryReport = { fileErrors: [], failures: [], isUndeliverable: false };
@@ -78,7 +85,7 @@ export function createWatchdog(clock: Pick<Clock, 'monotonic'>, maxGapMs: number
     },
     hasReconciled: () => reconciledAt !== null,
     fault() {
-      const [writeError] = writeErrors.values();
+      const [writeError = diskProblem?.() ?? undefined] = writeErrors.values();
       if (writeError !== undefined) return `the status cannot be written: ${writeError}`;
       if (isOlderThan(maxGapMs, reconciledAt)) return 'reconciliations no longer complete';
       return isOlderThan(MAX_UNDELIVERABLE_MS, undeliverableSince) ? 'no receiver accepts notifications' : null;

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { typedIn } from '../support/docs/typed-in.ts';
 import { IMAGES, NODE_FLAGS, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
+import { gitCases } from '../support/git-cases.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 import { runAdvice } from '../support/run-advice.ts';
@@ -135,24 +136,20 @@ it('the controller follows the git repository', async () => {
   await expect.poll(seen, { timeout: LIMIT_MS }).toBe('1');
 });
 
-it('a changed host key of the git server is reported, and the suggested command accepts it', async () => {
-  await on(
-    'laptop',
-    'rm /etc/ssh/ssh_host_* && ssh-keygen -A && systemctl restart ssh && rm /home/ada/.ssh/known_hosts',
-  );
-  await expect.poll(statusThere, { timeout: LIMIT_MS }).toContain('host key has changed to SHA256:');
-  await runAdvice(
-    await statusThere(),
-    ON_CONTROLLER_HOST.forgetGitHostKey('git.example.com', '/var/lib/skep/.ssh/known_hosts'),
-    (line) => on('server', `runuser -u skep -- ${line}`),
-  );
-  await on(
-    'laptop',
-    "sed -i 's/team: shop/team: sales/' clusters/prod.yaml && git commit -qa --amend -m Labels && git push -qf",
-    'ada',
-  );
-  await expect.poll(statusThere, { timeout: LIMIT_MS }).toContain('"team": "sales"');
-  await expect.poll(statusThere, { timeout: LIMIT_MS }).not.toContain('ControllerTask');
+gitCases({
+  inClone: (script) => on('laptop', script, 'ada'),
+  onOrigin: (args) => on('laptop', `git -C clusters.git ${args}`, 'git'),
+  status: () => on('server', 'COLUMNS=4000 skep status prod').catch(String),
+  inspect: (service) => hosts.docker('m1', 'service', 'inspect', service),
+  deliverIgnoredFile: () => on('server', 'echo PW=ignored >/var/lib/skep/repository/clusters/pw.env'),
+  changeHostKey: () =>
+    on('laptop', 'rm /etc/ssh/ssh_host_* && ssh-keygen -A && systemctl restart ssh && rm /home/ada/.ssh/known_hosts'),
+  acceptHostKey: (status) =>
+    runAdvice(
+      status,
+      ON_CONTROLLER_HOST.forgetGitHostKey('git.example.com', '/var/lib/skep/.ssh/known_hosts'),
+      (line) => on('server', `runuser -u skep -- ${line}`),
+    ),
 });
 
 it('pipelines read cluster statuses from a branch with one commit', async () => {

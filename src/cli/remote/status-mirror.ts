@@ -126,7 +126,9 @@ async function mirror(
     // A status directory describes one controller, so a stopped one takes precedence.
     const known = [...controllers.values()].flatMap((controller) => controller ?? []);
     const shown = known.find((controller) => !isAlive(controller, context.clock.now())) ?? known[0];
-    if (shown) await write(HEARTBEAT, JSON.stringify(shown));
+    // One controller's term and branch say nothing about the clusters of another.
+    const shared = known.length > 1 && { term: 0, git: undefined };
+    if (shown) await write(HEARTBEAT, JSON.stringify({ ...shown, ...shared }));
     return problems;
   }
 

@@ -5,6 +5,7 @@ import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-contro
 import { SKEP } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
+import type { StatusFile } from '../../model/status/status.ts';
 import { isAlive } from '../../report/status-files.ts';
 import type { CliContext, SharedState } from '../context.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
@@ -59,7 +60,11 @@ export async function statusSourceOf(
       const found = await findCopies(managers, context);
       const { best } = found;
       if (!best?.report || best.report.role === 'excluded') return describeAbsence(name, found);
-      return { files: best.files, controller: controllerOf(best) };
+      const controller = controllerOf(best);
+      const { role, diskProblem } = best.report;
+      if (role === 'leader' && diskProblem && !isAlive(controller, context.clock.now()))
+        return `The status of ${name} is not available: skep leads on ${best.machine}, but ${diskProblem}. Free space there, or make the file system writable. The web UI has the current state.`;
+      return { files: withCurrentLeader(name, best), controller };
     },
     close: () => servers.close(),
   };
@@ -79,6 +84,22 @@ export const tableSource = (shared: SharedState, table: string): StatusSource =>
   },
   close: () => shared.close(),
 });
+
+/** Until a new leader has reconciled the cluster, its status is the predecessor's, which names the wrong leader. */
+function withCurrentLeader(cluster: string, { files, report }: Copy): Copy['files'] {
+  const name = `${cluster}.json`;
+  const file = parseJson({ parse: (value) => value as StatusFile }, files[name] ?? '');
+  const listed = file?.status.controllers;
+  const leader = report?.leader ?? null;
+  if (!file || !listed || (listed.find(({ role }) => role === 'leader')?.node ?? null) === leader) return files;
+  const controllers = [
+    ...(leader === null ? [] : [{ node: leader, role: 'leader' }]),
+    ...listed.flatMap(({ node, role }) =>
+      node === leader ? [] : { node, role: role === 'leader' ? 'unavailable' : role },
+    ),
+  ];
+  return { ...files, [name]: JSON.stringify({ ...file, status: { ...file.status, controllers } }, null, 2) };
+}
 
 /** The copy's heartbeat, on this computer's clock. */
 function controllerOf({ files, clockLagMs }: Copy): ControllerFile | null {

@@ -119,6 +119,7 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
     ...deps,
     providers: { [provider.kind]: provider },
     isInstalled: true,
+    diskProblem: duty.diskProblem,
     git,
     activeFiles: files.active,
     whileLeading: runLeaderTasks,

@@ -153,6 +153,10 @@ describe("the leader's plan for the copies", () => {
   const removed = [aRoute('m1'), aRoute('m2', { removedAt: NOW })];
 
   it('installs on a new manager', () => expect(plan({ copy: null })).toEqual(['install']));
+  it('sets a wiped copy up again', () => {
+    const { copy } = aServer('m2');
+    expect(plan({ copy: copy && { ...copy, isWiped: true } })).toEqual(['install']);
+  });
   it('removes the copy and the key of a demoted one', () =>
     expect(plan({ role: 'worker' })).toEqual(['remove', 'revoke']));
 

@@ -82,7 +82,7 @@ describe('a request for a cluster whose skep is installed', () => {
     expect(await run('status')).toBe(0);
     managers.down = MANAGERS;
     expect(await run('resume', 'prod')).toBe(1);
-    expect(output()).toContain('remove spec.controller');
+    expect(output()).toContain('disaster-recovery.md');
     await put(dir, 'clusters/prod.yaml', specOf('prod'));
     expect(await run('retry', 'prod')).toBe(2);
     await putController(dir);
@@ -114,6 +114,24 @@ describe('the status of a cluster whose skep is installed', () => {
     expect(output()).toContain('prod  Ready');
     expect(output()).not.toMatch(/no controller/i);
     expect(JSON.parse(await readFile(join(dir, 'status/prod.json'), 'utf8'))).toEqual(managers.status);
+  });
+
+  it("names the new leader, and marks its predecessor's status as the last known state", async () => {
+    const { run, managers, output } = await installedBench();
+    const controllers = MANAGERS.map((node) => ({
+      node,
+      role: node === 'm3' ? ('leader' as const) : ('standby' as const),
+    }));
+    Object.assign(managers, { isReconciling: false, status: aStatus('prod', { controllers }) });
+    expect(await run('status')).toBe(0);
+    expect(output()).toMatch(/last known state.*leader: m2; standby: m1; unavailable: m3/s);
+  });
+
+  it('fails with the cause if the leader cannot write it, although requests still work', async () => {
+    const { run, managers, output } = await installedBench();
+    managers.diskProblem = 'its disk is full';
+    expect([await run('status'), await run('retry', 'prod')]).toEqual([1, 0]);
+    expect(output()).toContain('skep leads on m2, but its disk is full');
   });
 
   it.each(['status', 'wait'])('is never taken from an earlier copy by %s', async (command) => {

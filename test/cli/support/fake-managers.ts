@@ -69,6 +69,8 @@ interface FakeManagers {
   isReconciling: boolean;
   /** The digest of the pushed layer that the swarm names, if no manager has that layer. */
   lostDigest: string | null;
+  /** If set, no copy can write, so their files are a minute old and only their sockets respond. */
+  diskProblem?: string;
   /** Added to the managers' clocks. */
   skewMs: number;
   status: StatusFile;
@@ -116,7 +118,15 @@ export async function installedBench(more = '') {
       '_controller.json': aController({ beatAt: new Date(now).toISOString() }),
       'prod.json': { ...status, status: { ...status.status, controller } },
     };
-    const lines = Object.entries(files).map(([name, value]) => `${name}=${encodeFile(JSON.stringify(value))}`);
+    const { diskProblem } = managers;
+    const frozen = diskProblem && {
+      '_copy.json': { ...files['_copy.json'], at: now - 60_000 },
+      '_controller.json': aController({ beatAt: new Date(now - 60_000).toISOString() }),
+      response: { value: { ...files['_copy.json'], diskProblem } },
+    };
+    const lines = Object.entries({ ...files, ...frozen }).map(
+      ([name, value]) => `${name}=${encodeFile(JSON.stringify(value))}`,
+    );
     return [`now=${Math.floor(now / 1_000)}`, 'installed=yes', 'active=yes', ...lines].join('\n');
   }
 
