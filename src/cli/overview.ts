@@ -1,3 +1,4 @@
+import { clusterOfOwner } from '../model/aws-controller.ts';
 import { SKEP } from '../model/commands.ts';
 import { headlineProblemOf } from '../model/status/health.ts';
 import { isLegacyReleasePause } from '../model/status/legacy-text.ts';
@@ -75,7 +76,9 @@ function summarizeClusters(fleet: Fleet, { declared, unreconciled }: Names, { cl
     }),
     ...(hiddenCount > 0 ? [branch('', `and ${plural(hiddenCount, 'cluster')} more`, '', 'dim')] : []),
     ...(unreconciled.length > 0 ? [branch('◌', `declared, but not reconciled yet: ${nameList(unreconciled)}`)] : []),
-    ...(controllerProblems.length > 0 && declared.length > 0 ? [suggestion(SKEP.run(), 'starts managing them')] : []),
+    ...(controllerProblems.length > 0 && declared.length > 0 && !clusterOfOwner(fleet.controller?.owner ?? '')
+      ? [suggestion(SKEP.run(), 'starts managing them')]
+      : []),
     ...(worst && !isUndeclared(worst) ? [nextStep(worst, clusters.length)] : []),
   ];
 }

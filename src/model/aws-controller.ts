@@ -10,6 +10,9 @@ export const runsOnInstance = ({ spec }: ClusterSpec): boolean => spec.controlle
  */
 export const controllerStack = (cluster: string): string => `skep-${cluster}-Controller`;
 
+/** The cluster whose controller instance has this owner ID. Null for any other owner. */
+export const clusterOfOwner = (owner: string): string | null => /^skep-(.+)-Controller$/.exec(owner)?.[1] ?? null;
+
 /** The DynamoDB table in which the controller keeps its state, and the table's region. */
 export const tableOf = ({ spec: { aws } }: ClusterSpec): { readonly table: string; readonly region: string } => ({
   table: aws?.tableName ?? 'skep',

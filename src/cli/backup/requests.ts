@@ -5,6 +5,7 @@ import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
@@ -37,7 +38,9 @@ export async function statusForRequest(
 ): Promise<StatusFile> {
   await assertClusterKnown(name, paths);
   if (wait && !(await hasController(paths, context)))
-    throw new CliError(`No controller is running, so the request was not queued. Start one: ${SKEP.run()}`);
+    throw new CliError(
+      `No controller is running, so the request was not queued. ${startControllerAdvice(await readController(paths.status))}`,
+    );
   const file = await readStatus(paths.status, name);
   if (!file?.status.backups)
     throw badInput(
@@ -86,7 +89,9 @@ export async function submitRequests(
     if (signal.aborted) return detach('Interrupted. Only this command has stopped.');
     if (await hasController(paths, context)) controllerSeenAt = clock.monotonic();
     else if (clock.monotonic() - controllerSeenAt >= CONTROLLER_GRACE_MS)
-      return detach(`No controller is running, so nothing proceeds. Start one: ${SKEP.run()}`);
+      return detach(
+        `No controller is running, so nothing proceeds. ${startControllerAdvice(await readController(paths.status))}`,
+      );
     const isLate = clock.monotonic() >= deadline;
     if (!wait && (isLate || [...pending.values()].every(({ request }) => request !== null))) {
       for (const { description } of pending.values())

@@ -5,6 +5,7 @@ import { nodesReady } from '../../report/cluster-branch.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
 import { type Fleet, isAlive, readFleet } from '../../report/status-files.ts';
 import {
   allLocatedSpecs,
@@ -54,7 +55,10 @@ export const addLs: AddCommand = ({ program, context, action }) => {
           printable(`${shown} has errors, so its clusters may be missing here: ${SKEP.validate(path)}`),
         );
       if (fleet.clusters.length > 0 && !isAlive(fleet.controller, context.clock.now()))
-        printStderr(context, `No controller is running, so this is the last known state. Start one: ${SKEP.run()}`);
+        printStderr(
+          context,
+          `No controller is running, so this is the last known state. ${startControllerAdvice(fleet.controller)}`,
+        );
       assertFleetComplete(fleet, status);
       return EXIT.success;
     }),

@@ -3,6 +3,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableJson } from '../../report/printable.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -48,7 +49,10 @@ async function listServices(cluster: string, paths: Paths, flags: Flags, context
     printStderr(context, printable(`For the diagnosis: ${SKEP.explain(cluster, failing.name)}`));
   if (status.staleSince) printStderr(context, printable(`The swarm has not been observed since ${status.staleSince}.`));
   if (!isAlive(await readController(paths.status), clock.now()))
-    printStderr(context, `No controller is running, so this is the last known state. Start one: ${SKEP.run()}`);
+    printStderr(
+      context,
+      `No controller is running, so this is the last known state. ${startControllerAdvice(status.controller)}`,
+    );
   return EXIT.success;
 }
 

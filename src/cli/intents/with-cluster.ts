@@ -1,6 +1,5 @@
 import { badInput, CliError } from '../../base/exit.ts';
 import { withLastKnownState } from '../../controller/last-known-state.ts';
-import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterView, Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -8,6 +7,7 @@ import { describeProblem } from '../../model/problem.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 import { ownerOf } from '../files/owner.ts';
@@ -44,7 +44,7 @@ export async function withCluster<T>(
   if (kind === null) throw new CliError(`${name} does not exist (${phaseLabelOf(status.status)}).`);
   if (!isReadOnly && !isAlive(await readController(paths.status), context.clock.now())) {
     throw new CliError(
-      `No controller is running here, and only a controller may change a cluster. Start one: ${SKEP.run()}`,
+      `No controller is running here, and only a controller may change a cluster. ${startControllerAdvice(status.status.controller)}`,
     );
   }
   const provider = await context.provider(kind, await ownerOf(status, paths, context), paths);

@@ -2,10 +2,10 @@ import { describeError } from '../../base/events.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { type Copy, describeAbsence, findCopies } from '../../installer/find-copies.ts';
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
-import { SKEP } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive } from '../../report/status-files.ts';
 import type { CliContext, SharedState } from '../context.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
@@ -40,15 +40,16 @@ export async function statusSourceOf(
       await context.sharedState(table, controllerStack(name), region),
       `${table} in ${region}`,
     );
-    const warning = `The controller of ${name} is not running, so nothing heals the cluster. Auto Scaling replaces a failed instance within minutes. If this lasts: ${SKEP.doctor(name)}`;
     return {
       ...source,
       cluster: name,
       async fetch() {
         const fetched = await source.fetch();
-        const isStopped =
-          typeof fetched !== 'string' && fetched.controller && !isAlive(fetched.controller, context.clock.now());
-        return isStopped ? { ...fetched, warning } : fetched;
+        if (typeof fetched === 'string' || isAlive(fetched.controller, context.clock.now())) return fetched;
+        const warning = fetched.controller
+          ? `The controller of ${name} is not running, so nothing heals the cluster. ${startControllerAdvice(fetched.controller)}`
+          : `The controller of ${name} has not written to the table ${table} in ${region} yet. Check that your credentials are for the cluster's account, and that its creation has finished.`;
+        return { ...fetched, warning };
       },
     };
   }

@@ -1,3 +1,4 @@
+import { clusterOfOwner } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
 import { holdPage } from '../../model/hold.ts';
 import { problemsOf, withoutDismissedAdvice } from '../../model/problems/collect.ts';
@@ -147,7 +148,12 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
   const hasObservationFailed = status.conditions.some(({ reason }) => reason === 'LookFailed');
   if (hasObservationFailed && status.provider !== null && TRAITS[status.provider].usesLocalEngine)
     remediations.push(`check whether Docker is stopped or overloaded on this host: ${SKEP.doctor()}`);
-  if (!alive) remediations.push(`start the controller: ${SKEP.run()}`);
+  if (!alive)
+    remediations.push(
+      clusterOfOwner(status.controller?.owner ?? '')
+        ? `check the controller's instance: ${SKEP.doctor(name)}`
+        : `start the controller: ${SKEP.run()}`,
+    );
   if (status.phase === 'Ready') {
     if (!isSimulated(status.provider)) remediations.push(`run docker commands: ${SKEP.docker(name, 'node ls')}`);
     if (status.endpoints.length > 0) remediations.push(`connect to ${nameList(status.endpoints)}`);

@@ -1,8 +1,8 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
-import { SKEP } from '../../model/commands.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { printable } from '../../report/printable.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
 import { dayAndTime, timeOfDay } from '../../report/time.ts';
 import { printStderr } from '../command.ts';
@@ -105,6 +105,7 @@ async function warnIfOutdated(statusDir: string, context: CliContext): Promise<v
 
 /** Warns if no controller is running. Commands still edit files and queue intents, but nothing acts on them yet. */
 export async function warnIfNoController(statusDir: string, context: CliContext): Promise<void> {
-  if (isAlive(await readController(statusDir), context.clock.now())) return;
-  printStderr(context, `No controller is running here, so nothing happens yet. Start one: ${SKEP.run()}`);
+  const controller = await readController(statusDir);
+  if (isAlive(controller, context.clock.now())) return;
+  printStderr(context, `No controller is running here, so nothing happens yet. ${startControllerAdvice(controller)}`);
 }

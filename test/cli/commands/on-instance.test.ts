@@ -66,10 +66,11 @@ describe('a cluster whose controller has its own instance', () => {
   });
 
   it('is reported as unmanaged while its controller is not running', async () => {
-    const { run, stderr, publish } = await withSpec();
+    const { run, stdout, stderr, publish } = await withSpec();
     await publish('_controller.json', aController({ owner: OWNER, beatAt: new Date(0).toISOString() }));
-    await run('status', 'prod');
+    for (const argv of [['status', 'prod'], ['ls'], ['retry', 'prod'], ['explain', 'prod']]) await run(...argv);
     expect(stderr.text()).toContain('The controller of prod is not running');
+    expect(stderr.text() + stdout.text()).not.toContain('skep run');
   });
 
   it('is not shown from an earlier copy when the table cannot be read', async () => {
