@@ -94,7 +94,7 @@ afterAll(async () => {
   await stack?.end();
 });
 
-it('a sweep over 200 clusters makes one request per page of stacks, and per 100 groups, reports and views', async () => {
+it('a sweep over 200 clusters makes one request per page of stacks, and per 100 groups, polls, reports and views', async () => {
   const page = await client.send(new DescribeStacksCommand({}));
   expect(page.Stacks).toHaveLength(PAGE);
   const refs = names.map(
@@ -125,12 +125,12 @@ it('a sweep over 200 clusters makes one request per page of stacks, and per 100 
   expect((await lookAtAll()).filter(({ engine }) => engine !== null)).toHaveLength(CLUSTERS);
   const stacks = Math.ceil((2 * CLUSTERS) / PAGE);
   const groups = Math.ceil(CLUSTERS / 100);
-  // One machine in each: k is 1.
-  const reports = Math.ceil(CLUSTERS / 100);
+  // Each cluster's latest poll, and then the report of its one machine.
+  const reads = 2 * Math.ceil(CLUSTERS / 100);
   expect(proxy.calls).toEqual([
     ...Array(stacks).fill('DescribeStacks'),
     ...Array(groups).fill('DescribeAutoScalingGroups'),
-    ...Array(reports).fill('BatchGetItem'),
+    ...Array(reads).fill('BatchGetItem'),
   ]);
 
   proxy.calls.length = 0;
