@@ -59,7 +59,8 @@ export function createWatchdog(
       writeErrors.delete(file);
       return result;
     } catch (error) {
-      writeErrors.set(file, describeError(error));
+      // The first error is kept, because each one names another temporary file and would be logged again.
+      if (!writeErrors.has(file)) writeErrors.set(file, describeError(error));
       throw error;
     }
   }

@@ -65,7 +65,8 @@ describe('a heartbeat', () => {
   it('is withheld while the status cannot be written, although reconciliations complete', async () => {
     const { calls, log } = await run(async (watchdog, seconds) => {
       const isFull = seconds >= 100 && seconds < 400;
-      const writeController = async () => (isFull ? Promise.reject(new Error('no space left on device')) : true);
+      const writeController = async () =>
+        isFull ? Promise.reject(new Error(`no space left on device: ${seconds}.tmp`)) : true;
       const statuses = watchdog.watch({ writeController } as unknown as StatusStore);
       await statuses.writeController({} as ControllerFile).catch(() => {});
       watchdog.onReconciled();

@@ -33,9 +33,12 @@ const RELEASED_REASONS: readonly string[] = [
 /** How long a trouble must last before `skep wait --well-for` fails, in ms. */
 export const troubleDelayMs = (reason: string): number => delayOfPolicy(catalogRowOf(reason).alert);
 
-/** A simulated cluster has no real stacks, backups or servers, so only the problems of its nodes and tasks count. */
-export const appliesTo = ({ simulated }: Pick<ClusterStatus, 'simulated'>, { source }: ClusterProblem): boolean =>
-  !simulated || ['cluster', 'hold', 'node', 'network', 'service'].includes(source);
+/** A simulated cluster has no real stacks, backups or servers, so only the problems of its nodes, tasks and receivers count. */
+export const appliesTo = (
+  { simulated }: Pick<ClusterStatus, 'simulated'>,
+  { source, reason }: ClusterProblem,
+): boolean =>
+  !simulated || reason === 'ReceiverFailing' || ['cluster', 'hold', 'node', 'network', 'service'].includes(source);
 
 /**
  * The view behind `skep_cluster_trouble` and `skep wait --well-for`: one problem for each reason, in the order of
