@@ -203,6 +203,11 @@ describe('the swarm checks of skep doctor', () => {
     ]);
   });
 
+  it('fail for a file system that has become read-only', () =>
+    expect(wrongIn(withServers({ signs: [{ sign: 'DiskReadOnly', what: '/' }] }))).toMatchObject([
+      { level: 'trouble' },
+    ]));
+
   it('report servers that reboot at the same time, and disk usage', () => {
     const restarts: HostCondition = { sign: 'RebootsByItself', what: '02:00', system: 'apt' };
     const [together] = wrongIn(withServers({ signs: [restarts] }, ['m1', 'm2', 'm3']));

@@ -1,7 +1,7 @@
 import { withName } from '../../model/commands.ts';
 import { isNetworkNotice } from '../../model/network.ts';
 import type { Observed } from '../../model/observed.ts';
-import { serviceSubject } from '../../model/problems/subject.ts';
+import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { confirmedFaults, remedyForFault } from '../plan/network-faults.ts';
 
@@ -25,6 +25,7 @@ export function networkNotices({ cluster, infrastructure, swarm, now }: Observed
       isNetworkNotice(fault.kind)
         ? {
             kind: fault.kind,
+            ...(fault.servers.length === 1 && { subject: nodeSubject(nameOf(fault.servers[0] ?? '')) }),
             ...(fault.service && { subject: serviceSubject(fault.service.name) }),
             what: fault.saw,
             cure: withName(remedyForFault(fault, nameOf), cluster),
