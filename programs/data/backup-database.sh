@@ -3,6 +3,7 @@
 # SKEP_TAGS        the snapshot's tags, separated by commas
 # SKEP_MOUNTS      the task's mounts, longest path first. Per line: "persistent" or "volatile", a space, and the path
 # SKEP_COUNT_ROWS  if set, the server's rows are counted after the dump
+# SKEP_IS_STARTING if set, the server has just been started, and may not accept connections yet
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
 . "${0%/*}/database.sh"
@@ -19,8 +20,22 @@ END
   [ "$lifetime" = persistent ] || report volatileDirectory "$(json_string "${directory%/}")"
 }
 
+# A server that was killed first replays its log.
+MAX_START_SECONDS=300
+
+await_server() {
+  local deadline=$(($(date +%s) + MAX_START_SECONDS))
+  progress 'waiting for the database server'
+  until in_task list_databases </dev/null >/dev/null; do
+    [ "$(date +%s)" -lt $deadline ] || fail "the database server did not accept connections: $(client_error)"
+    : >"$TMPDIR/client-errors"
+    sleep 0.3
+  done
+}
+
 open_repository create
 follow_task
+[ -z "${SKEP_IS_STARTING-}" ] || await_server
 progress 'dumping the databases'
 # restic checks the command's exit code, but may lose the last lines of its standard error.
 # shellcheck disable=SC2016 # expanded by the inner shell

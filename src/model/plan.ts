@@ -104,7 +104,7 @@ export interface Forecast {
   /** True if the forecast was truncated. The estimate covers only the included part. */
   readonly isCut: boolean;
   readonly estimate: ForecastEstimate;
-  readonly holds: readonly Hold[];
+  readonly holds: readonly ForecastHold[];
   readonly differences: readonly Difference[];
   /**
    * Current waits and manual drift. Either means that the cluster does not match the spec, even with no step to run.
@@ -113,3 +113,7 @@ export interface Forecast {
   /** SHA-256 of the kinds and subjects of all steps. Equal plans have equal digests. */
   readonly digest: string;
 }
+
+/** A deployment that waits for the confirmation of a major upgrade is a held stack in the status, and a hold in a forecast. */
+export const MAJOR_UPGRADE_HOLD = 'MajorUpgrade';
+export type ForecastHold = Omit<Hold, 'reason'> & { readonly reason: Hold['reason'] | typeof MAJOR_UPGRADE_HOLD };

@@ -3,6 +3,7 @@ import { fail, ok, type Result } from '../base/result.ts';
 import { type ClusterSpec, clusterSpecSchema } from './cluster-spec/schema.ts';
 import { backupsRecordSchema } from './data/backups.ts';
 import { dataDisksSchema } from './data/data-disks.ts';
+import { versionChangesSchema } from './data/version-change.ts';
 import { volumeLocationsSchema } from './data/volume-locations.ts';
 import { specHashOf } from './desired.ts';
 import { type ClusterName, MANAGERS, type MachineId, type NodeId, type SwarmId } from './ids.ts';
@@ -94,6 +95,7 @@ const recordSchema = z.object({
   backups: z.exactOptional(backupsRecordSchema),
   volumes: z.exactOptional(volumeLocationsSchema),
   disks: z.exactOptional(dataDisksSchema),
+  versionChanges: z.exactOptional(versionChangesSchema),
   jobs: z.exactOptional(z.record(z.string(), jobRecordSchema)),
   renewals: z.exactOptional(z.array(z.object({ service: z.string(), forceUpdate: z.number(), at: z.number() }))),
   sizes: z.exactOptional(z.record(z.string(), poolSizeSchema)),

@@ -3,6 +3,7 @@ import type { ClusterSpec } from './cluster-spec/schema.ts';
 import type { BackupsRecord } from './data/backups.ts';
 import type { DataDisks } from './data/data-disks.ts';
 import { snapshotSchema } from './data/snapshot.ts';
+import type { VersionChanges } from './data/version-change.ts';
 import type { VolumeLocations } from './data/volume-locations.ts';
 import type { HealthMarker } from './health-note.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from './ids.ts';
@@ -80,6 +81,8 @@ export interface ClusterRecord {
   readonly volumes?: VolumeLocations;
   /** The disks that have the data of pinned and backed-up services. Omitted if there are none. */
   readonly disks?: DataDisks;
+  /** The databases whose files declare another major version. Omitted if there are none. */
+  readonly versionChanges?: VersionChanges;
   /** Service backups and the operations on them. Omitted if the spec configures none. */
   readonly backups?: BackupsRecord;
   /** Scheduled jobs, by service name. */
@@ -252,6 +255,7 @@ export const intentSchema = z.object({
   empty: z.exactOptional(z.literal(true)),
   /** With `restore`: see `Stage`. */
   dropDatabases: z.exactOptional(z.literal(true)),
+  ignoreErrors: z.exactOptional(z.literal(true)),
   /** With `restore` and `move`: the host name of the node. */
   to: z.exactOptional(z.string()),
   /** With `move`: the maximum downtime, in ms. */

@@ -1,4 +1,5 @@
 import type { Result } from '../base/result.ts';
+import type { DatabaseSetup } from './data/version-change.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
 import type { ServiceView } from './swarm/swarm-view.ts';
@@ -95,6 +96,8 @@ export interface DeclaredData {
   readonly hasHome?: true;
   /** True: the service has a backup method, by its label or its image. */
   readonly isBackedUp?: true;
+  /** Only for PostgreSQL: what changes with its major version, besides the image. */
+  readonly database?: Omit<DatabaseSetup, 'image'>;
   /** Default: 1. */
   readonly replicas?: number;
   /** True: Docker rolls a failed update back. */
@@ -277,6 +280,8 @@ export interface StackState {
   readonly recheckMs: number | null;
   /** The digest for `skep confirm NAME --change`. Omitted if nothing needs confirmation. */
   readonly change?: string;
+  /** The digest that confirms the other choice, if the hold offers two. */
+  readonly alternativeChange?: string;
   /** The dependency that delays the deployment. */
   readonly waitsFor?: 'Cluster' | 'Stacks';
   /** True if the swarm was unreachable, so this is the last known state. */

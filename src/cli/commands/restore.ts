@@ -5,7 +5,7 @@ import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import type { RestoreFlags } from '../restore/flags.ts';
 
 /** The options that select a backup or control how it is restored. */
-const BACKUP_OPTIONS = ['at', 'fromCluster', 'fromService', 'dropDatabases', 'lostNode'];
+const BACKUP_OPTIONS = ['at', 'fromCluster', 'fromService', 'dropDatabases', 'ignoreErrors', 'lostNode'];
 
 export const addRestore: AddCommand = ({ program, context, action }) => {
   const command = program
@@ -28,6 +28,7 @@ export const addRestore: AddCommand = ({ program, context, action }) => {
       '--drop-databases',
       'restore even if the server has databases that the backup lacks; they remain in the replaced data',
     )
+    .option('--ignore-errors', 'load the rest of a dump in which SQL statements fail, and list the errors')
     .addOption(
       new Option('--empty', 'start a service that is waiting for a restore without its data').conflicts([
         ...BACKUP_OPTIONS,

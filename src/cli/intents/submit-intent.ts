@@ -62,7 +62,10 @@ export async function assertClusterKnown(name: string, { specs, status }: Paths)
 /** Rejects a change digest that is no longer held: the operator reviewed an outdated change. */
 export async function assertChangeHeld(name: string, change: string, { status }: Paths): Promise<void> {
   const { holds = [], stacks = [] } = (await readStatus(status, name))?.status ?? {};
-  const heldChanges = [...holds, ...stacks].flatMap(({ change }) => change ?? []);
+  const heldChanges = [
+    ...[...holds, ...stacks].flatMap(({ change }) => change ?? []),
+    ...stacks.flatMap(({ alternativeChange }) => alternativeChange ?? []),
+  ];
   if (heldChanges.includes(change)) return;
   throw badInput(`${name} has no held change ${change} (held: ${heldChanges.join(', ') || 'none'})`);
 }

@@ -1,5 +1,5 @@
-import { type Hold, holdPage } from '../../model/hold.ts';
-import type { Difference, ForecastStep } from '../../model/plan.ts';
+import { holdPage } from '../../model/hold.ts';
+import type { Difference, ForecastHold, ForecastStep } from '../../model/plan.ts';
 import { plannedCostText } from '../../model/planned-cost.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { describeStepPresent, type Step } from '../../model/step.ts';
@@ -94,7 +94,7 @@ export function foldSteps(batch: readonly Step[]): readonly { readonly what: str
   });
 }
 
-function holdText(hold: Hold, fold: Fold): string[] {
+function holdText(hold: ForecastHold, fold: Fold): string[] {
   return [
     ...fold('  ! ', `${hold.what}  ${hold.reason}`, 'warn'),
     ...fold('      ', `why: ${hold.why}`),

@@ -8,6 +8,7 @@ export interface RestoreFlags extends WaitFlags {
   readonly fromCluster?: string;
   readonly fromService?: string;
   readonly dropDatabases?: true;
+  readonly ignoreErrors?: true;
   readonly empty?: true;
   readonly undo?: true;
   readonly yesIKnow?: string;

@@ -29,6 +29,9 @@ export function restoreSteps(
   return [
     ...planned.flatMap((restore) => stepsOf(cluster, restore, flags, now)),
     ...(flags.dropDatabases ? ['Drop the databases that the backup lacks. They remain in the replaced data'] : []),
+    ...(flags.ignoreErrors
+      ? ['Skip the statements of the dump that fail. Rows or constraints may then be missing']
+      : []),
     ...(planned.some(({ snapshot }) => snapshot.way !== 'files') ? [REPLICA_WARNING] : []),
     ...(isRebuild
       ? ['Back up the restored data from now on. If the previous swarm is still running, shut it down first']
@@ -72,9 +75,11 @@ function stepsOf(
 }
 
 export const undoSteps = (backup: ServiceBackup, restoredFrom: number): readonly string[] => [
-  `Undo the restore of ${backup.service} from the backup taken at ${formatUtcTime(restoredFrom)}`,
+  backup.undoImage === undefined
+    ? `Undo the restore of ${backup.service} from the backup taken at ${formatUtcTime(restoredFrom)}`
+    : `Undo the change of the major version of ${backup.service}, and run ${backup.undoImage} again. Revert the compose file too`,
   `Stop ${describeAffectedServices(backup)}, swap the replaced data back in, and restart. Clients are disconnected`,
-  `${backup.service} loses all changes made since that restore. They are kept as replaced data`,
+  `${backup.service} loses all changes made since then. They are kept as replaced data`,
   ...(backup.way === 'files' ? [] : [REPLICA_WARNING]),
 ];
 

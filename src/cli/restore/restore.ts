@@ -87,7 +87,7 @@ async function proposeRestores(
     if (!choice.ok) problems.set(backup, `Cannot restore ${backup.service}: ${choice.problem}`);
     else planned.push({ ...choice.value, backup, to: targetNode(backup, flags.to, status) });
   }
-  const { dropDatabases } = flags;
+  const { dropDatabases, ignoreErrors } = flags;
   return {
     steps: restoreSteps(metadata.name, planned, flags, now),
     requests: planned.map(({ backup, snapshot, to }) => ({
@@ -96,6 +96,7 @@ async function proposeRestores(
       snapshot,
       to,
       ...(dropDatabases && { dropDatabases }),
+      ...(ignoreErrors && { ignoreErrors }),
     })),
     skipped: [...problems].flatMap(([backup, problem]) => (isCovered(backup) ? [] : problem)),
   };

@@ -10,6 +10,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { listingSteps } from './backups/awaiting.ts';
 import { planBackups } from './backups/backups.ts';
 import { planMissingData } from './backups/missing-data.ts';
+import { versionChangesOf } from './backups/version-changes.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
@@ -129,6 +130,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     ...(fullSituation.stacks.length > 0 && { stacks: stacks.records }),
     volumes: volumeLocations(fullSituation),
     disks: missingData.disks,
+    versionChanges: versionChangesOf(fullSituation),
     ...(backups && { backups: backups.note }),
     ...(jobs && { jobs: jobs.notes }),
     isSpread: rebalancePlan.isFinished,

@@ -152,6 +152,8 @@ export interface RecordUpdates {
   readonly volumes?: ClusterRecord['volumes'];
   /** Unchanged if omitted. */
   readonly disks?: ClusterRecord['disks'];
+  /** Unchanged if omitted. */
+  readonly versionChanges?: ClusterRecord['versionChanges'];
   /** Null if the spec has no backups. Unchanged if omitted. */
   readonly backups?: BackupsRecord | null;
   /** Unchanged if omitted. */
@@ -190,12 +192,14 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     jobs: previousJobs = {},
     volumes: previousVolumes = {},
     disks: previousDisks = {},
+    versionChanges: previousVersionChanges = {},
     ...rest
   } = record;
   const backups = updates.backups === undefined ? previousBackups : updates.backups;
   const jobs = updates.jobs ?? previousJobs;
   const volumes = updates.volumes ?? previousVolumes;
   const disks = updates.disks ?? previousDisks;
+  const versionChanges = updates.versionChanges ?? previousVersionChanges;
   const restarts = updates.restarts ?? previousRestarts;
   const renewals = updates.renewals ?? previousRenewals;
   const sizes = updates.sizes ?? previousSizes;
@@ -218,6 +222,7 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     ...(Object.keys(jobs).length > 0 && { jobs }),
     ...(Object.keys(volumes).length > 0 && { volumes }),
     ...(Object.keys(disks).length > 0 && { disks }),
+    ...(Object.keys(versionChanges).length > 0 && { versionChanges }),
     ...(renewals.length > 0 && { renewals }),
     images: { ...shared.images, ...record.images },
     hashInputs: {

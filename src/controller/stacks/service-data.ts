@@ -16,6 +16,7 @@ type Volumes = Readonly<Record<string, ComposeVolume | null>>;
 /** The relevant fields of a service. */
 interface Service {
   readonly image?: string;
+  readonly environment?: Readonly<Record<string, string | null>>;
   readonly volumes?: readonly {
     readonly type: string;
     readonly source?: string;
@@ -88,9 +89,22 @@ export function dataOf(
     sources: [...volumes, ...folders, ...pluginData],
     constraints: placement?.constraints ?? [],
     ...(declaredMethod(labels ?? {}, service.image) && { isBackedUp: true }),
+    ...(declaredMethod(labels ?? {}, service.image)?.way === 'postgres' && {
+      database: layoutOf(stack, service, declared),
+    }),
     ...(labels?.[LABEL.data] === 'home' && { hasHome: true }),
     ...(Number(replicas) !== 1 && { replicas: Number(replicas) }),
     ...(update?.failure_action === 'rollback' && { rollsBack: true }),
     ...(update?.order === 'start-first' && isOnePerNode && { needsSpareNode: true }),
   };
+}
+
+function layoutOf(stack: string, service: Service, declared: Volumes = {}): NonNullable<DeclaredData['database']> {
+  const targets = (service.volumes ?? []).flatMap(({ type, source, target, read_only: isReadOnly }) => {
+    if (!source || !target || isReadOnly) return [];
+    const name = type === 'volume' ? (declared[source]?.name ?? `${stack}_${source}`) : source;
+    return [[name, target.replace(/(.)\/+$/, '$1')] as const];
+  });
+  const dataDirectory = service.environment?.PGDATA;
+  return { targets: Object.fromEntries(targets), ...(dataDirectory && { dataDirectory }) };
 }

@@ -4,6 +4,7 @@ import { moveSchema } from './move.ts';
 import { operationSchema, requestResultSchema } from './operation.ts';
 import { workSchema } from './recorded-work.ts';
 import { BACKUP_METHODS, type BackupMethodName, type Snapshot } from './snapshot.ts';
+import { databaseSetupSchema } from './version-change.ts';
 
 /** The persisted backup state of a cluster. Times are in ms since the epoch. */
 
@@ -58,6 +59,8 @@ const serviceSchema = z.object({
   provedId: optional(z.string()),
   /** Why the last restore test failed. */
   unproved: optional(z.object({ at: z.number(), why: z.string() })),
+  /** The last snapshot whose dump could not be loaded because of SQL errors. Omitted once a restore test has passed. */
+  hasErrors: optional(z.object({ id: z.string(), error: z.string() })),
   /** Tables that had lost most of their rows in the last test, and the previous test's snapshot, which is retained. */
   rowsLost: optional(z.object({ tables: z.string(), before: z.string() })),
   /** Snapshots that retention no longer keeps, and that are not removed yet. */
@@ -92,6 +95,8 @@ const serviceSchema = z.object({
       /** The last good backup of the replaced data, and its `notRestored`. An undo brings them back. */
       good: optional(recordedSnapshotSchema),
       notRestored: optional(recordedSnapshotSchema),
+      /** What the service ran on the replaced data, if that was another major version. */
+      setup: optional(databaseSetupSchema),
     }),
   ),
   /** While the service awaits a restore: the repository when the wait began, and whether skep has seen a backup since. */
@@ -146,6 +151,7 @@ export interface BackupState {
   readonly restoreTestFailed?: string;
   readonly restorable: readonly number[];
   readonly restored: number | null;
+  readonly undoImage?: string;
   readonly node: string | null;
   readonly restoreTo: string | null;
   readonly sharedWith: readonly string[];
@@ -167,6 +173,7 @@ export const BACKUP_STATES = [
 export const BACKUP_WARNINGS = [
   'VerificationIncomplete',
   'RowsLost',
+  'DumpErrors',
   'DatabaseFiles',
   'PartialBackup',
   'LegacyPassword',

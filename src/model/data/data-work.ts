@@ -26,6 +26,8 @@ export type DataAction =
        * Pause the containers that use the files during a final incremental copy. They resume without the controller.
        */
       readonly freeze?: true;
+      /** The service is stopped: dump an isolated copy of it that runs on the live data, until the next work starts. */
+      readonly isolated?: true;
       /** For a database: count the live server's rows after the dump, and return them as `proof`. */
       readonly countRows?: true;
     }

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { actionSchema, machineSchema } from './recorded-work.ts';
+import { databaseSetupSchema } from './version-change.ts';
 
 /** The backup, restore, restore test or pruning in progress. A cluster runs one at a time. */
 
@@ -56,11 +57,26 @@ const stoppedSchema = z.object({
   next: z.string().nullable(),
 });
 
-/** The order is stage, stop, swap, start, check, finish. After a failure it is start, discard, finish. */
+/** A restore that also changes the major version of a database, or the undo of one. */
+const upgradeSchema = z.object({
+  /** What the service runs with its live data, and with the data that is swapped in. */
+  before: databaseSetupSchema,
+  after: databaseSetupSchema,
+  /** The work of the `dump` phase. Omitted for an undo. */
+  dump: z.exactOptional(actionSchema),
+  /** What the old version counted. `digest` covers the row count of each table. */
+  rows: z.exactOptional(z.object({ count: z.int(), tables: z.int(), digest: z.string() })),
+});
+
+/**
+ * The order is stage, stop, swap, start, check, finish. After a failure it is start, discard, finish. Only an upgrade has
+ * the phases `dump` and `abort`: see `major-upgrade.ts`.
+ */
 const restoreSchema = z.object({
   ...common,
   kind: z.literal('restore'),
-  phase: z.enum(['stage', 'stop', 'swap', 'start', 'check', 'discard', 'finish']),
+  phase: z.enum(['stage', 'stop', 'dump', 'abort', 'swap', 'start', 'check', 'discard', 'finish']),
+  upgrade: z.exactOptional(upgradeSchema),
   /** When the restored backup was taken. */
   from: z.number(),
   /** Identifies the staged data, and then the replaced data. */
@@ -103,6 +119,7 @@ export type RequestResult = Readonly<z.output<typeof requestResultSchema>>;
 export function servicesStoppedBy(operation: Operation | undefined): readonly string[] {
   if (operation?.kind === 'backup')
     return operation.stoppedAt !== undefined && operation.phase !== 'finish' ? [operation.service] : [];
-  const isStopping = operation?.kind === 'restore' && ['stop', 'swap', 'start'].includes(operation.phase);
+  // A plain restore records `stopped` only after its `stage` phase.
+  const isStopping = operation?.kind === 'restore' && !['check', 'discard', 'finish'].includes(operation.phase);
   return isStopping ? Object.keys(operation.stopped) : [];
 }

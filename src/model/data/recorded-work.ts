@@ -19,6 +19,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
     marks: z.exactOptional(z.array(z.string()).readonly()),
     freeze: flag,
     countRows: flag,
+    isolated: flag,
   }),
   z.object({ kind: z.literal('prove'), way: z.enum(BACKUP_METHODS), backup: z.string() }),
   z.object({

@@ -1,3 +1,4 @@
+import type { DatabaseSetup } from '../data/version-change.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { withoutPin } from './pin.ts';
 
@@ -30,6 +31,8 @@ export interface Placement {
   /** The host name of the node to pin the service to. Null: remove skep's pin. */
   readonly home?: string | null;
   readonly replicas?: number;
+  /** Starts a database with another major version. */
+  readonly database?: DatabaseSetup;
 }
 
 /** The pinned node's hostname, which survives a rejoin, unlike its node ID. Null if the service is not pinned. */

@@ -36,6 +36,10 @@ export const backupSchema = z.strictObject({
     .optional()
     .describe('Start times of the backups available to skep restore, newest first; if absent: none'),
   restored: time('Start time of the most recently restored backup; if absent: none').optional(),
+  undoImage: z
+    .string()
+    .optional()
+    .describe('After a change of the major version: the image that skep restore --undo returns to'),
   snapshot: snapshotSchema().optional().describe('The last good backup; if absent: none is known'),
   notRestored: snapshotSchema()
     .optional()

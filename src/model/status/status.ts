@@ -111,6 +111,10 @@ const stack = z.strictObject({
   since: time('When the state last changed'),
   services: z.array(declaredServiceSchema).optional().describe('The services in its files; if absent: unknown'),
   change: z.string().optional().describe('The value for skep confirm NAME --change; if absent: nothing to confirm'),
+  alternativeChange: z
+    .string()
+    .optional()
+    .describe('The value for skep confirm NAME --change that selects the second choice; if absent: there is only one'),
   waitsFor: z
     .enum(['Cluster', 'Stacks'])
     .optional()

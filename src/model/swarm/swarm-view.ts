@@ -1,3 +1,4 @@
+import type { DatabaseSetup } from '../data/version-change.ts';
 import type { MachineId, NodeId, SwarmId } from '../ids.ts';
 import type { TaskFailure } from '../service/task-failure.ts';
 import type { SwarmSecurity } from './swarm-security.ts';
@@ -123,6 +124,8 @@ export interface ServiceView {
   readonly networkData?: readonly string[];
   /** Writable volumes and bind mounts at a path where database images keep their data. */
   readonly databaseData?: readonly string[];
+  /** Only for services with `databaseData` or the label `skep.backup: postgres`. Omitted by older agents. */
+  readonly database?: DatabaseSetup;
   /** As Docker writes them, e.g. `node.labels.tier==web`. */
   readonly constraints: readonly string[];
   /** What each task reserves. */

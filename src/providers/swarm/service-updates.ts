@@ -11,6 +11,7 @@ import type { RestartUpdate } from '../../model/service/restart.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceRef, Swarm } from '../provider.ts';
 import type { ApiService, ApiServiceSpec } from './api.ts';
+import { withDatabaseSetup } from './database-setup.ts';
 import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
@@ -108,8 +109,10 @@ const withSurgeConstraint = (
   on: boolean,
 ): ApiServiceSpec => withPlacementRules(spec, (rules) => withSurge(rules, node, on));
 
-function withPlacementApplied(spec: ApiServiceSpec, { home, replicas }: Placement): ApiServiceSpec {
-  const pinned = home === undefined ? spec : withPlacementRules(spec, (rules) => withPinnedNode(rules, home));
+function withPlacementApplied(spec: ApiServiceSpec, { home, replicas, database }: Placement): ApiServiceSpec {
+  const ContainerSpec = database && withDatabaseSetup(spec.TaskTemplate?.ContainerSpec ?? {}, database);
+  const changed = ContainerSpec ? { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } } : spec;
+  const pinned = home === undefined ? changed : withPlacementRules(changed, (rules) => withPinnedNode(rules, home));
   return replicas === undefined ? pinned : { ...pinned, Mode: { Replicated: { Replicas: replicas } } };
 }
 

@@ -1,10 +1,12 @@
 import { timeZoneError } from '../../model/cluster-spec/time-zone.ts';
 import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
 import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-data-item.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec } from './api.ts';
 import { holdsDatabase } from './database-directory.ts';
+import { databaseSetupOf } from './database-setup.ts';
 
 /**
  * The labels that skep reads. Others, such as proxy labels, may contain passwords, and views end up in status files and
@@ -26,6 +28,8 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
   }));
   const hasDevices = (task.Resources?.Reservations?.GenericResources ?? []).length > 0;
   const pluginData = mounts.filter(isPluginVolume).map((mount) => mount.Source || mount.Target);
+  const mountFacts = describeMounts(mounts, task.ContainerSpec?.Env ?? []);
+  const isDatabase = mountFacts.databaseData !== undefined || Spec.Labels?.[LABEL.backup] === 'postgres';
   return {
     id: ID,
     version: Version.Index,
@@ -38,7 +42,8 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     labels: Object.fromEntries(Object.entries(Spec.Labels ?? {}).filter(([name]) => READ_LABEL.test(name))),
     localData: mounts.filter(holdsLocalData).map((mount) => mount.Source || mount.Target),
     ...(pluginData.length > 0 && { pluginData }),
-    ...describeMounts(mounts, task.ContainerSpec?.Env ?? []),
+    ...mountFacts,
+    ...(isDatabase && { database: databaseSetupOf(task.ContainerSpec ?? {}) }),
     constraints: task.Placement?.Constraints ?? [],
     reservations: parseResources(task.Resources?.Reservations),
     ...(platforms.length > 0 && { platforms }),

@@ -27,7 +27,7 @@ export function withFailedBackup(entry: ServiceBackupRecord, why: string, now: n
 /** The record entry of a service after the snapshot phase of a backup. */
 export function afterBackup(
   previous: ServiceBackupRecord,
-  operation: BackupOperation,
+  operation: Pick<BackupOperation, 'startedAt' | 'isScheduled' | 'request'>,
   result: DataResult,
   declared: BackupsSpec,
   now: number,

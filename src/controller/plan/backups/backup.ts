@@ -39,16 +39,11 @@ interface BackupStart {
 }
 
 export function startBackup(start: BackupStart, situation: LiveSituation): Transition {
-  const { now, swarm } = situation;
+  const { now } = situation;
   const { service, method, dataNode, entry, isScheduled, request } = start;
   const notRestored = entry.notRestored ?? backupLeftBehind(service, entry, dataNode, situation);
   const attempted = { ...entry, triedAt: now, ...(notRestored && { notRestored }) };
-  const tags = [
-    TAG.swarm(swarm.id),
-    TAG.node(dataNode.node),
-    ...namedVolumesOf(service).map(TAG.volume),
-    ...lineageTags(attempted, request !== undefined),
-  ];
+  const tags = backupTagsOf(service, dataNode, attempted, request !== undefined, situation);
   const action: RecordedAction = {
     kind: 'backup',
     way: method.way,
@@ -73,6 +68,19 @@ export function startBackup(start: BackupStart, situation: LiveSituation): Trans
     entry: attempted,
   };
 }
+
+export const backupTagsOf = (
+  service: ServiceView,
+  { node }: DataNode,
+  entry: ServiceBackupRecord,
+  isRequested: boolean,
+  { swarm }: LiveSituation,
+): readonly string[] => [
+  TAG.swarm(swarm.id),
+  TAG.node(node),
+  ...namedVolumesOf(service).map(TAG.volume),
+  ...lineageTags(entry, isRequested),
+];
 
 /** Docker's volume names contain no comma, which separates tags. A name with a template may. */
 const namedVolumesOf = (service: ServiceView): readonly string[] =>

@@ -14,6 +14,7 @@ import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { releaseSteps, withAwaitedData } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
 import { advanceMaintenance } from './maintenance.ts';
+import { advanceUpgrade, nextUpgrade } from './major-upgrade.ts';
 import { backupMethodOf } from './method.ts';
 import { outcomeOf } from './outcome.ts';
 import { isRestoreWaiting, nextRequest } from './requests.ts';
@@ -97,6 +98,8 @@ function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecisi
     const services = { ...backups.services, [request.service]: decision.entry };
     return { steps: decision.steps, note: { ...backups, services }, requeueAfterMs: POLL_MS.requested };
   }
+  const upgrade = nextUpgrade(backups.services, situation);
+  if (upgrade) return apply(backups, upgrade, situation);
   const released = releaseSteps(backups.services, situation);
   if (released.length > 0) return { steps: released, note: backups, requeueAfterMs: POLL_MS.requested };
   const routine = nextRoutine(backups.services, declared, situation);
@@ -150,7 +153,8 @@ const isRepeatable = (operation: Operation): boolean =>
 
 function transitionOf(operation: Operation, input: PhaseInput): Transition {
   if (operation.kind === 'backup') return advanceBackup(operation, input);
-  return operation.kind === 'restore' ? advanceRestore(operation, input) : advanceMaintenance(operation, input);
+  if (operation.kind !== 'restore') return advanceMaintenance(operation, input);
+  return operation.upgrade ? advanceUpgrade(operation, operation.upgrade, input) : advanceRestore(operation, input);
 }
 
 function apply(before: BackupsRecord, transition: Transition, { record, now }: LiveSituation): BackupsDecision {

@@ -1,6 +1,7 @@
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult, RestoreTestCounts } from '../../../model/data/data-work.ts';
 import type { MaintenanceOperation } from '../../../model/data/operation.ts';
+import { withDumpErrors } from './dump-errors.ts';
 import type { PhaseInput, Transition } from './transition.ts';
 
 /** The restore test and pruning. Each runs in one container and does not affect the service. */
@@ -43,11 +44,14 @@ function afterTest(
   now: number,
 ): ServiceBackupRecord {
   const { problem, proof, caveat } = result;
-  const fail = (reason: string): ServiceBackupRecord => ({ ...previous, unproved: { at: now, why: reason } });
+  const fail = (reason: string): ServiceBackupRecord => ({
+    ...withDumpErrors(previous, snapshot, result, now),
+    unproved: { at: now, why: reason },
+  });
   if (problem !== null || !proof) return fail(problem ?? 'the restored data was not counted');
   if (proof.count === 0 && previous.proof?.count)
     return fail(`the backup has no ${proof.of}, and the previously tested one had ${previous.proof.count}`);
-  const { unproved, rowsLost, testCaveat, ...entry } = previous;
+  const { unproved, hasErrors, rowsLost, testCaveat, ...entry } = previous;
   const lost = describeLostRows(previous.proof?.tables ?? {}, proof);
   return {
     ...entry,

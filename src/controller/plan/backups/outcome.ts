@@ -19,7 +19,12 @@ export function describePhase(operation: Operation): string {
     run: '',
     precopy: `copying the files of ${service} on ${node} while it runs`,
     snapshot: `backing up ${service} on ${node}`,
-    stage: `restoring the backup of ${service} next to the live data on ${node}${retry}`,
+    dump: `dumping ${service} on ${node} while it is stopped`,
+    abort: `removing the temporary database server on ${node}`,
+    stage:
+      operation.kind === 'restore' && operation.upgrade
+        ? `loading the dump of ${service} into the new version on ${node}${retry}`
+        : `restoring the backup of ${service} next to the live data on ${node}${retry}`,
     stop: `stopping ${services}`,
     swap: `swapping the data of ${service} on ${node}${retry}`,
     start: `starting ${services}`,
@@ -56,7 +61,7 @@ function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRec
   const isUndo = request?.kind === 'Undo';
   const undo = aside?.replaced?.length === 0 ? '' : `. To undo this, run ${SKEP.undoRestore(cluster, service)}`;
   const summary = isUndo
-    ? `undid the last restore of ${service}`
+    ? `undid the last ${operation.upgrade ? 'change of the major version' : 'restore'} of ${service}`
     : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;
   if (problem === undefined) {
     const replacedNote = aside?.replaced?.length ? `. The replaced data is in ${aside.replaced.join(', ')}` : '';

@@ -1,6 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
-import type { RequestRef } from '../../../model/data/operation.ts';
+import type { RequestRef, RestoreOperation } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
 import { type BackupMethodName, nodeOf } from '../../../model/data/snapshot.ts';
@@ -129,7 +129,7 @@ function restore(
   entry: ServiceBackupRecord,
   situation: LiveSituation,
 ): Decision {
-  const { snapshot, from, to, dropDatabases } = request.intent;
+  const { snapshot, from, to, dropDatabases, ignoreErrors } = request.intent;
   const listed = entry.kept?.find((backup) => backup.at === from);
   const chosen = snapshot ?? (listed && { ...listed, bytes: entry.good?.bytes ?? 0, way: method, marks: [] });
   if (!chosen) return refuse(`the record of ${situation.record.cluster} does not list that backup of ${service.name}`);
@@ -148,6 +148,7 @@ function restore(
     bytes: chosen.bytes,
     ...common,
     ...(dropDatabases && { dropDatabases }),
+    ...(ignoreErrors && { ignoreErrors }),
   };
   return startRestore(
     request.ref,
@@ -183,14 +184,15 @@ function undo(
     method === 'files' ? { ...legacy, way: method, sources } : { ...legacy, way: method };
   const swap: RecordedAction =
     aside.node === undefined ? byRenaming : { kind: 'swap', sources, mark: suffix, undoes: aside.mark };
-  return startRestore(request, service, current, { from: aside.from, swap }, situation);
+  const upgrade = aside.setup && service.database && { upgrade: { before: service.database, after: aside.setup } };
+  return startRestore(request, service, current, { from: aside.from, swap, ...upgrade }, situation);
 }
 
 function startRestore(
   request: RequestRef,
   service: ServiceView,
   target: string,
-  plan: { readonly from: number; readonly stage?: RecordedAction; readonly swap: RecordedAction },
+  plan: Pick<RestoreOperation, 'from' | 'stage' | 'swap' | 'upgrade'>,
   situation: LiveSituation,
 ): Decision {
   const dataNode = reachableNode(target, situation);
@@ -207,5 +209,5 @@ function startRestore(
 }
 
 /** `_before_20261223_021005`, in UTC. Requests may share a second, so the suffix comes from the start of the operation. */
-const timestampSuffixOf = (timestamp: number): string =>
+export const timestampSuffixOf = (timestamp: number): string =>
   ['_before', ...isoTime(timestamp).slice(0, 19).replaceAll(/[-:]/g, '').split('T')].join('_');

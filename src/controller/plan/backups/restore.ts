@@ -5,6 +5,7 @@ import { replacedSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop } from './restore-group.ts';
 import {
   BACKUPS_REMOVED,
@@ -23,7 +24,7 @@ import {
 /** Retry policy for an interrupted `stage`, with exponential backoff. */
 const STAGE_RETRY = { attempts: 3, firstPauseMs: 30_000 };
 /** How long the services may take to stop, and how long a failing swap is repeated. */
-const MAX_DOWNTIME_MS = 10 * 60_000;
+export const MAX_DOWNTIME_MS = 10 * 60_000;
 /** The minimum pause before a swap is repeated. It grows with the downtime. */
 const SWAP_RETRY_MS = 1_000;
 /** How long the services may take to start on the restored data. */
@@ -45,6 +46,8 @@ export function advanceRestore(operation: RestoreOperation, input: PhaseInput): 
       return check(operation, input);
     case 'discard':
       return input.result === null ? {} : { next: enter(operation, 'finish', input), work: null };
+    case 'dump':
+    case 'abort':
     case 'finish':
       return {};
   }
@@ -58,6 +61,11 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   if (result === null && operation.stage) return {};
   if (result && result.problem !== null) {
     const failures = operation.failures + 1;
+    if (result.loadErrors?.count && operation.stage?.kind === 'stage' && !operation.stage.ignoreErrors) {
+      const advice = operation.upgrade ? '' : '. To load the rest and list the errors, add --ignore-errors';
+      const entry = withDumpErrors(input.entry, operation.stage.backup, result, situation.now);
+      return { ...fail(operation, `${result.problem}${advice}`, input), ...(!operation.upgrade && { entry }) };
+    }
     if (!result.isCut || failures >= STAGE_RETRY.attempts) return fail(operation, result.problem, input);
     const pauseMs = STAGE_RETRY.firstPauseMs * 2 ** operation.failures;
     return { next: { ...operation, failures, retryAt: situation.now + pauseMs }, work: null };
@@ -71,8 +79,11 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
   const stopped = servicesToStop(service, operation.sources, operation.node, situation);
   if (!stopped.ok) return fail(operation, stopped.problem, input);
-  const caveat = result?.caveat && { caveat: result.caveat };
-  return { next: { ...enter(operation, 'stop', input), stopped: stopped.value, ...caveat }, work: null };
+  const caveat = result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
+  return {
+    next: { ...enter(operation, 'stop', input), stopped: stopped.value, ...(caveat && { caveat }) },
+    work: null,
+  };
 }
 
 function stop(operation: RestoreOperation, input: PhaseInput): Transition {
@@ -152,6 +163,7 @@ function afterSwap(
       ...location,
       ...(replacedBackup && { good: replacedBackup }),
       ...(notRestored && { notRestored }),
+      ...(operation.upgrade && { setup: operation.upgrade.before }),
     },
     swappedAt: now,
     ...(incoming?.good && { swappedIn: { ...incoming.good, node } }),
@@ -167,8 +179,14 @@ function start(operation: RestoreOperation, input: PhaseInput): Transition {
     if (!service) return [];
     const isPinned =
       pinnedNode === null ? !isAwaitingRestore(service) : pinnedNodeFromConstraints(service) === pinnedNode;
-    if (isPinned && (service.replicas ?? 0) >= (saved.replicas ?? 0)) return [];
-    const placement = { home: pinnedNode, ...(saved.replicas !== null && { replicas: saved.replicas }) };
+    const setup = name === operation.service && data === 'new' ? operation.upgrade?.after : undefined;
+    const database = setup?.image === service.database?.image ? undefined : setup;
+    if (isPinned && !database && (service.replicas ?? 0) >= (saved.replicas ?? 0)) return [];
+    const placement = {
+      home: pinnedNode,
+      ...(saved.replicas !== null && { replicas: saved.replicas }),
+      ...(database && { database }),
+    };
     return [placeStep(service, placement, data === 'new' ? 'its data has been restored' : 'its restore failed')];
   });
   if (steps.length > 0) return { steps };
@@ -214,7 +232,7 @@ const fail = (operation: RestoreOperation, problem: string, input: PhaseInput): 
   work: null,
 });
 
-function enter(
+export function enter(
   operation: RestoreOperation,
   phase: RestoreOperation['phase'],
   { situation }: PhaseInput,

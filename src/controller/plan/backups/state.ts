@@ -89,6 +89,7 @@ function stateOf(
     ...(entry.unproved && { restoreTestFailed: entry.unproved.why }),
     restorable: restorable.map((backup) => backup.at),
     restored: aside?.from ?? null,
+    ...(aside?.setup && { undoImage: aside.setup.image }),
     node: dataNodeOf(service, entry, situation),
     restoreTo: restoreTarget(
       service,

@@ -22,6 +22,9 @@ export function warningsOf(
     RowsLost:
       rowsLost &&
       `tables of ${name} lost most of their rows between two restore tests: ${rowsLost.tables}. Snapshot ${rowsLost.before.slice(0, 8)} has the rows, and is retained until the next test`,
+    DumpErrors:
+      entry.hasErrors !== undefined &&
+      `snapshot ${entry.hasErrors.id.slice(0, 8)} of ${name} can be restored only with --ignore-errors, because its dump has an error: ${entry.hasErrors.error}`,
     DatabaseFiles:
       files &&
       `${name} has database files that can be corrupt when copied during a write: ${files.join(', ')}. Set the label skep.backup: freeze`,

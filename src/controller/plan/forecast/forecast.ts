@@ -1,9 +1,18 @@
+import { SKEP } from '../../../model/commands.ts';
 import type { Declared } from '../../../model/declared.ts';
 import type { Desired } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Observed } from '../../../model/observed.ts';
-import type { Forecast, ForecastEstimate, ForecastStep, Plan, StepImpact } from '../../../model/plan.ts';
+import {
+  type Forecast,
+  type ForecastEstimate,
+  type ForecastHold,
+  type ForecastStep,
+  MAJOR_UPGRADE_HOLD,
+  type Plan,
+  type StepImpact,
+} from '../../../model/plan.ts';
 import type { Durations } from '../../../model/policy/durations.ts';
 import { windowAt } from '../../../model/policy/maintenance.ts';
 import { traitsOf } from '../../../model/provider-traits.ts';
@@ -189,7 +198,7 @@ export function makeForecast(
     isCut: plan.batch.length > 0 || timeUntilProgressMs(plan, state, declared) !== null,
     estimate: estimateOf(batches, durations, marginOf(observed)),
     // Include holds that appear later, after those of the first plan.
-    holds: unique([...held, ...plan.holds]),
+    holds: [...unique([...held, ...plan.holds]), ...majorUpgradeHolds(plan, state)],
     differences: first.differences,
     meanwhile: [
       ...first.waits.map(({ what }) => `waiting: ${what}`),
@@ -197,6 +206,16 @@ export function makeForecast(
     ],
     digest: digestOf(batches),
   };
+}
+
+function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed): readonly ForecastHold[] {
+  const services = Object.keys((record.ok && record.value?.versionChanges) || {});
+  return stacks.flatMap(({ name, state, because, change }) => {
+    if (state !== 'Held' || change === undefined || !services.some((service) => service.startsWith(`${name}_`)))
+      return [];
+    const release = `commit the files, then run ${SKEP.confirm(cluster, change)}`;
+    return { reason: MAJOR_UPGRADE_HOLD, what: `deploy stack ${name}`, why: because, release, change };
+  });
 }
 
 /** The time in ms until skep can continue without any other change. Null if unpredictable. */

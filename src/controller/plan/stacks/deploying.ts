@@ -15,6 +15,7 @@ import { needsForceUpdate } from './health.ts';
 import { pinnedNodesOf } from './homes.ts';
 import { displacementHold, isScaleUpOnly, obstacleHold, pinsOf } from './pins.ts';
 import { isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { versionHold } from './version-hold.ts';
 
 /** Builds the step that submits services to Docker, unless that could lose data. */
 
@@ -35,6 +36,8 @@ export function deploy(
   const inherited = inheritedDrift(stack, previous);
   if (inherited && !inherited.isConfirmed && inherited.names.some((name) => names.includes(name)))
     return inheritedDriftHold(inherited);
+  const versionPlan = versionHold(stack, names);
+  if (versionPlan !== null) return versionPlan;
   const displacementPlan = displacementHold(stack, names);
   if (displacementPlan !== null) return displacementPlan;
   const stranded = dataStrandedBy(stack, names, previous?.agreed);

@@ -4,6 +4,7 @@ import type { Drift } from '../../../model/plan.ts';
 import { filesHashOf, type ObservedStack, type StackRecord, type StackState } from '../../../model/stack.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { describePhase } from '../backups/outcome.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import { isLive, type Situation } from '../situation.ts';
 import { withRestoreGate } from './awaiting-data.ts';
@@ -64,6 +65,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       : [];
     const optionalFields = {
       ...(change && { change }),
+      ...(plan.alternativeChange && { alternativeChange: plan.alternativeChange }),
       ...(rolledBack.length > 0 && { rolledBack }),
       ...(waitsFor && { waitsFor }),
       ...(isUnseen && { isUnseen }),
@@ -148,6 +150,8 @@ function stoppedForDataOperation({
 }: Situation): { readonly services: readonly string[]; readonly what: string } | null {
   const { operation, work, move } = record.backups ?? {};
   const stopped = [...servicesStoppedBy(operation), ...(work?.still ? [work.service] : [])];
+  if (stopped.length > 0 && operation?.kind === 'restore' && operation.upgrade)
+    return { services: stopped, what: `is stopped for a change of its major version: ${describePhase(operation)}` };
   if (stopped.length > 0) return { services: stopped, what: `is stopped for a ${operation?.kind ?? 'backup'}` };
   if (!move || !isStoppedByMove(move)) return null;
   return { services: servicesInMove(move), what: `is moving from ${move.from} to ${move.to} with its data` };

@@ -17,6 +17,7 @@ export interface StackPlan {
   readonly because: string;
   readonly recheckMs?: number;
   readonly change?: string;
+  readonly alternativeChange?: string;
   readonly waitsFor?: NonNullable<StackState['waitsFor']>;
   readonly isUnseen?: true;
   readonly steps?: readonly StackStep[];

@@ -2,6 +2,7 @@ import { shellQuote } from '../../../base/shell-quote.ts';
 import type { DataAction, Stage } from '../../../model/data/data-work.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { holdsDatabase } from '../database-directory.ts';
+import { withDatabaseSetup } from '../database-setup.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
 import { runScript } from './script-container.ts';
@@ -76,18 +77,8 @@ export async function loadDumpJob(
 }
 
 /** The task template that the service will have after a major upgrade. */
-function upgraded(template: TaskTemplate, upgrade: Stage['upgrade']): TaskTemplate {
-  if (!upgrade) return template;
-  const Mounts = (template.ContainerSpec.Mounts ?? []).map((mount) => ({
-    ...mount,
-    Target: upgrade.targets?.[mount.Source ?? ''] ?? mount.Target,
-  }));
-  const Env = [
-    ...(template.ContainerSpec.Env ?? []).filter((entry) => !entry.startsWith('PGDATA=')),
-    ...(upgrade.dataDirectory === undefined ? [] : [`PGDATA=${upgrade.dataDirectory}`]),
-  ];
-  return { ...template, ContainerSpec: { ...template.ContainerSpec, Image: upgrade.image, Env, Mounts } };
-}
+const upgraded = (template: TaskTemplate, upgrade: Stage['upgrade']): TaskTemplate =>
+  upgrade ? { ...template, ContainerSpec: withDatabaseSetup(template.ContainerSpec, upgrade) } : template;
 
 /**
  * Stages the action's sources, and the volume with the data directory even if it is not local. Other remote volumes stay

@@ -5,6 +5,7 @@ import { loadDumpJob } from './database-stage.ts';
 import { fileBackupJob } from './file-backup.ts';
 import { stageFilesJob, verifyFilesJob } from './file-restore.ts';
 import { removeWatchdog } from './freeze.ts';
+import { isolatedDumpJob } from './isolated-dump.ts';
 import type { Job, JobContext } from './job.ts';
 import { moveJob } from './move-jobs.ts';
 import { discardJob } from './staging.ts';
@@ -15,7 +16,8 @@ import { removeTwin } from './twin.ts';
 export async function prepareJob(action: DataAction, context: JobContext): Promise<Job> {
   switch (action.kind) {
     case 'backup':
-      return action.way === 'files' ? fileBackupJob(action, context) : dumpJob(action.way, action, context);
+      if (action.way === 'files') return fileBackupJob(action, context);
+      return (action.isolated ? isolatedDumpJob : dumpJob)(action.way, action, context);
     case 'prove':
       return action.way === 'files' ? verifyFilesJob(action, context) : loadDumpJob(action.way, action, context);
     case 'stage':

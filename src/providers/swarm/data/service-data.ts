@@ -182,7 +182,9 @@ async function waitForExit({ engine, signal }: JobContext): Promise<void> {
 }
 
 async function startWork(work: DataWork, context: JobContext, standbys: Standbys): Promise<void> {
-  await removeWork(context.engine, context.manager, context.signal);
+  await removeWork(context.engine, context.manager, context.signal).catch((error: Error) => {
+    throw new JobError(`the previous work could not be stopped: ${error.message}`, { isInUse: true });
+  });
   const job = await jobOf(work, context);
   if (await standbys.release(context, work.id, DATA_CONTAINER, job)) return;
   await startScript(context, DATA_CONTAINER, { [LABEL.work]: work.id }, job);

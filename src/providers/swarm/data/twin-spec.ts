@@ -80,6 +80,14 @@ export function twinSpec({ ContainerSpec, Resources }: TaskTemplate, { method, n
   };
 }
 
+/** A twin that starts and stops as the service's own task does. */
+export function isolatedServerSpec(template: TaskTemplate, plan: TwinPlan) {
+  const spec = twinSpec(template, plan);
+  const { Labels, Healthcheck, DNSConfig } = spec.TaskTemplate.ContainerSpec;
+  const ContainerSpec = { ...template.ContainerSpec, Labels, Healthcheck, DNSConfig, Mounts: plan.mounts };
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } };
+}
+
 /**
  * Replaces a mount that has no staging space. Returns no mount for sockets and devices, which work even when they are
  * mounted read-only, and an anonymous volume for other writable mounts.

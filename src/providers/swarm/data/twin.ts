@@ -7,7 +7,17 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ApiNode, ApiTask } from '../api.ts';
 import type { JobContext, Mount } from './job.ts';
 import { SERVICE_NAME_LABEL } from './task-container.ts';
-import { commandOf, EXCHANGE, type TaskTemplate, TWIN_LABELS, twinName, twinNetwork, twinSpec } from './twin-spec.ts';
+import {
+  commandOf,
+  EXCHANGE,
+  isolatedServerSpec,
+  type TaskTemplate,
+  TWIN_LABELS,
+  type TwinPlan,
+  twinName,
+  twinNetwork,
+  twinSpec,
+} from './twin-spec.ts';
 
 /** Starts and removes the twin. It is a swarm service, because only tasks can receive secrets and configs. */
 
@@ -17,6 +27,8 @@ const MAX_PENDING_POLLS = 300;
 /** How long a removal waits for Docker to release the twin's network and volume. */
 const MAX_REMOVAL_POLLS = 100;
 const WRITE_LIMIT_MS = 30_000;
+/** How long a twin may take to shut down. One that loads a dump is killed at once, by its stop signal. */
+const STOP_SECONDS = 20;
 
 /** The service's task template. Rejects if the service does not exist. */
 export async function readTemplate({ manager, service, signal }: JobContext): Promise<TaskTemplate> {
@@ -29,24 +41,13 @@ export async function readTemplate({ manager, service, signal }: JobContext): Pr
 
 /** Starts the twin, which then waits for the data container. Returns the command that the service runs. */
 export async function startTwin(
-  { engine, manager, signal }: JobContext,
+  context: JobContext,
   method: DatabaseMethodName,
   template: TaskTemplate,
   mounts: readonly Mount[],
 ): Promise<readonly string[]> {
-  const nodeId = await nodeIdOf(engine, signal);
-  const create = <T>(path: string, body: Readonly<Record<string, unknown>>): Promise<T> =>
-    manager.call({ method: 'POST', path, body, limitMs: WRITE_LIMIT_MS }, signal);
-  // This volume is created first and removed last, so the node alone knows whether it may have a twin.
-  const volume = { Name: EXCHANGE.Source, Labels: TWIN_LABELS };
-  await removeAbandonedTwins(manager, nodeId, signal);
-  await engine.call({ method: 'POST', path: '/volumes/create', body: volume, limitMs: WRITE_LIMIT_MS }, signal);
-  const { Id: networkId } = await create<{ Id: string }>('/networks/create', twinNetwork(nodeId));
-  const { ID } = await create<{ ID: string }>(
-    '/services/create',
-    twinSpec(template, { method, nodeId, networkId, mounts }),
-  );
-  const container = await awaitContainer(manager, ID, template.ContainerSpec.Image, signal);
+  const { engine, signal } = context;
+  const container = await createTwin(context, template, (place) => twinSpec(template, { method, mounts, ...place }));
   const { Image } = await engine.call<{ Image: string }>(
     { method: 'GET', path: `/containers/${container}/json` },
     signal,
@@ -56,6 +57,35 @@ export async function startTwin(
     signal,
   );
   return commandOf(template.ContainerSpec, Config);
+}
+
+/** Starts a twin that runs the service's own command, and returns its service name. */
+export async function startIsolatedServer(
+  context: JobContext,
+  method: DatabaseMethodName,
+  template: TaskTemplate,
+  mounts: readonly Mount[],
+): Promise<string> {
+  await createTwin(context, template, (place) => isolatedServerSpec(template, { method, mounts, ...place }));
+  return twinName(await nodeIdOf(context.engine, context.signal));
+}
+
+/** Returns the ID of the twin's container, once it is running. */
+async function createTwin(
+  { engine, manager, signal }: JobContext,
+  template: TaskTemplate,
+  specOf: (place: Pick<TwinPlan, 'nodeId' | 'networkId'>) => Readonly<Record<string, unknown>>,
+): Promise<string> {
+  const nodeId = await nodeIdOf(engine, signal);
+  const create = <T>(path: string, body: Readonly<Record<string, unknown>>): Promise<T> =>
+    manager.call({ method: 'POST', path, body, limitMs: WRITE_LIMIT_MS }, signal);
+  // This volume is created first and removed last, so the node alone knows whether it may have a twin.
+  const volume = { Name: EXCHANGE.Source, Labels: TWIN_LABELS };
+  await removeAbandonedTwins(manager, nodeId, signal);
+  await engine.call({ method: 'POST', path: '/volumes/create', body: volume, limitMs: WRITE_LIMIT_MS }, signal);
+  const { Id: networkId } = await create<{ Id: string }>('/networks/create', twinNetwork(nodeId));
+  const { ID } = await create<{ ID: string }>('/services/create', specOf({ nodeId, networkId }));
+  return awaitContainer(manager, ID, template.ContainerSpec.Image, signal);
 }
 
 async function awaitContainer(manager: Engine, service: string, image: string, signal: AbortSignal): Promise<string> {
@@ -87,7 +117,12 @@ export async function removeTwin(engine: Engine, manager: Engine, signal: AbortS
       { method: 'GET', path: '/containers/json', query },
       signal,
     );
-    for (const { Id } of remaining) await removeContainer(engine, Id, signal);
+    for (const { Id } of remaining) {
+      // An isolated server has the live data, and PostgreSQL empties its unlogged tables after a crash.
+      const stop = { path: `/containers/${Id}/stop`, query: { t: STOP_SECONDS }, limitMs: WRITE_LIMIT_MS };
+      await engine.call({ method: 'POST', ...stop }, signal).catch(ignoreStatus(404));
+      await removeContainer(engine, Id, signal);
+    }
     await remove(manager, `/networks/${name}`, signal);
     const { Volumes } = await engine.call<{ Volumes: readonly { Name: string }[] | null }>(
       { method: 'GET', path: '/volumes', query: { filters: { label: [`${LABEL.kind}=data`] } } },

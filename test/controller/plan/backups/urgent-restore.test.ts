@@ -46,3 +46,33 @@ describe('a requested restore', () => {
     ]);
   });
 });
+
+describe('a dump with SQL errors', () => {
+  const loadErrors = { count: 1, lines: ['line 9: ERROR: violates foreign key constraint'] };
+
+  function refused() {
+    const world = aBackedUpWorld();
+    world.restore();
+    world.settle({ stage: { problem: 'could not load the dump', loadErrors } });
+    return world;
+  }
+
+  it('is refused with the flag to add, and is marked until a restore test passes', () => {
+    const world = refused();
+    expect(world.result()).toMatchObject({ hasSucceeded: false, message: expect.stringContaining('--ignore-errors') });
+    expect(world.state()).toMatchObject({
+      restoreTestFailed: expect.any(String),
+      warnings: [{ reason: 'DumpErrors' }],
+    });
+    world.repeat(1);
+    expect(world.state()?.warnings).toEqual([]);
+  });
+
+  it('is restored with --ignore-errors, which lists the errors', () => {
+    const world = refused();
+    world.restore({ ignoreErrors: true });
+    world.settle({ stage: { loadErrors } });
+    expect(world.begun.at(-2)).toMatchObject({ kind: 'stage', ignoreErrors: true });
+    expect(world.result()).toMatchObject({ hasSucceeded: true, message: expect.stringContaining('line 9: ERROR') });
+  });
+});

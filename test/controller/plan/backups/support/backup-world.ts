@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { fail, ok } from '../../../../../src/base/result.ts';
+import { makeForecast } from '../../../../../src/controller/plan/forecast/forecast.ts';
 import { planCluster } from '../../../../../src/controller/plan/plan-cluster.ts';
 import type { BackupsRecord } from '../../../../../src/model/data/backups.ts';
 import type { DataAction, DataHelper, DataResult, ObservedListing } from '../../../../../src/model/data/data-work.ts';
@@ -15,6 +16,7 @@ import {
 } from '../../../../../src/model/policy/pinned-node.ts';
 import { readRecord } from '../../../../../src/model/read-record.ts';
 import type { Intent } from '../../../../../src/model/record.ts';
+import type { ObservedStack } from '../../../../../src/model/stack.ts';
 import type { Step } from '../../../../../src/model/step.ts';
 import type { Member, ServiceView } from '../../../../../src/model/swarm/swarm-view.ts';
 import { aService, aTask, START } from '../../../../support/planner/builders.ts';
@@ -45,10 +47,14 @@ export const aSnapshot = (id: string, at: number, more: Partial<Snapshot> = {}):
 });
 
 /** The real planner on a swarm that obeys its steps, with a repository. The record is stored and read like a real one. */
-export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: object | null = BACKUPS) {
+export function aBackupWorld(
+  services: readonly ServiceView[] = [DB],
+  backups: object | null = BACKUPS,
+  more: object = {},
+) {
   const situation = (spec: Record<string, unknown>) =>
     aSituation({ managers: 1, web: 2 }, { workers: { web: 2 }, spec });
-  let at = situation(backups ? { backups } : {});
+  let at = situation({ ...(backups && { backups }), ...more });
   const everyMember = at.swarm.members;
   let helper: DataHelper | null = null;
   let act: DataAction | null = null;
@@ -56,7 +62,8 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
   let lost: string | null = null;
 
   function reschedule(all: readonly ServiceView[]): void {
-    const runs = (one: ServiceView) => world.tasksRun && one.replicas !== 0 && !isAwaitingRestore(one);
+    const runs = (one: ServiceView) =>
+      world.tasksRun && one.image !== world.brokenImage && one.replicas !== 0 && !isAwaitingRestore(one);
     const placed = all
       .filter(runs)
       .map((one) => aTask(one.name, `n-${pinnedNodeFromConstraints(one) ?? world.unpinnedOn}`));
@@ -104,6 +111,9 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
     repository: [] as readonly Snapshot[],
     listingError: null as string | null,
     tasksRun: true,
+    stacks: [] as readonly ObservedStack[],
+    /** Tasks with this image do not start. */
+    brokenImage: null as string | null,
     /** Where Docker runs the services that are not pinned. */
     unpinnedOn: HOME,
     begun: [] as (DataAction & { readonly on: string })[],
@@ -130,7 +140,10 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
       const isLost = lost !== null && at.record.backups?.work?.machine === lost;
       const data = { helper: isLost ? fail(silence) : ok(helper), trouble, ...(listing && { listing }) };
       const recorded = at.record.backups?.work?.id;
-      const plan = planCluster(at.declared, seen(at, { now: world.now, data }), { ...FACTS, listedAt: world.now });
+      const plan = planCluster(at.declared, seen(at, { now: world.now, data, stacks: world.stacks }), {
+        ...FACTS,
+        listedAt: world.now,
+      });
       for (const step of plan.batch) {
         // A crash must repeat the work under the same ID.
         if (step.kind === 'begin-data-work') expect(step.work.id).toBe(recorded);
@@ -138,6 +151,7 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
       }
       return plan;
     },
+    forecast: () => makeForecast(at.declared, seen(at, { now: world.now, stacks: world.stacks }), FACTS),
     /** Lets the running work end. */
     end(endings: Endings = {}): void {
       const ending = act && endings[act.kind];
@@ -149,7 +163,10 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
       for (let quiet = 0, passes = 0; quiet < 2; passes += 1) {
         expect(passes).toBeLessThan(200);
         const { batch } = world.reconcile();
-        const isChecking = world.tasksRun && at.record.backups?.operation?.phase === 'check';
+        const isChecking =
+          world.tasksRun &&
+          world.service()?.image !== world.brokenImage &&
+          at.record.backups?.operation?.phase === 'check';
         if (isChecking) world.now += 1_000;
         quiet = isChecking || batch.some(({ kind }) => OWN_STEPS.includes(kind)) ? 0 : quiet + 1;
         world.end(endings);
@@ -162,10 +179,11 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
         world.settle(endings);
       }
     },
-    update(name: string, { home, replicas }: Placement): void {
+    update(name: string, { home, replicas, database }: Placement): void {
       const updated = (one: ServiceView): ServiceView => ({
         ...one,
         ...(home !== undefined && withPinnedNode(one, home)),
+        ...(database && { database, image: database.image }),
         replicas: replicas ?? one.replicas,
         version: one.version + 1,
       });

@@ -1,0 +1,175 @@
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { RestoreTestCounts } from '../../../model/data/data-work.ts';
+import type { RestoreOperation } from '../../../model/data/operation.ts';
+import type { RecordedAction } from '../../../model/data/recorded-work.ts';
+import { replacedSourcesOf } from '../../../model/data/sources.ts';
+import { canonicalJson, sha256 } from '../../../model/hash.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
+import { workErrorOf } from '../data-work.ts';
+import type { LiveSituation } from '../situation.ts';
+import { backupTagsOf, startBackup } from './backup.ts';
+import { afterBackup } from './backup-result.ts';
+import { dataNodeOf, reachableNode, runningNode } from './data-nodes.ts';
+import { backupMethodOf } from './method.ts';
+import { timestampSuffixOf } from './requests.ts';
+import { advanceRestore, enter, MAX_DOWNTIME_MS } from './restore.ts';
+import { servicesToStop } from './restore-group.ts';
+import { BACKUPS_REMOVED, hasStopped, type PhaseInput, serviceNamed, type Transition } from './transition.ts';
+import { type PendingChange, pendingChangesIn } from './version-changes.ts';
+
+/**
+ * A major upgrade of PostgreSQL is a restore that stops the service first and takes its own backup: stop, dump, stage,
+ * swap, start, check, finish. The dump comes from an isolated copy of the old version on the live data, so it has every
+ * write that a client saw succeed. The service gets its new image only when it starts on the new data.
+ */
+
+type Upgrade = NonNullable<RestoreOperation['upgrade']>;
+
+/** restic retries an unreachable repository for many minutes, while the database is down. */
+const MAX_RETRYING_MS = 60_000;
+/** The pause before skep tries again to remove the isolated server. */
+const ABORT_RETRY_MS = 5_000;
+
+/** Starts an upgrade that an operator has confirmed. For MySQL and MariaDB, which convert their own files, it is a backup. */
+export function nextUpgrade(
+  entries: Readonly<Record<string, ServiceBackupRecord>>,
+  situation: LiveSituation,
+): Transition | null {
+  const pending = situation.stacks
+    .flatMap((stack) => pendingChangesIn(stack, situation))
+    .find(({ change }) => change.decision?.action === 'upgrade');
+  const entry = pending && entries[pending.service.name];
+  const method = pending && backupMethodOf(pending.service);
+  if (!pending || !entry || !method) return null;
+  if (method.way === 'postgres') return startUpgrade(pending, entry, situation);
+  const dataNode = runningNode(pending.service, entry, situation);
+  return dataNode && startBackup({ service: pending.service, method, dataNode, entry, isScheduled: false }, situation);
+}
+
+function startUpgrade(
+  { service, setup }: PendingChange,
+  entry: ServiceBackupRecord,
+  situation: LiveSituation,
+): Transition | null {
+  const { now, swarm } = situation;
+  const dataNode = reachableNode(dataNodeOf(service, entry, situation) ?? '', situation);
+  const sources = replacedSourcesOf(service, swarm.services);
+  const stopped = dataNode && servicesToStop(service, sources, dataNode.node, situation);
+  if (!dataNode || !stopped?.ok || !setup || !service.database) return null;
+  const mark = timestampSuffixOf(now);
+  const marks = backupTagsOf(service, dataNode, entry, false, situation);
+  const dump: RecordedAction = { kind: 'backup', way: 'postgres', marks, isolated: true, countRows: true };
+  return {
+    next: {
+      ...{ kind: 'restore', phase: 'stop', service: service.name, ...dataNode, startedAt: now, since: now, from: now },
+      ...{ mark, sources, swap: { kind: 'swap', sources, mark }, failures: 0, stopped: stopped.value, data: 'old' },
+      upgrade: { before: service.database, after: setup, dump },
+    },
+    work: null,
+  };
+}
+
+/** An undo of an upgrade has no dump, and needs only the phases of a restore. */
+export function advanceUpgrade(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
+  if (!upgrade.dump) return advanceRestore(operation, input);
+  if (operation.phase === 'abort') return awaitAbort(operation, input);
+  if (operation.phase === 'dump' || operation.phase === 'stage') {
+    const service = serviceNamed(operation.service, input.situation.swarm);
+    // Writes after the dump would be lost.
+    if (!service || !isAwaitingRestore(service) || !hasStopped(service, input.situation.swarm))
+      return abort(operation, `${operation.service} was started or removed during the upgrade`, input);
+    return operation.phase === 'dump' ? dump(operation, upgrade, input) : load(operation, upgrade, input);
+  }
+  const transition = advanceRestore(operation, input);
+  const { phase, problem } = transition.next ?? operation;
+  if (operation.phase === 'stop' && phase === 'swap')
+    return { next: enter(operation, 'dump', input), work: upgrade.dump };
+  return operation.phase === 'check' && problem !== undefined ? revert(operation, upgrade, problem, input) : transition;
+}
+
+function dump(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
+  const { situation, declared, result } = input;
+  if (!declared) return abort(operation, BACKUPS_REMOVED, input);
+  if (result === null) {
+    const error = input.work ? workErrorOf(input.work, situation) : null;
+    const hasStalled = error !== null && situation.now - operation.since > MAX_RETRYING_MS;
+    return hasStalled ? abort(operation, `the dump failed: ${error}`, input) : {};
+  }
+  const { made, proof, problem } = result;
+  if (problem !== null || !made || !proof)
+    return abort(operation, `the dump failed: ${problem ?? 'its snapshot or its row counts are missing'}`, input);
+  const { sources, mark } = operation;
+  const stage: RecordedAction = {
+    ...{ kind: 'stage', way: 'postgres', backup: made.id, bytes: made.bytes, sources, mark },
+    upgrade: upgrade.after,
+  };
+  const dumped = { from: made.at, stage, upgrade: { ...upgrade, rows: summaryOf(proof) } };
+  return {
+    next: { ...enter(operation, 'stage', input), ...dumped },
+    work: stage,
+    entry: afterBackup(input.entry, { ...operation, isScheduled: false }, result, declared, situation.now),
+  };
+}
+
+function load(operation: RestoreOperation, { rows }: Upgrade, input: PhaseInput): Transition {
+  const transition = advanceRestore(operation, input);
+  const { phase, problem } = transition.next ?? operation;
+  if (problem !== undefined) return abort(operation, problem, input);
+  if (phase === 'stage') return transition;
+  const loaded = input.result?.proof && summaryOf(input.result.proof);
+  if (loaded === undefined || loaded.digest !== rows?.digest)
+    return abort(
+      operation,
+      `the row counts differ: ${describeRows(rows)} before, and ${describeRows(loaded)} after`,
+      input,
+    );
+  return { next: enter(operation, 'swap', input), work: operation.swap };
+}
+
+/** The counts of every table would not fit in the record. */
+const summaryOf = ({ count, tables = {} }: RestoreTestCounts): NonNullable<Upgrade['rows']> => ({
+  count,
+  tables: Object.keys(tables).length,
+  digest: sha256(canonicalJson(tables)),
+});
+
+const describeRows = (rows: Upgrade['rows']): string =>
+  rows ? `${rows.count} rows in ${rows.tables} tables` : 'no count';
+
+/** Any new work first removes the isolated server. Two servers on one data directory would corrupt it. */
+const abort = (operation: RestoreOperation, problem: string, input: PhaseInput): Transition => ({
+  next: { ...enter(operation, 'abort', input), problem },
+  work: discardOf(operation),
+});
+
+const discardOf = ({ sources, mark }: RestoreOperation): RecordedAction => ({ kind: 'discard', sources, mark });
+
+function awaitAbort(operation: RestoreOperation, input: PhaseInput): Transition {
+  const { situation, result, work, entry } = input;
+  const { stage, ...discarded } = operation;
+  if (result === null) return {};
+  // Any other failure comes after the removal, and leaves at most staged data behind.
+  if (!result.isCut && !result.isInUse) return { next: enter(discarded, 'start', input), work: null };
+  if (situation.now - operation.since <= MAX_DOWNTIME_MS)
+    return situation.now - (work?.at ?? 0) < ABORT_RETRY_MS ? {} : { work: discardOf(operation) };
+  // The isolated server may still be running on a node that skep cannot reach.
+  return {
+    next: { ...enter(operation, 'start', input), data: 'unknown' },
+    work: null,
+    entry: { ...entry, halfSwappedOn: operation.node },
+  };
+}
+
+/** The new version does not keep running, so the old one gets its data back. */
+function revert(
+  operation: RestoreOperation,
+  { before, after }: Upgrade,
+  problem: string,
+  input: PhaseInput,
+): Transition {
+  const { stage, ...rest } = operation;
+  const mark = timestampSuffixOf(input.situation.now);
+  const swap: RecordedAction = { kind: 'swap', sources: operation.sources, mark, undoes: operation.mark };
+  const reverted = { ...rest, mark, swap, data: 'old', problem, upgrade: { before: after, after: before } } as const;
+  return { next: enter(reverted, 'stop', input) };
+}

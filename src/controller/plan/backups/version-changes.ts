@@ -1,0 +1,184 @@
+import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../model/data/database-version.ts';
+import { localSourcesOf } from '../../../model/data/sources.ts';
+import type { DatabaseSetup, VersionChange, VersionChanges } from '../../../model/data/version-change.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
+import type { DesiredService, ObservedStack } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../confirmation.ts';
+import { isJob } from '../drains/placement.ts';
+import { isLive, type LiveSituation, type Situation } from '../situation.ts';
+import { dataNodeOf, reachableNode, runningNode } from './data-nodes.ts';
+import { backupMethodOf } from './method.ts';
+import { servicesToStop } from './restore-group.ts';
+import { serviceNamed } from './transition.ts';
+
+/**
+ * Finds the databases whose major version a deployment would change, and tracks what operators decide about them. The
+ * record has each change, because a confirmation is consumed on use and a tag such as `latest` tells no version.
+ */
+
+/** A change that the running service does not have yet. */
+export interface PendingChange {
+  readonly service: ServiceView;
+  readonly change: VersionChange;
+  /** The service after the upgrade. Null unless it is PostgreSQL, whose data skep converts. */
+  readonly setup: DatabaseSetup | null;
+  /** Why skep cannot upgrade the service. Null if it can. */
+  readonly obstacle: string | null;
+  /** The values for `skep confirm --change`. */
+  readonly digests: { readonly upgrade: string; readonly deploy: string };
+}
+
+/** The state to persist in the record. */
+export function versionChangesOf(situation: Situation): VersionChanges {
+  const recorded = situation.record.versionChanges ?? {};
+  if (!isLive(situation)) return recorded;
+  // Files that are unreadable for a while must not cancel a decision.
+  const unreadable = situation.stacks.filter(({ desired }) => desired?.ok === false);
+  const retained = Object.entries(recorded).filter(([name]) =>
+    unreadable.some((one) => name.startsWith(`${one.name}_`)),
+  );
+  const current = situation.stacks.flatMap((stack) =>
+    declaredIn(stack).flatMap((declared) => {
+      const change = pendingChangeOf(declared, stack, situation)?.change ?? dormantChangeOf(declared, situation);
+      return change ? [[declared.name, change] as const] : [];
+    }),
+  );
+  return Object.fromEntries([...retained, ...current]);
+}
+
+export const pendingChangesIn = (stack: ObservedStack, situation: LiveSituation): readonly PendingChange[] =>
+  declaredIn(stack).flatMap((declared) => pendingChangeOf(declared, stack, situation) ?? []);
+
+const declaredIn = ({ desired }: ObservedStack): readonly DesiredService[] =>
+  desired?.ok ? desired.value.services.filter(({ data }) => data) : [];
+
+const imageOf = ({ database, image = '' }: ServiceView): string => database?.image ?? image;
+
+/** A change that the service already has. An undo makes it pending again, and then it needs a new decision. */
+function dormantChangeOf({ name, hash }: DesiredService, { record, swarm }: LiveSituation): VersionChange | null {
+  const recorded = record.versionChanges?.[name];
+  if (recorded?.hash !== hash || recorded.decision?.action === 'deploy' || !serviceNamed(name, swarm)) return null;
+  const { decision, ...undecided } = recorded;
+  return record.backups?.operation?.service === name ? recorded : undecided;
+}
+
+function pendingChangeOf(
+  declared: DesiredService,
+  stack: ObservedStack,
+  situation: LiveSituation,
+): PendingChange | null {
+  const { record, swarm } = situation;
+  const service = serviceNamed(declared.name, swarm);
+  if (!service || isJob(service)) return null;
+  const recorded = record.versionChanges?.[service.name];
+  // A service that waits for a restore has no data, and a restore loads its dump into whichever version it has.
+  if (isAwaitingRestore(service) && record.backups?.operation?.service !== service.name) return null;
+  const isKnown = recorded?.hash === declared.hash;
+  if (isKnown && recorded.decision?.action === 'deploy' && service.labels[LABEL.deployed] === declared.hash)
+    return null;
+  const change = isKnown && recorded.image === imageOf(service) ? recorded : detect(service, declared, stack, isKnown);
+  if (!change) return null;
+  const setup = setupOf(declared, stack);
+  const subject = `${service.name} ${change.hash} ${change.image} ${change.failure?.at ?? ''}`;
+  const upgrade = confirmation(situation, `upgrade ${subject}`);
+  const deploy = confirmation(situation, `deploy ${subject}`);
+  const obstacle = obstacleOf(service, declared, change, setup, situation);
+  const lastGood = record.backups?.services[service.name]?.good?.id;
+  const action = deploy.isConfirmed ? 'deploy' : upgrade.isConfirmed && 'upgrade';
+  const decided: VersionChange =
+    action && !change.decision
+      ? { ...change, decision: { action, at: situation.now, ...(lastGood && { lastGood }) } }
+      : change;
+  return {
+    ...{ service, setup, obstacle, digests: { upgrade: upgrade.change, deploy: deploy.change } },
+    change: withOutcome(decided, service.name, obstacle, situation),
+  };
+}
+
+/** @param hasChanged the service got another image since the nodes reported the variables of its image */
+function detect(
+  service: ServiceView,
+  { name, hash, image = '' }: DesiredService,
+  { desired, pulled }: ObservedStack,
+  hasChanged: boolean,
+): VersionChange | null {
+  // A service without a data directory only uses the client tools of its image.
+  const isServer =
+    service.databaseData !== undefined || ['postgres', 'mysql'].includes(service.labels[LABEL.backup] ?? '');
+  const env = desired?.ok && pulled?.hash === desired.value.hash && !hasChanged ? pulled.env[name] : undefined;
+  const from = databaseVersionOf(imageOf(service), env?.current);
+  const to = databaseVersionOf(image, env?.pulled);
+  const direction = isServer && from && to && majorChangeOf(from, to);
+  if (!direction) return null;
+  const versions = { from: formatVersion(from), to: formatVersion(to) };
+  return { hash, image: imageOf(service), ...versions, isDowngrade: direction === 'downgrade' };
+}
+
+function setupOf({ image, data }: DesiredService, { desired }: ObservedStack): DatabaseSetup | null {
+  if (image === undefined || !data?.database) return null;
+  const digest = desired?.ok ? desired.value.followed?.images[image] : undefined;
+  return { image: digest === undefined ? image : `${image}@${digest}`, ...data.database };
+}
+
+/** Since version 18, the official image keeps its data in /var/lib/postgresql/MAJOR/docker. */
+const PARENT_MOUNT = { since: 18, target: '/var/lib/postgresql' };
+
+function obstacleOf(
+  service: ServiceView,
+  { data }: DesiredService,
+  { to, isDowngrade }: VersionChange,
+  setup: DatabaseSetup | null,
+  situation: LiveSituation,
+): string | null {
+  const { name } = service;
+  const entry = situation.record.backups?.services[name];
+  const way = backupMethodOf(service)?.way;
+  if (isDowngrade) return 'a database cannot be downgraded';
+  if (!situation.desired.spec.spec.backups) return 'the cluster spec has no spec.backups to store the dump';
+  if (way !== (to.startsWith('PostgreSQL') ? 'postgres' : 'mysql'))
+    return `${name} is not backed up with dumps: set its label skep.backup in an earlier commit`;
+  if (!entry) return null;
+  if (way === 'mysql')
+    return runningNode(service, entry, situation) ? null : `${name} is not running, so it cannot be backed up`;
+  if (!setup || !service.database) return `the mounts of ${name} are unknown`;
+  if (setup.image === service.database.image) return `both versions of ${name} have the same image name and no digest`;
+  const dropped = (service.databaseData ?? localSourcesOf(service)).find((source) => !data?.sources.includes(source));
+  if (dropped !== undefined) return `the new files no longer mount ${dropped}`;
+  const hasOldMount = Object.values(setup.targets).includes(`${PARENT_MOUNT.target}/data`);
+  if (Number(to.split(' ')[1]) >= PARENT_MOUNT.since && hasOldMount && setup.dataDirectory === undefined)
+    return `${to} expects its volume at ${PARENT_MOUNT.target}: change the mount in the compose file`;
+  // An operation on the service may have stopped it.
+  if (situation.record.backups?.operation?.service === name) return null;
+  if (service.mode !== 'replicated' || service.replicas !== 1) return `${name} does not have exactly one replica`;
+  // The dump would most likely fail in the same way, after the service has stopped.
+  if (entry.failed) return `the last backup of ${name} failed`;
+  const node = dataNodeOf(service, entry, situation);
+  if (node === null || !reachableNode(node, situation)) return `the node with the data of ${name} is unreachable`;
+  const group = servicesToStop(service, localSourcesOf(service), node, situation);
+  return group.ok ? null : group.problem;
+}
+
+/** Ends a confirmed upgrade that has failed, and lets the deployment follow the backup of MySQL or MariaDB. */
+function withOutcome(
+  change: VersionChange,
+  name: string,
+  obstacle: string | null,
+  { record, now }: LiveSituation,
+): VersionChange {
+  const { decision, ...undecided } = change;
+  if (decision?.action !== 'upgrade') return change;
+  const failed = (why: string): VersionChange => ({ ...undecided, failure: { at: now, why } });
+  const { operation, services } = record.backups ?? {};
+  if (operation?.service === name)
+    return operation.kind === 'restore' && operation.upgrade && operation.phase === 'finish' && operation.problem
+      ? failed(operation.problem)
+      : change;
+  if (obstacle !== null) return failed(obstacle);
+  const entry = services?.[name];
+  if (change.to.startsWith('PostgreSQL') || !entry || (entry.triedAt ?? 0) < decision.at) return change;
+  if (entry.failed) return failed(`the backup failed: ${entry.failed.why}`);
+  if (entry.shrunk) return failed('the backup has less than half the size of the last good one');
+  return entry.good?.id === decision.lastGood ? change : { ...change, decision: { ...decision, action: 'deploy' } };
+}

@@ -1,0 +1,220 @@
+import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
+import { isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
+import type { PulledImages } from '../../../../src/model/stack.ts';
+import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
+import { START } from '../../../support/planner/builders.ts';
+import { aBackupWorld, BACKUPS, DB, HOME, MINUTE } from './support/backup-world.ts';
+
+const OLD_MOUNT = { shop_pg: '/var/lib/postgresql/data' };
+const NEW_MOUNT = { shop_pg: '/var/lib/postgresql' };
+const ROWS = { proof: { of: 'rows', count: 7, tables: { a: 3, b: 4 } } } as const;
+const SAME_ROWS = { backup: ROWS, stage: ROWS };
+
+interface Files {
+  readonly targets?: Readonly<Record<string, string>>;
+  readonly env?: PulledImages['env'][string];
+  readonly backups?: object | null;
+  readonly service?: Partial<ServiceView>;
+}
+
+/** The service runs one image and has been backed up, and the files now declare another, which the nodes have pulled. */
+function changing(from: string, to: string, { targets = NEW_MOUNT, env = {}, backups = BACKUPS, service }: Files = {}) {
+  const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'old' };
+  const live = {
+    ...{ ...DB, image: from.split('@')[0] ?? '', labels, databaseData: ['shop_pg'] },
+    database: { image: from, targets: OLD_MOUNT },
+    deployment: { specHash: 's', monitorMs: 0, startedAt: START },
+    ...service,
+  };
+  const world = aBackupWorld([live], backups, { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] });
+  world.settle();
+  const record = {
+    hash: 'old',
+    at: START,
+    commit: null,
+    services: {},
+    isClean: true,
+    check: { hash: 'new', at: START },
+  };
+  world.store({ ...world.record(), deployments: { shop: record } });
+  const data = { sources: ['shop_pg'], constraints: [], ...(to.startsWith('postgres') && { database: { targets } }) };
+  const services = [{ name: 'shop_db', hash: 'new', ports: [], isLive: false, image: to, data }];
+  const pulled = { hash: 'new', failures: [], env: { shop_db: env } };
+  world.stacks = [{ name: 'shop', desired: ok({ hash: 'new', services }), doing: null, last: null, pulled }];
+  world.begun.length = 0;
+  const stack = () => world.reconcile(null, () => false).stacks?.[0];
+  return {
+    world,
+    stack,
+    deploys: () => world.reconcile(null, () => false).batch.some(({ kind }) => kind === 'deploy'),
+    confirm: (change = stack()?.change ?? '') => world.request('confirm-change', { change }),
+    /** Reconciles until the deployment would start, or nothing changes. */
+    run(endings: Parameters<typeof world.end>[0] = SAME_ROWS, isLost: (n: number) => boolean = () => false): void {
+      for (let n = 0; n < 60; n += 1) {
+        world.now += 500;
+        const { batch } = world.reconcile(null, ({ kind }) => kind === 'write-record' || !isLost(n));
+        if (batch.some(({ kind }) => kind === 'deploy') || (n > 2 && !world.record().backups?.operation)) return;
+        world.end(endings);
+      }
+    },
+  };
+}
+
+describe('a deployment', () => {
+  const pg = (current: string, pulled: string) => ({
+    env: { current: { PG_MAJOR: current }, pulled: { PG_MAJOR: pulled } },
+  });
+
+  it.each<[string, string, Files, string]>([
+    ['postgres:17.2-alpine', 'postgres:18', {}, 'from PostgreSQL 17 to PostgreSQL 18'],
+    ['postgres:latest@sha256:a', 'postgres:latest', pg('17', '18'), 'from PostgreSQL 17 to PostgreSQL 18'],
+    ['mysql:8.0.36', 'mysql:8.4', {}, 'from MySQL 8.0 to MySQL 8.4'],
+    ['mariadb:11.4', 'mariadb:11', { env: { pulled: { MARIADB_VERSION: '1:11.8.2+maria' } } }, 'to MariaDB 11.8'],
+    ['postgres:18', 'postgres:17', {}, 'cannot be downgraded'],
+    ['postgres:17', 'postgres:18', { targets: OLD_MOUNT }, 'change the mount'],
+    ['postgres:17', 'postgres:18', { backups: null }, 'no spec.backups'],
+  ])('from %s to %s is held', (from, to, files, reason) => {
+    const { stack, deploys } = changing(from, to, files);
+    expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining(reason) });
+    expect(deploys()).toBe(false);
+  });
+
+  it.each<[string, string, Files]>([
+    ['postgres:17.2', 'postgres:17.6', {}],
+    ['mysql:8.4.2', 'mysql:8', {}],
+    ['postgres:17', 'postgres:latest', pg('17', '17')],
+    ['postgres:17', 'postgres:18', { service: { databaseData: undefined as never } }],
+  ])('from %s to %s is not held, if it changes no server', (from, to, files) =>
+    expect(changing(from, to, files).deploys()).toBe(true),
+  );
+
+  it('is held in skep plan too, with the digest that the controller will accept', () => {
+    const { world, stack } = changing('postgres:17', 'postgres:18');
+    const change = stack()?.change;
+    world.stacks = world.stacks.map(({ pulled, ...unchecked }) => unchecked);
+    expect(world.forecast().holds).toMatchObject([{ reason: 'MajorUpgrade', change }]);
+  });
+
+  it.each([BACKUPS, null])(
+    'is deployed as it is after that confirmation, even if the first attempt is lost',
+    (backups) => {
+      const { world, stack, confirm, deploys } = changing('postgres:17', 'postgres:18', { backups });
+      confirm(stack()?.alternativeChange);
+      world.reconcile(null, ({ kind }) => kind === 'write-record');
+      expect(world.record().intents).toEqual([]);
+      expect(deploys()).toBe(true);
+      expect(world.begun).toEqual([]);
+    },
+  );
+});
+
+describe('a confirmed upgrade of PostgreSQL', () => {
+  function confirmed() {
+    const upgrade = changing('postgres:17@sha256:a', 'postgres:18');
+    upgrade.confirm();
+    return upgrade;
+  }
+  const isRunning = (service: ServiceView) => service.replicas === 1 && !isAwaitingRestore(service);
+
+  it.each([
+    ['without a crash', () => false],
+    ['when the controller crashes after every other write of the record', (n: number) => n % 2 === 0],
+  ])('dumps the stopped service, loads and swaps, and only then deploys, %s', (_, isLost) => {
+    const { world, run, deploys } = confirmed();
+    run(SAME_ROWS, isLost);
+    expect(world.begun).toMatchObject([
+      { kind: 'backup', isolated: true, countRows: true },
+      { kind: 'stage', backup: world.stored().at(-1), upgrade: { image: 'postgres:18', targets: NEW_MOUNT } },
+      { kind: 'swap' },
+    ]);
+    expect(world.placed).toMatchObject([
+      { replicas: 0 },
+      { home: HOME, replicas: 1, database: { targets: NEW_MOUNT } },
+    ]);
+    expect(world.record().backups?.operation).toBeUndefined();
+    expect(deploys()).toBe(true);
+  });
+
+  it.each([
+    ['the dump fails', { backup: { problem: 'no space' } }, 'no space'],
+    ['the load fails', { backup: ROWS, stage: { problem: 'unknown extension' } }, 'unknown extension'],
+    [
+      'a table has other rows',
+      { backup: ROWS, stage: { proof: { ...ROWS.proof, tables: { a: 4, b: 3 } } } },
+      'counts differ',
+    ],
+    ['no data container can start', { backup: { problem: 'no image' }, discard: { problem: 'no image' } }, 'no image'],
+  ])('leaves the old version running, and needs a new confirmation, when %s', (_, endings, reason) => {
+    const { world, run, stack } = confirmed();
+    const [{ change }] = world.record().intents as unknown as [{ change: string }];
+    run(endings);
+    expect(world.kinds()).not.toContain('swap');
+    expect(isRunning(world.service())).toBe(true);
+    expect(world.service().database?.image).toBe('postgres:17@sha256:a');
+    expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining(reason) });
+    expect(stack()?.change).not.toBe(change);
+  });
+
+  it('does not start the service while the isolated server may be running on its data', () => {
+    const { world, run } = confirmed();
+    const endings = { backup: { problem: 'no space' }, discard: { problem: 'busy', isInUse: true } } as const;
+    run(endings);
+    world.now += 11 * MINUTE;
+    run(endings);
+    expect(isAwaitingRestore(world.service())).toBe(true);
+    expect(world.state()?.state).toBe('AwaitingRestore');
+  });
+
+  it('fails if someone starts the service after the dump', () => {
+    const { world, run, stack } = confirmed();
+    run({ backup: ROWS, stage: null });
+    world.update('shop_db', { home: HOME, replicas: 1 });
+    run();
+    expect(world.kinds()).not.toContain('swap');
+    expect(stack()?.because).toContain('was started');
+  });
+
+  it('returns to the old version and its data if the new one does not run', () => {
+    const { world, run, stack } = confirmed();
+    world.brokenImage = 'postgres:18';
+    run();
+    expect(stack()?.state).toBe('Deploying');
+    world.now += 6 * MINUTE;
+    run();
+    expect(world.begun.at(-1)).toMatchObject({ kind: 'swap', undoes: expect.any(String) });
+    expect(world.service().database).toEqual({ image: 'postgres:17@sha256:a', targets: OLD_MOUNT });
+    expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining('did not keep running') });
+  });
+
+  it('can be undone, and is then held again', () => {
+    const { world, run, stack } = confirmed();
+    run();
+    world.reconcile();
+    expect(world.state()?.undoImage).toBe('postgres:17@sha256:a');
+    world.request('restore');
+    run();
+    expect(world.result()).toMatchObject({ kind: 'Undo', hasSucceeded: true });
+    expect(world.service().database).toEqual({ image: 'postgres:17@sha256:a', targets: OLD_MOUNT });
+    expect(stack()?.state).toBe('Held');
+  });
+});
+
+describe('a confirmed upgrade of MySQL', () => {
+  it('deploys only after a new, good backup', () => {
+    const { world, confirm, run, deploys } = changing('mysql:8.0', 'mysql:8.4');
+    confirm();
+    run({ backup: null });
+    expect(deploys()).toBe(false);
+    run();
+    expect(world.kinds()).toEqual(['backup']);
+    expect(deploys()).toBe(true);
+  });
+
+  it('is held again if the backup fails', () => {
+    const { confirm, run, stack } = changing('mysql:8.0', 'mysql:8.4');
+    confirm();
+    run({ backup: { problem: 'access denied' } });
+    expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining('access denied') });
+  });
+});
