@@ -65,12 +65,14 @@ export function startWriter(hosts, insert) {
         await sleep(50);
       }
     },
-    /** Returns the confirmed IDs, and the time from the last commit on one node to the first on the other. */
+    /** Returns the confirmed IDs, and the time from the last commit on one node to the first on the other, and the sum of all gaps over a second. */
     async stop() {
       isStopped = true;
       await loop;
       const first = commits.findIndex(({ host }) => host !== commits[0].host);
-      return { ids: commits.map(({ id }) => id), gapMs: commits[first].at - commits[first - 1].at };
+      const gaps = commits.map(({ at }, i) => at - (commits[i - 1]?.at ?? at));
+      const outagesMs = gaps.filter((ms) => ms > 1_000).reduce((sum, ms) => sum + ms, 0);
+      return { ids: commits.map(({ id }) => id), gapMs: gaps[first], outagesMs };
     },
   };
 }

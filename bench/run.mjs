@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 const NAMES = [
   'cloudformation',
   'create',
+  'database-upgrade',
   'exec',
   'failover',
   'fleet',
