@@ -34,7 +34,10 @@ export function createBackupListings(stores: BackupStores, clock: Clock): Backup
     const repository = await stores.read(ref, signal);
     if (!repository.ok) return repository;
     const listed = await data.list(ref, machine, ref.cluster, repository.value, signal);
-    return listed.ok ? listed : fail(describeProblem(listed.problem));
+    if (listed.ok) return listed;
+    // A repository that rejects the password is not unreachable.
+    const { problem } = listed;
+    return fail(problem.kind === 'unreachable' ? `${problem.detail} (tried on ${machine})` : describeProblem(problem));
   }
 
   return {

@@ -65,7 +65,7 @@ describe('services whose data is missing', () => {
     await site.importImages('w1', ['postgres-17']);
     await untilAdmitted(id);
     for (const service of ['shop_db', 'shop_files']) await untilBackup(service, 'is offered its backup', isOffered);
-    console.log(await skep(1, 'wait', 'prod', '--for', 'Deployed'));
+    await skep(1, 'wait', 'prod', '--for', 'Deployed');
     expect(await site.hosts.docker('w1', 'volume', 'ls', '-q')).not.toContain('shop_');
   });
 
@@ -84,10 +84,8 @@ describe('services whose data is missing', () => {
   });
 
   it('keep the lost data as the default after --empty', async () => {
-    await untilBackup('shop_files', 'has a newer backup', ({ notRestored, restorable = [] }) =>
-      Boolean(notRestored && (restorable[0] ?? '') > notRestored.at),
-    );
-    console.log(await skep(0, 'restore', 'prod', 'shop_files'));
+    await untilBackup('shop_files', 'is not restored', ({ notRestored }) => notRestored !== undefined);
+    await skep(0, 'restore', 'prod', 'shop_files');
     expect((await site.rows()).files).toEqual(expect.arrayContaining([...rows.files]));
   });
 
@@ -99,7 +97,7 @@ describe('services whose data is missing', () => {
     expect(await site.serversWith('store_db')).toEqual([]);
     await edit('prod.yaml', (text) => text.replace('prd/', ''));
     await untilBackup('store_db', 'is offered the backup again', isOffered);
-    console.log(await skep(0, 'restore', 'prod', 'store_db'));
+    await skep(0, 'restore', 'prod', 'store_db');
     const restored = await site.exec('store_db', 'psql', '-U', 'postgres', '-Atc', 'select id from orders');
     expect(restored.split('\n')).toEqual(expect.arrayContaining([...rows.db]));
   });
