@@ -34,13 +34,14 @@ export function failuresOf(objects: SwarmObjects, health: ExitHealthByTask | nul
   return new Map([...failingTasksOf(objects, health)].map(([id, task]) => [id, toTaskFailure(task)]));
 }
 
-/** The failing tasks that may have run out of memory, which only their nodes know. */
-export function possibleOomKills(objects: SwarmObjects): readonly ApiTask[] {
+/** The failing tasks that may have run out of memory, or were stopped as unhealthy, which only their nodes know. */
+export function ambiguousExits(objects: SwarmObjects): readonly ApiTask[] {
   const ids = objects.services.flatMap((service) => {
     const tasks = parseTaskDetails(service, objects.tasks, objects.nodes);
     const failing = findFailingTask(service, tasks, objects);
     if (failing?.exitCode === SIGKILL_EXIT_CODE) return [failing, ...killedLike(failing, tasks)].map(({ id }) => id);
-    return failing && failing.exitCode !== null && failing.memoryLimitBytes !== null ? [failing.id] : [];
+    if (!failing || failing.exitCode === null) return [];
+    return failing.exitCode === 0 || failing.memoryLimitBytes !== null ? [failing.id] : [];
   });
   return objects.tasks.filter(({ ID }) => ids.includes(ID));
 }

@@ -16,7 +16,7 @@ import { type ApiNetwork, lacksAddress, withFullNetworks } from './full-networks
 import { nodesWithoutNetworks } from './lost-networks.ts';
 import { createMembership } from './membership.ts';
 import { createNodeUpdates } from './node-updates.ts';
-import { failuresOf, possibleOomKills, recentlyStartedServiceIds } from './service-failures.ts';
+import { ambiguousExits, failuresOf, recentlyStartedServiceIds } from './service-failures.ts';
 import { createServiceUpdates } from './service-updates.ts';
 import { parseService } from './service-view.ts';
 import { completedReplicasOf, degradedServiceIds, stackFactsOf, tasksWithUnknownHealth } from './stack-facts.ts';
@@ -153,7 +153,7 @@ async function readSwarmView(
     nodes.flatMap(({ ID, Spec, Status }) => (Spec.Availability === 'active' && Status.State === 'ready' ? [ID] : [])),
   );
   const degraded = { services: suspects, tasks: [...desired, ...history], nodes, now };
-  const unknownHealth = [...new Set([...tasksWithUnknownHealth(services, exited), ...possibleOomKills(degraded)])];
+  const unknownHealth = [...new Set([...tasksWithUnknownHealth(services, exited), ...ambiguousExits(degraded)])];
   const health = readExitHealth && unknownHealth.length > 0 ? await readExitHealth(unknownHealth, signal) : null;
   const failures = failuresOf(degraded, health);
   const views = services.map((service) => {
