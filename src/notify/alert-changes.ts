@@ -80,14 +80,16 @@ function firingAlertsOf(alerts: readonly TrackedAlert[], { now, monotonic }: Mom
 }
 
 /**
- * The resolved alerts of one cluster that has other reported problems. They wait while another is about to be resolved.
+ * The resolved alerts of one cluster that has other reported problems. They wait briefly if another is about to be resolved.
  * Only a service does not wait for the problems that were reported with it.
  */
 function recoveredAlertsOf(alerts: readonly TrackedAlert[], monotonic: number): readonly TrackedAlert[] {
   const remaining = alerts.filter((alert) => alert.toldAt !== null && !isResolved(alert, monotonic));
-  if (remaining.length === 0 || remaining.some(({ stands }) => !stands)) return [];
-  const waits = ({ subject, group }: TrackedAlert): boolean =>
-    subject?.kind !== 'Service' && group !== undefined && remaining.some((other) => other.group === group);
+  if (remaining.length === 0) return [];
+  const isClearing = remaining.some(({ stands }) => !stands);
+  const waits = ({ subject, group, since, clearMs }: TrackedAlert): boolean =>
+    (isClearing && monotonic - since < 2 * clearMs) ||
+    (subject?.kind !== 'Service' && group !== undefined && remaining.some((other) => other.group === group));
   return alerts.filter((alert) => isResolved(alert, monotonic) && !waits(alert));
 }
 

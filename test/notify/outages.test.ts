@@ -136,6 +136,15 @@ describe('an outage', () => {
       ]);
   });
 
+  it('is resolved even while another problem keeps flapping', () => {
+    const both = withServices(service('a'), service('b'));
+    const flaps = repeated<Period>(6, [110, {}], [10, withServices(service('b'))]);
+    expect(told([205, both], [15, withServices(service('b'))], ...flaps).slice(1)).toEqual([
+      '330: ServiceDown of a in prod is resolved',
+    ]);
+    expect(told([200, both], ...flaps).slice(1)).toEqual(['430: ServiceDown of a in prod is resolved']);
+  });
+
   it('is resolved even if a brief problem appears at that moment', () => {
     const periods = [
       [200, withServices(service('a'))],
