@@ -16,17 +16,9 @@ import { describeLostQuorum } from './lost-quorum.ts';
 import { poolBranches } from './pool-branches.ts';
 import { rolloutOf } from './rollout.ts';
 import { isBookkeepingStep } from './shown-forecast.ts';
+import { shownStacksOf } from './stacks.ts';
 import { ago, span } from './time.ts';
-import {
-  describeDrift,
-  nameList,
-  plural,
-  progressBar,
-  styleOfBackup,
-  styleOfJob,
-  styleOfMove,
-  styleOfStack,
-} from './words.ts';
+import { describeDrift, nameList, plural, progressBar, styleOfBackup, styleOfJob, styleOfMove } from './words.ts';
 
 /** The marker that every command shows for a simulated cluster. */
 export const SIMULATED = '(simulated)';
@@ -165,11 +157,8 @@ export function nodesReady({ pools }: ClusterStatus): string {
   return `${countReadyNodes(pools)} of ${plural(declared, 'node')} ready`;
 }
 
-/** Stale data is never shown as healthy. */
-const stackBranches = ({ stacks = [], staleSince }: ClusterStatus): Branch[] =>
-  stacks.map(({ name, state, because, notices = [] }) => {
-    const isStale = staleSince !== undefined && state === 'Healthy';
-    const { sign, tone } = isStale ? ({ sign: '?', tone: 'warn' } as const) : styleOfStack(state);
+const stackBranches = (status: ClusterStatus): Branch[] =>
+  shownStacksOf(status).map(({ name, state, because, sign, tone, notices = [] }) => {
     const remarks = notices.map((notice) => branch('', notice));
     return branch(sign, `stack ${name}  ${state}`, because, tone, remarks);
   });

@@ -8,6 +8,7 @@ import { indexRowOf } from '../../src/model/status/index-row.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { headlineOf, SEVERITY_STYLE } from '../../src/report/headline.ts';
 import { serviceRowsOf } from '../../src/report/services.ts';
+import { shownStacksOf } from '../../src/report/stacks.ts';
 import { bySeverity } from '../../src/report/words.ts';
 import { badgeOfRow, badgeOfStatus } from '../../src/web/badge.ts';
 import { problemItemsOf } from '../../src/web/cluster/findings.ts';
@@ -75,6 +76,20 @@ describe('every view of a cluster', () => {
   ])('names the worst problem: %#', (fields, label, tone) => {
     expect(headlineOf(aStatus('prod', fields).status)).toMatchObject({ label, tone });
   });
+});
+
+it('a stack is never shown as calmer than its worst service', () => {
+  const stack = { name: 'shop', because: 'so', running: 1, declared: 1, hash: 'h', commit: null, since };
+  const cause = { reason: 'Crashed', message: 'it exits', nextStep: '' } as const;
+  const service = { name: 'shop_web', stack: 'shop', running: 1, declared: 1, cause };
+  const shown = (fields: Fields) => shownStacksOf(aStatus('prod', { services: [service], ...fields }).status);
+  expect(shown({ stacks: [{ ...stack, state: 'Healthy' }] })).toMatchObject([
+    { state: 'Degraded', tone: 'warn', because: 'service shop_web is failing: it exits' },
+  ]);
+  const servicesBelowStrength = [{ name: 'shop_web', running: 0, declared: 1 }];
+  expect(shown({ stacks: [{ ...stack, state: 'Deploying' }], servicesBelowStrength })).toMatchObject([
+    { state: 'Deploying', tone: 'bad' },
+  ]);
 });
 
 describe('spec.alerts.mute', () => {

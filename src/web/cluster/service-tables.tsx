@@ -1,7 +1,8 @@
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { isSameImage, SERVICE_STYLE, type ServiceRow } from '../../report/services.ts';
-import { bySeverity, styleOfStack } from '../../report/words.ts';
+import { shownStacksOf } from '../../report/stacks.ts';
+import { bySeverity } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
 import { matchFilter } from '../search.ts';
 import { Sentence } from '../sentence.tsx';
@@ -111,12 +112,10 @@ function matchesFilter({ name, stack, health, image }: ServiceRow, { nodes }: Cl
 }
 
 export const Stacks = ({ file: { metadata, status }, now }: { readonly file: StatusFile; readonly now: number }) => {
-  const stacks = (status.stacks ?? []).map((stack) => {
-    // Stale data is never shown as healthy.
-    const isUnknown = status.staleSince !== undefined && stack.state === 'Healthy';
-    const style = isUnknown ? ({ sign: '?', tone: 'warn' } as const) : styleOfStack(stack.state);
-    return { ...stack, shown: { ...style, label: isUnknown ? 'Unknown' : stack.state } };
-  });
+  const stacks = shownStacksOf(status).map(({ sign, tone, ...stack }) => ({
+    ...stack,
+    shown: { sign, tone, label: sign === '?' ? 'Unknown' : stack.state },
+  }));
   if (stacks.length === 0) return null;
   return (
     <Panel id="stacks" title="Stacks" summary={stacks.length}>
