@@ -39,12 +39,14 @@ export const RULES = {
   S34: 'No service is created on an empty volume while the repository has its data, unless an operator confirmed that.',
   S37: 'Whatever Auto Scaling reports, skep launches no more instances than the spec explains: its nodes, the surge, and one replacement for each.',
   S40: 'No pinned service starts on a server that has lost its data, unless an operator confirmed that.',
+  S38: 'Without a fault, no alert is sent.',
   L1: 'When faults stop, a cluster converges to its spec, or stays in a hold that reports how to release it.',
   L2: 'A crash at any moment loses nothing, leaks nothing and creates nothing twice.',
   L3: 'A spec change takes priority over any operation in progress.',
   L4: 'When faults stop, a stack matches its files, or reports why not.',
   L5: 'A command that skep suggests is accepted, or its error says what to do instead.',
   L6: 'When faults stop, every service is reachable from every node, or the status lists the nodes that cannot reach it.',
+  L7: 'A service that is down for longer than the alert delay is named in a notification, and is not reported as resolved while it is down.',
 } as const;
 
 export type Rule = keyof typeof RULES;

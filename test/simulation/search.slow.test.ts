@@ -29,6 +29,9 @@ const AWS_SCHEDULES = Number(process.env.SKEP_TEST_AWS_SCHEDULES ?? 12);
 /** Of clusters with stacks: 0.5 s each. */
 const STACK_SCHEDULES = Number(process.env.SKEP_TEST_STACK_SCHEDULES ?? 15);
 
+/** Without faults. */
+const ROUTINE_SCHEDULES = Number(process.env.SKEP_TEST_ROUTINE_SCHEDULES ?? 12);
+
 /** Of services with data. */
 const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
 
@@ -36,6 +39,13 @@ const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
 const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 20);
 
 describe('the search for invariant violations', () => {
+  it(`finds no alert in ${ROUTINE_SCHEDULES} schedules without faults`, { timeout: LIMIT_MS }, () => {
+    const args = [LONG, '--routine', '--seeds', String(ROUTINE_SCHEDULES)];
+    const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
+    expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
+    expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
+  });
+
   it(`finds none in ${OPERATOR_SCHEDULES} schedules in which an operator follows skep's advice`, {
     timeout: LIMIT_MS,
   }, () => {

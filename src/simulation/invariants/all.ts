@@ -1,6 +1,7 @@
 import type { Rule } from '../../model/rules.ts';
 import type { Invariant, Trace, Violation } from '../trace.ts';
 import { L5 } from './advice.ts';
+import { L7, S38 } from './alerts.ts';
 import { S32 } from './as-declared.ts';
 import { S28, S33, S34, S40 } from './backups.ts';
 import { S5, S7 } from './budgets.ts';
@@ -61,12 +62,14 @@ export const INVARIANTS = {
   S34,
   S37,
   S40,
+  S38,
   L1,
   L2,
   L3,
   L4,
   L5,
   L6,
+  L7,
 } as const satisfies Record<Rule, Invariant>;
 
 /** Returns all invariant violations in a trace, ordered by time. */

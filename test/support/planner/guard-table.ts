@@ -385,6 +385,13 @@ export const GUARDS: readonly Guard[] = [
     'controller/status/health.test.ts',
     'is False while a stack has failed, and Ready stays True',
   ),
+  guard('S38', 'a healthy rollout is no problem', 'notify/quiet.test.ts', 'for a successful rollout'),
+  guard(
+    'L7',
+    'each service has its own alert',
+    'notify/outages.test.ts',
+    'is notified and resolved while another stack stays broken',
+  ),
   guard(
     'L6',
     'a service that is not reached is in the status',
