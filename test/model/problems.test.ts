@@ -55,6 +55,10 @@ describe('every view of a cluster', () => {
     }
   });
 
+  it('does not say that everything is as declared above a warning', () => {
+    expect(indexRowOf(aStatus('prod', notice('DiskLow'))).because).toBe('nodes and services are as declared, but it.');
+  });
+
   it('notifies every error', () => {
     for (const file of FILES) {
       const errors = problemsOf(file.status).filter(({ severity }) => severity === 'error');

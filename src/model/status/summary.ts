@@ -1,4 +1,4 @@
-import { describeHealth, healthProblemsOf } from './health.ts';
+import { describeHealth, headlineProblemOf, healthProblemsOf } from './health.ts';
 import { isLegacyRelease, withoutLegacyTimes } from './legacy-text.ts';
 import type { ClusterStatus } from './status.ts';
 
@@ -9,11 +9,19 @@ type StatusSummary = Pick<ClusterStatus, 'phase' | 'because' | 'summary' | 'rele
 export const untimedMessageOf = ({ summary, because }: Pick<StatusSummary, 'summary' | 'because'>): string =>
   summary ?? withoutLegacyTimes(because);
 
-/** `because`, corrected for files of earlier versions, which reported "everything is as declared" for ready nodes alone. */
+/**
+ * `because`, unless it reports that everything is as declared although there is a problem: a warning about a host or a
+ * controller, or any problem in a file of a version that evaluated only the nodes.
+ */
 export function summaryOf(status: ClusterStatus): string {
-  if (status.phase !== 'Ready' || status.conditions.some(({ type }) => type === 'Healthy')) return status.because;
+  const isExplained = status.conditions.some(
+    (condition) => condition.type === 'Healthy' && condition.status !== 'True',
+  );
+  if (status.phase !== 'Ready' || isExplained) return status.because;
   const problems = healthProblemsOf(status);
-  return problems.length === 0 ? status.because : `${describeHealth(problems)}.`;
+  if (problems.length > 0) return `${describeHealth(problems)}.`;
+  const warning = headlineProblemOf(status);
+  return warning ? `nodes and services are as declared, but ${warning.message}.` : status.because;
 }
 
 /** `summaryOf` without timestamps. */
