@@ -107,8 +107,16 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
         const { runInstalled } = await import('./main/installed/run-installed.ts');
         return runInstalled(options, { ...deps, ...installation, pid: process.pid, lease }, signal);
       }
+      if (env.SKEP_CONTROLLER_OF) {
+        const { runOnInstance } = await import('./main/run-on-instance.ts');
+        return runOnInstance(options, { ...deps, pid: process.pid, lease }, signal);
+      }
       const { runSkep } = await import('./main/run-skep.ts');
       return runSkep(options, { ...deps, pid: process.pid, lease }, signal, onPage);
+    },
+    async awsAccount(region) {
+      const { openAwsAccount } = await import('./providers/aws/launcher/open-account.ts');
+      return openAwsAccount(region, { ...deps, signal: stop.signal });
     },
     async runAgent(options, signal) {
       if (options.selfTest) {

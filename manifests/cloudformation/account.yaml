@@ -556,6 +556,9 @@ Resources:
                   StringEquals: {"iam:PassedToService": [ec2.amazonaws.com, ec2.amazonaws.com.cn]}
 
 Outputs:
+  # skep upgrades a stack with a lower version. Raise it, and ACCOUNT_VERSION in src/launcher/stacks.ts, whenever a resource changes.
+  Version:
+    Value: "2"
   TableName:
     Value: !Ref TableName
   StackRole:

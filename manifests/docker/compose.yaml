@@ -1,4 +1,4 @@
-# Runs the skep controller on a dedicated EC2 instance whose role has the policy skep-controller-<region>. See docs/guides/aws.md.
+# Runs the skep controller on a dedicated EC2 instance whose role has the policy skep-controller-<region>. See docs/guides/aws-manual.md.
 # AWS_REGION and SKEP_OWNER are required. None of the settings is a secret.
 name: skep
 services:

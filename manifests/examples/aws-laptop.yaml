@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# A cluster on the local AWS emulator, `skep cloudformation serve`. See docs/guides/aws.md.
+# A cluster on the local AWS emulator, `skep cloudformation serve`. See docs/guides/aws-manual.md.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata: {name: laptop}

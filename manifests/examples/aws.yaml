@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/clusterspec.v1alpha1.json
-# A cluster on Amazon EC2 for a controller that you run yourself. See docs/guides/aws.md for the account prerequisites.
+# A cluster on Amazon EC2 for a controller that you run yourself. See docs/guides/aws-manual.md for the account prerequisites.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:

@@ -7,6 +7,8 @@ export interface ConfirmationRequest {
   readonly name: string;
   /** The steps that skep will run, in order, one line each. */
   readonly steps: readonly string[];
+  /** Printed below the steps. */
+  readonly note?: string | null;
   /** The value of `--yes-i-know`, which must equal `name`. */
   readonly confirmation: string | undefined;
 }
@@ -16,13 +18,14 @@ export interface ConfirmationRequest {
  * `--yes-i-know`.
  */
 export async function confirmSteps(
-  { name, steps, confirmation }: ConfirmationRequest,
+  { name, steps, note, confirmation }: ConfirmationRequest,
   context: CliContext,
 ): Promise<void> {
   print(
     context,
     steps.map((step, i) => printable(`  ${i + 1}. ${step}`)),
   );
+  if (note) print(context, note);
   if (confirmation !== undefined) {
     if (confirmation === name) return;
     throw new CliError(`--yes-i-know ${confirmation} does not match ${name}. Nothing was done.`, EXIT.badInput);

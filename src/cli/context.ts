@@ -8,6 +8,7 @@ import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
 import type { RunOptions } from '../model/run-options.ts';
 import type { InstanceRole } from '../model/self-test.ts';
 import type { SimulatedCluster, SimulationRequest } from '../model/status/simulation-report.ts';
+import type { AwsAccount } from '../providers/aws-account.ts';
 import type { HostPreflight } from '../providers/host-preflight.ts';
 import type { ClusterDocument, NodeConnector, Provider } from '../providers/provider.ts';
 import type { Servers } from '../providers/servers.ts';
@@ -49,6 +50,8 @@ export interface CliContext {
    * cluster is reconciled, `onWebUi` receives the web UI's link with a token, or null if there is no web UI.
    */
   runController(options: RunOptions, signal: AbortSignal, onWebUi?: (link: string | null) => void): Promise<number>;
+  /** @param region null selects the default of the AWS configuration. The caller closes the account. */
+  awsAccount(region: string | null): Promise<AwsAccount>;
   /** Runs one node's agent until `signal` aborts. Returns the exit code. */
   runAgent(options: AgentRunOptions, signal: AbortSignal): Promise<number>;
   /** Opens this owner's state in a DynamoDB table. The region defaults to the SDK's. The caller closes it. */

@@ -13,7 +13,10 @@ export function tarOf(files: Readonly<Record<string, string>>, mode = 0o644): Bu
   return Buffer.concat([...parts, Buffer.alloc(2 * BLOCK)]);
 }
 
-function header(path: string, size: number, mode: number): Buffer {
+/** The entry of a symbolic link, to be put in front of an archive. */
+export const symlinkEntry = (path: string, target: string): Buffer => header(path, 0, 0o777, target);
+
+function header(path: string, size: number, mode: number, linkTarget = ''): Buffer {
   const block = Buffer.alloc(BLOCK);
   block.write(path, 0, 100);
   block.write(`${mode.toString(8).padStart(7, '0')}\0`, 100);
@@ -22,7 +25,8 @@ function header(path: string, size: number, mode: number): Buffer {
   block.write(`${size.toString(8).padStart(11, '0')}\0`, 124);
   block.write('00000000000\0', 136);
   block.write('        ', 148); // the checksum counts itself as spaces
-  block.write('0', 156);
+  block.write(linkTarget === '' ? '0' : '2', 156);
+  block.write(linkTarget, 157, 100);
   block.write('ustar\x0000', 257);
   const sum = block.reduce((total, byte) => total + byte, 0);
   block.write(`${sum.toString(8).padStart(6, '0')}\0 `, 148);

@@ -45,7 +45,7 @@ const RELIST_MS = 10_000;
 /** Heartbeats continue this long after a reconciliation was due, because a step such as an upgrade takes minutes. */
 const MAX_RECONCILE_DELAY_MS = 5 * 60_000;
 
-interface ManageClustersDeps extends Pick<ProviderDeps, 'clock' | 'random' | 'failpoint'> {
+export interface ManageClustersDeps extends Pick<ProviderDeps, 'clock' | 'random' | 'failpoint'> {
   readonly version: string;
   readonly pid: number;
   readonly lease: LeaseTimes;
@@ -54,6 +54,8 @@ interface ManageClustersDeps extends Pick<ProviderDeps, 'clock' | 'random' | 'fa
   readonly log: EventSink;
   /** Null if metrics are not served. */
   readonly metrics: Pick<Metrics, 'trackLeadership' | 'observeReconcile'> | null;
+  /** An installed controller always has a path for the notify file, but may have no such file. */
+  readonly isInstalled?: boolean;
   /** Its state and problems appear in the status files. The caller runs it. */
   readonly git?: Pick<GitFollower, 'status' | 'notices' | 'onChange'> | undefined;
   /** The file set that is unpacked in the specs directory, if the files arrive that way. */
@@ -85,8 +87,6 @@ interface PartsDeps extends Omit<ManageClustersDeps, 'state' | 'log' | 'lease' |
   readonly statuses: StatusStore;
   readonly id: string;
   readonly sink: EventSink;
-  /** An installed copy always has a path for the notify file, but may have no such file. */
-  readonly isInstalled?: boolean;
   readonly fileLedger?: FileLedger | undefined;
   /** See `createWatchdog`. */
   readonly diskProblem?: () => string | null;

@@ -23,7 +23,7 @@ export interface OpenState {
   readonly inbox: Inbox;
   readonly onStandby: () => void;
   /** Only for controllers on several hosts, each of which has its own files. */
-  readonly fileLedger?: FileLedger;
+  readonly fileLedger?: FileLedger | undefined;
   /** The web UI's access to this state. */
   readonly forWeb: Pick<WebDependencies, 'queueIntent' | 'isWaiting' | 'events'>;
   close(): Promise<void>;

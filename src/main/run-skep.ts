@@ -4,8 +4,8 @@ import type { ControllerEnd } from '../controller/loop/controller.ts';
 import type { LeaseTimes } from '../controller/loop/lease-times.ts';
 import { ignoreInGit } from '../controller/store/ignore-in-git.ts';
 import type { RunOptions } from '../model/run-options.ts';
-import { manageClusters } from './manage-clusters.ts';
-import { openState } from './open-state.ts';
+import { type ManageClustersDeps, manageClusters } from './manage-clusters.ts';
+import { type OpenState, openState } from './open-state.ts';
 import type { ProviderDeps } from './provider-needs.ts';
 import { buildProvider } from './providers.ts';
 import { openLog, serve } from './run-outputs.ts';
@@ -16,6 +16,8 @@ export interface RunDeps extends Omit<ProviderDeps, 'owner' | 'state' | 'stateTa
   readonly lease: LeaseTimes;
   /** Writes a line to stderr. Never throws. */
   readonly log: (line: string) => void;
+  /** For a controller on its own EC2 instance, whose files and lease differ. */
+  readonly extend?: (state: OpenState, sink: EventSink) => Partial<ManageClustersDeps>;
 }
 
 /** `skep run`: builds the stores and providers, runs the controller, and returns the exit code. */
@@ -57,7 +59,7 @@ export async function runSkep(
           signal,
           manage,
         )
-      : await manage();
+      : await manage(deps.extend?.(state, sink));
     if (options.once && outcome.kind === 'stopped') {
       deps.log('Interrupted before all clusters were reconciled.\n');
       return 1;

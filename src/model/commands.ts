@@ -100,6 +100,8 @@ export const SKEP = {
   setImage: (cluster: string, service: string, image: string) => line('skep set-image', cluster, service, image),
   retry: (cluster: string) => `skep retry ${cluster}`,
   rm: (cluster: string) => `skep rm ${cluster}`,
+  /** Also deletes the stack and the table that the clusters of a region share. */
+  rmAccountStack: (cluster: string, region: string) => `skep rm ${cluster} --region ${region} --delete-account-stack`,
   rolloutNow: (cluster: string) => `skep rollout ${cluster} --now`,
   run: () => 'skep run',
   /** Creates a demo cluster if no other is declared. */
@@ -116,6 +118,8 @@ export const SKEP = {
   uninstall: (cluster: string) => `skep uninstall ${cluster}`,
   update: (cluster: string, path: string, value: number | string | boolean) =>
     `skep update ${cluster} --set ${path}=${value}`,
+  updateAgent: (cluster: string, { source, sha256 }: { readonly source: string; readonly sha256: string }) =>
+    `skep update ${cluster} --set spec.aws.agent.source=${source} --set spec.aws.agent.sha256=${sha256} --sync`,
   upSimulated: () => 'skep up demo --provider simulated',
   validate: (path: string) => `skep validate ${quoteShellWord(path)}`,
   waitUntilReady: (cluster: string) => `skep wait ${cluster} --for=Ready`,

@@ -1,20 +1,10 @@
 import { join } from 'node:path';
 import { badInput } from '../base/exit.ts';
-import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
-import { documentSpans, setInText } from '../yaml-edit/yaml-text.ts';
+import { documentSpans, setInText, valueIn } from '../yaml-edit/yaml-text.ts';
 import { type Change, changeText, sizeChange } from './change-spec.ts';
-import { saveSpec } from './save-spec.ts';
-import {
-  allLocatedSpecs,
-  describeSpecLocation,
-  formatValidationErrors,
-  type LocatedSpec,
-  readSpecArgument,
-  readSpecDirectory,
-  specsNamed,
-} from './spec-files.ts';
+import { allLocatedSpecs, formatValidationErrors, type LocatedSpec, readSpecArgument } from './spec-files.ts';
 
 export interface NewSpecOptions {
   readonly name: string;
@@ -26,27 +16,32 @@ export interface NewSpecOptions {
   /** The file to copy the spec from. If null, a minimal spec is generated. */
   readonly from: string | null;
   readonly changes: readonly Change[];
+  /** For all pools. */
+  readonly instanceType?: string | undefined;
 }
 
-/** Writes `<specs>/<name>.yaml`. Throws if the name or the file is already in use, or the result is invalid. */
-export async function createSpecFile(
-  options: NewSpecOptions,
-  { specs }: Paths,
-  { cwd }: { readonly cwd: string },
-): Promise<CreatedSpec> {
-  const { name, from } = options;
-  const [existing] = specsNamed(await readSpecDirectory(specs), name);
-  if (existing) throw badInput(`${name} is already declared in ${describeSpecLocation(existing)}`);
-  const fileName = `${name}.yaml`;
-  const path = join(specs, fileName);
+/** The text of a new spec, which has been neither validated nor saved. */
+export interface Draft {
+  readonly name: string;
+  readonly path: string;
+  readonly shown: string;
+  readonly text: string;
+}
+
+/** Drafts `<specs>/<name>.yaml`. */
+export async function draftSpec(options: NewSpecOptions, { specs }: Paths, cwd: string): Promise<Draft> {
+  const { name, from, instanceType } = options;
   const initialText = from === null ? minimalSpec(options) : await copySpecFrom(from, options, cwd);
   const { text } = changeText(initialText, name, options.changes);
-  return { path, spec: await saveSpec({ path, shown: fileName, before: null, after: text, name }) };
+  const typed = instanceType ? changeText(text, name, instanceTypeChanges(text, instanceType)).text : text;
+  return { name, path: join(specs, `${name}.yaml`), shown: `${name}.yaml`, text: typed };
 }
 
-export interface CreatedSpec {
-  readonly path: string;
-  readonly spec: ClusterSpec;
+function instanceTypeChanges(text: string, value: string): readonly Change[] {
+  const [span] = documentSpans(text);
+  const workers = span && valueIn(text, span, 'spec.workers');
+  const pools = ['managers', ...(Array.isArray(workers) ? workers : []).map((_, i) => `workers[${i}]`)];
+  return pools.map((pool) => ({ path: `spec.${pool}.machine.instanceType`, value }));
 }
 
 const minimalSpec = ({ name, provider, managers, size }: NewSpecOptions): string => `apiVersion: skep/v1alpha1

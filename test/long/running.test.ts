@@ -13,7 +13,7 @@ import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { composeFlags } from '../support/real-cluster/compose.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
-/** The controller as docs/guides/aws.md has it run, its state in a table; its clusters are simulated. */
+/** The controller as docs/guides/aws-manual.md has it run, its state in a table; its clusters are simulated. */
 const run = promisify(execFile);
 const path = (relative: string): string => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 const READY_MS = 60_000;

@@ -58,6 +58,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   resume: [SKEP.resume('shop')],
   retry: [SKEP.retry('shop')],
   rm: [SKEP.rm('shop')],
+  rmAccountStack: [SKEP.rmAccountStack('shop', 'eu-west-3')],
   rolloutNow: [SKEP.rolloutNow('shop')],
   run: [SKEP.run()],
   runAs: [SKEP.runAs('4b0f5563f4fe')],
@@ -70,6 +71,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   status: [SKEP.status(), SKEP.status('shop')],
   trust: [SKEP.trust('shop', 'm1')],
   update: [SKEP.update('shop', 'spec.paused', false)],
+  updateAgent: [SKEP.updateAgent('shop', { source: 'https://example.com/skep.tgz', sha256: 'f'.repeat(64) })],
   upSimulated: [SKEP.upSimulated()],
   validate: [SKEP.validate('clusters/shop.yaml'), SKEP.validate("/srv/ada's clusters/shop.yaml")],
   waitUntilReady: [SKEP.waitUntilReady('shop')],
@@ -124,6 +126,7 @@ const MENTIONS = [
   'not a swarm manager. Use "docker swarm init"',
   '(docker swarm init --force-new-cluster)',
   'docker exec -it ',
+  'proxyCommand=docker exec -i ',
   'docker node ls -q >/dev/null',
 ];
 /** Words of a trace, and scripts that run on servers: what those say is tried on real ones. */

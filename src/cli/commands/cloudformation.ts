@@ -34,6 +34,7 @@ export const addCloudFormation: AddCommand = (setup) => {
   addList(group, setup);
   addEvents(group, setup);
   addServe(group, setup);
+  addDemo(group, setup);
 };
 
 const withRegionOptions = (command: Command): Command =>
@@ -209,6 +210,26 @@ function addServe(group: Command, { context, action }: CommandSetup): void {
         return EXIT.success;
       };
       return withRegion(flags, context, run, flags.port);
+    }),
+  );
+}
+
+function addDemo(group: Command, { context, action }: CommandSetup): void {
+  const command = group
+    .command('demo')
+    .description('Create a self-managing cluster with a stack on emulated AWS, and delete it again at Ctrl-C.')
+    .option('--archive <file>', 'install this release, such as skep-0.7.0-linux-x64.tgz, instead of the running skep');
+  withRegionOptions(command).action(
+    action(async (flags: Flags & { readonly archive?: string }) => {
+      const { runAwsDemo } = await import('../cloudformation/demo.ts');
+      const directory = join(pathsOf(flags, context).state, 'aws-demo');
+      const archive = flags.archive && resolve(context.cwd, flags.archive);
+      return withRegion(flags, context, ({ url }) => {
+        // Its own access key keeps the demo apart from the user's stacks.
+        const credentials = { AWS_ACCESS_KEY_ID: 'demo', AWS_SECRET_ACCESS_KEY: 'demo', AWS_SESSION_TOKEN: '' };
+        const variables = { AWS_ENDPOINT_URL: url, AWS_REGION: regionName(flags, context), ...credentials };
+        return runAwsDemo({ directory, variables, archive }, context);
+      });
     }),
   );
 }

@@ -24,7 +24,7 @@ export const addInstall: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('install')
     .description(
-      'Run the controller on every manager of a swarm on your own servers, as a systemd unit with leader election. Run it again to upgrade to this version of skep, or to finish an interrupted installation.',
+      'Run the controller on every manager of a swarm on your own servers, as a systemd unit with leader election. Run it again to upgrade to this version of skep, or to finish an interrupted installation. On AWS, upgrade a controller that has its own instance, or change its settings.',
     )
     .argument('<name>', 'the cluster')
     .option('--git <url>', 'deploy every commit of this repository, instead of waiting for pushed files')
@@ -47,7 +47,7 @@ export const addInstall: AddCommand = ({ program, context, action }) => {
     action(async (name: string, flags: Flags) => {
       if (flags.branch !== undefined && flags.git === undefined) throw badInput('--branch requires --git');
       if (flags.git !== undefined) (await import('../../delivery/git/source.ts')).assertGitUrl(flags.git);
-      const [{ withServers }, { install }, { readSettings }] = await Promise.all([
+      const [{ findOnInstance, withServers }, { install }, { readSettings }] = await Promise.all([
         import('../install/open-servers.ts'),
         import('../install/install.ts'),
         import('../../delivery/settings.ts'),
@@ -63,6 +63,8 @@ export const addInstall: AddCommand = ({ program, context, action }) => {
         yesIKnow: flags.yesIKnow,
       };
       const paths = pathsOf(flags, context);
+      const located = await findOnInstance(name, paths, context);
+      if (located) return (await import('../aws/launch.ts')).installController(located, options, flags, paths, context);
       return withServers(name, paths, context, (opened) => install(opened, options, paths, context));
     }),
   );

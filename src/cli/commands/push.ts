@@ -12,19 +12,21 @@ export const addPush: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('push')
     .description(
-      "Send a cluster's spec, and the files that it refers to, to the controller on its managers. If the managers follow a git repository, send only the files that git ignores.",
+      "Send a cluster's spec, and the files that it refers to, to the controller on its managers or on its own EC2 instance. If the controller follows a git repository, send only the files that git ignores.",
     )
-    .argument('[name]', 'the cluster (default: the only one with a controller on its managers)')
+    .argument('[name]', 'the cluster (default: the only one with an installed controller)')
     .option('--force', 'replace files that were pushed from another directory or computer');
   withPaths(withSettingOptions(command), 'specs', 'state').action(
     action(async (name: string | undefined, flags: Flags) => {
-      const [{ withServers }, { push }, { readSettings }] = await Promise.all([
+      const [{ findOnInstance, withServers }, { push }, { readSettings }] = await Promise.all([
         import('../install/open-servers.ts'),
         import('../install/push.ts'),
         import('../../delivery/settings.ts'),
       ]);
       const paths = pathsOf(flags, context);
       const options = { settings: await readSettings(flags, context.cwd), force: flags.force === true };
+      const located = await findOnInstance(name, paths, context);
+      if (located) return (await import('../aws/push.ts')).pushToInstance(located, options, paths, context);
       const isComplete = await withServers(name, paths, context, (opened) => push(opened, options, paths, context));
       return isComplete ? EXIT.success : EXIT.failure;
     }),

@@ -1,4 +1,5 @@
 import { CliError, EXIT } from '../../base/exit.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -7,6 +8,7 @@ import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
+import { awsTimeoutOf } from '../aws/launch-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, withSync } from '../edit/sync.ts';
@@ -15,17 +17,28 @@ import { assertInboxExists } from '../intents/expect-inbox.ts';
 
 interface Flags extends PathFlags, SyncFlags {
   readonly yesIKnow?: string;
+  readonly region?: string;
+  readonly deleteAccountStack?: true;
 }
 
 export const addRm: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('rm')
-    .description('Delete a cluster: remove its spec from the file, and confirm the deletion.')
+    .description(
+      'Delete a cluster: remove its spec from the file, and confirm the deletion. If its controller has its own EC2 instance, wait, and then delete that too.',
+    )
     .argument('<name>', 'the cluster')
-    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name')
+    .option('--region <name>', 'on aws: delete the cluster in this region although its spec is not here')
+    .option('--delete-account-stack', 'on aws: also delete the stack skep-account and its table, if nothing uses them');
   withPaths(withSync(command, 'gone'), 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       const paths = pathsOf(flags, context);
+      const onAws = await findOnAws(name, flags, paths);
+      if (onAws) {
+        const { removeCluster } = await import('../aws/remove.ts');
+        return removeCluster(onAws, { ...flags, timeout: awsTimeoutOf(command) }, paths, context);
+      }
       const { assertClusterKnown, submitIntent } = await import('../intents/submit-intent.ts');
       const { remainingSpecOf } = await import('../intents/expect-deletion.ts');
       await assertClusterKnown(name, paths);
@@ -51,6 +64,25 @@ export const addRm: AddCommand = ({ program, context, action }) => {
     }),
   );
 };
+
+/** Null unless the cluster's controller has, or was about to get, its own EC2 instance. */
+async function findOnAws(cluster: string, flags: Flags, paths: Paths) {
+  const located = await findSpecIfDeclared(cluster, paths);
+  const spec = located?.document.spec;
+  const { rememberedRegion } = await import('../../launcher/unfinished.ts');
+  const declared = spec && runsOnInstance(spec) ? spec.spec.aws?.region : undefined;
+  const region = located ? declared : (flags.region ?? (await rememberedRegion(cluster, paths)));
+  if (located && !spec && /runsOn\W+Instance/.test(located.file.text))
+    throw new CliError(`the spec of ${cluster} has errors: ${SKEP.validate(located.file.path)}`, EXIT.badInput);
+  if (flags.region !== undefined && flags.region !== region)
+    throw new CliError(`The spec of ${cluster} declares no controller instance in ${flags.region}.`, EXIT.badInput);
+  if (!region && flags.deleteAccountStack)
+    throw new CliError(
+      '--delete-account-stack requires --region, or a cluster with its own controller.',
+      EXIT.badInput,
+    );
+  return region ? { cluster, region, located } : null;
+}
 
 /**
  * Shows what will be lost and how long the deletion can still be cancelled. Rejects unless the operator types the

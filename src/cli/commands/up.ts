@@ -1,15 +1,17 @@
 import { badInput } from '../../base/exit.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { allLocatedSpecs, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
+import { awsTimeoutOf, type LaunchFlags, withLaunchOptions } from '../aws/launch-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { type ProviderFlag, parseCount, providerOption } from '../flags.ts';
 
-interface Flags extends PathFlags, SyncFlags, ProviderFlag {
+interface Flags extends PathFlags, SyncFlags, ProviderFlag, LaunchFlags {
   readonly size?: number;
 }
 
@@ -23,8 +25,9 @@ export const addUp: AddCommand = ({ program, context, action }) => {
     .allowExcessArguments() // so that the error for an extra number can suggest --size
     .option('--size <n>', 'size of the first worker pool', parseCount)
     .addOption(providerOption().default(undefined, 'local'));
-  withPaths(withSync(command), 'specs', 'status').action(
-    action(async (nameArgument: string | undefined, flags: Flags) => {
+  withPaths(withSync(withLaunchOptions(command)), 'specs', 'status', 'state').action(
+    action(async (nameArgument: string | undefined, options: Flags) => {
+      const flags = { ...options, awsTimeout: awsTimeoutOf(command) };
       const [, extraArgument] = command.args;
       if (extraArgument !== undefined)
         throw badInput(
@@ -63,9 +66,14 @@ async function resize(name: string, flags: Flags, paths: Paths, context: CliCont
   if (flags.provider && flags.provider !== spec.spec.provider) {
     throw badInput(`${name} has provider ${spec.spec.provider}, which cannot change to ${flags.provider}`);
   }
+  if (flags.instanceType !== undefined && spec.spec.managers.machine?.instanceType !== flags.instanceType)
+    throw badInput(`--instance-type applies only to a new cluster. For ${name}, set machine.instanceType in its spec.`);
   if (flags.size !== undefined) assertNotAutoscaled(spec, flags.size);
   const changes = flags.size === undefined ? [] : [sizeChange(spec, flags.size)];
   const { spec: updatedSpec, lines } = await changeSpec(located, changes);
   print(context, lines.length > 0 ? lines.map(printable) : `${name} is already declared.`);
-  return syncReady(updatedSpec, flags, paths, context);
+  if (!runsOnInstance(spec)) return syncReady(updatedSpec, flags, paths, context);
+  const { finishLaunch } = await import('../aws/launch.ts');
+  await finishLaunch(await findClusterSpec(name, paths), flags, paths, context);
+  return syncReady(updatedSpec, { ...flags, timeout: flags.awsTimeout ?? flags.timeout }, paths, context);
 }

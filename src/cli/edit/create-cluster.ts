@@ -1,22 +1,46 @@
+import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
+import { badInput } from '../../base/exit.ts';
+import { isDraftForAws, previewDraft } from '../../launcher/launch-spec.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
 import { minCountOf } from '../../model/cluster-spec/pool-count.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
+import { isSameJson } from '../../model/same-json.ts';
 import { printable } from '../../report/printable.ts';
-import { createSpecFile, type NewSpecOptions } from '../../spec-files/new-spec.ts';
+import { type Draft, draftSpec, type NewSpecOptions } from '../../spec-files/new-spec.ts';
+import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
+import { describeSpecLocation, type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
+import type { LaunchFlags } from '../aws/launch-flags.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady } from './sync.ts';
 
-/** Writes a new cluster spec and reports it. With `--sync`, waits until the cluster is Ready. */
+/**
+ * Writes a new cluster spec and reports it. On AWS without `spec.aws`, also launches its controller. With `--sync`,
+ * waits until the cluster is Ready.
+ */
 export async function createCluster(
   options: NewSpecOptions,
-  flags: SyncFlags,
+  flags: SyncFlags & LaunchFlags,
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const { path, spec } = await createSpecFile(options, paths, context);
+  const [existing] = specsNamed(await readSpecDirectory(paths.specs), options.name);
+  const draft = await draftSpec({ ...options, instanceType: flags.instanceType }, paths, context.cwd);
+  const isLaunch = isDraftForAws(draft.text);
+  if (existing && !(isLaunch && isRepeated(draft, existing)))
+    throw badInput(`${options.name} is already declared in ${describeSpecLocation(existing)}`);
+  if (isLaunch) {
+    if (!existing && existsSync(draft.path)) throw badInput(`${draft.shown} already exists. Nothing was written.`);
+    const { launchCluster } = await import('../aws/launch.ts');
+    return launchCluster(existing ?? draft, { ...flags, timeout: flags.awsTimeout ?? flags.timeout }, paths, context);
+  }
+  if (flags.region !== undefined || flags.archive !== undefined)
+    throw badInput('--region and --archive apply only to --provider aws, without spec.aws');
+  const { path } = draft;
+  const spec = await saveSpec({ ...draft, before: null, after: draft.text });
   const { provider, managers, workers } = spec.spec;
   const nodes = managers.count + workers.reduce((sum, pool) => sum + minCountOf(pool.count), 0);
   const displayPath = relative(context.cwd, path);
@@ -26,6 +50,13 @@ export async function createCluster(
   );
   if (traitsOf(spec).usesLocalEngine) await warnWithoutEngine(paths, context);
   return syncReady(spec, flags, paths, context);
+}
+
+/** Whether an earlier run of the same command wrote this spec. The command then continues where that one stopped. */
+function isRepeated(draft: Draft, { document: { spec } }: LocatedSpec): boolean {
+  if (!spec?.spec.aws || !runsOnInstance(spec)) return false;
+  const wanted = checkSpec(draft.shown, previewDraft(draft, spec.spec.aws.region), draft.name);
+  return isSameJson({ ...wanted.spec, aws: null }, { ...spec.spec, aws: null });
 }
 
 /** Only a warning: skep creates the cluster as soon as an engine is available. */

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { EXIT } from '../../base/exit.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
@@ -24,6 +25,7 @@ export async function syncReady(
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
+  if (runsOnInstance(spec)) return (await import('../aws/push.ts')).syncInstance(spec, flags, paths, context);
   const { runsOnManagers } = await import('../../model/installed/layout.ts');
   if (runsOnManagers(spec)) {
     const { deliverEdit } = await import('../install/deliver-edit.ts');

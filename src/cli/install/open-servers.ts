@@ -1,5 +1,6 @@
 import { badInput } from '../../base/exit.ts';
 import type { ServerAccess } from '../../installer/server-scripts.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -28,6 +29,8 @@ export async function withServers<T>(
   const { spec } = located.document;
   if (spec === null) throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(located.file.path)}`);
   const { provider, hosts } = spec.spec;
+  if (runsOnInstance(spec))
+    throw badInput(`The controller of ${cluster} has its own instance, and is removed only with the cluster.`);
   if (!usesExistingMachines(provider) || !hosts)
     throw badInput(`${cluster} has provider ${provider}, but skep runs on the managers only with provider hosts.`);
   const servers = await context.servers({ spec, path: located.file.path });
@@ -36,6 +39,12 @@ export async function withServers<T>(
   } finally {
     await servers.close();
   }
+}
+
+/** The cluster's spec if its controller has its own EC2 instance, and otherwise null. */
+export async function findOnInstance(name: string | undefined, paths: Paths, context: CliContext) {
+  const located = await findClusterSpec(name ?? (await onlyInstalledCluster(paths, context)), paths);
+  return located.document.spec && runsOnInstance(located.document.spec) ? located : null;
 }
 
 async function onlyInstalledCluster({ specs }: Paths, context: CliContext): Promise<string> {

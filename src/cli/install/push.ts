@@ -44,11 +44,16 @@ export async function push(
   return failures.length === 0;
 }
 
-function printPushResult(cluster: string, { changes, git, overridden }: PushResult, context: CliContext): void {
+export function printPushResult(
+  cluster: string,
+  { changes, git, overridden }: PushResult,
+  context: CliContext,
+  unchanged = 'the managers already have',
+): void {
   print(context, [
     ...changes.map((line) => printable(`  ${line}`)),
     changes.length === 0
-      ? `${cluster}: the managers already have these files.`
+      ? `${cluster}: ${unchanged} these files.`
       : `${cluster}: pushed. To wait for the result: ${SKEP.waitUntilDeployed(cluster)}`,
   ]);
   if (git)

@@ -35,6 +35,13 @@ export function ignoredOptionWarnings({ services }: StackFile): readonly string[
   return [`Swarm ignores these options: ${descriptions.join('; ')}`];
 }
 
+/** For a stack without `registryAuth`. A node pulls with the token stored with the service, never with its own role. */
+export function ecrWarnings({ services }: StackFile): readonly string[] {
+  const names = Object.keys(services).filter((name) => /^\d{12}\.dkr\.ecr\./.test(String(services[name]?.image)));
+  const message = `the nodes cannot pull the image of ${names.sort().join(', ')} from ECR: set registryAuth: true for this stack`;
+  return names.length === 0 ? [] : [message];
+}
+
 /** Filtered out, because missing digests are reported from the deployed services. */
 const NO_DIGEST =
   /image \S+ could not be accessed on a registry to record\s+its digest\.[\s\S]*?versions of the image\./g;

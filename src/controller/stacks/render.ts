@@ -12,7 +12,7 @@ import type { DeclaredSpec, DeclaredStack, StackFilesResult } from '../../model/
 import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
 import { labelWarnings } from './label-warnings.ts';
-import { dockerWarningsIn, ignoredOptionWarnings } from './notices.ts';
+import { dockerWarningsIn, ecrWarnings, ignoredOptionWarnings } from './notices.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { describeStackFileErrors, validateStack } from './refusals/refusals.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
@@ -131,6 +131,7 @@ export function createRenderer(
       ...warnings,
       ...config.value.notices,
       ...ignoredOptionWarnings(file),
+      ...(stack.registryAuth ? [] : ecrWarnings(file)),
       ...labelWarnings(file, files, values),
       ...dockerWarningsIn(config.value.stderr, file),
     ];

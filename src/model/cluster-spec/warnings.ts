@@ -44,7 +44,7 @@ function engineVersionWarnings(version: string | null): readonly string[] {
 }
 
 /** Types with an Arm processor have a `g` after their generation: t4g, m7gd, im4gn (Amazon EC2 Instance Types Guide). */
-const isArm = (type: string): boolean => /^([a-z]+\d+[a-z]*g[a-z]*|a1)\./.test(type);
+export const isArm = (type: string): boolean => /^([a-z]+\d+[a-z]*g[a-z]*|a1)\./.test(type);
 
 function mixesArchitectures({ provider, managers, workers, aws }: ClusterSpec['spec']): boolean {
   const types = [managers, ...workers].map(({ machine }) => isArm(machine?.instanceType ?? ''));

@@ -137,7 +137,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     const role = sweep.stacks.get(ACCOUNT_STACK)?.outputs.StackRole;
     if (!role)
       return refused(
-        `the stack ${ACCOUNT_STACK} does not exist in this account and region: to create it, see docs/guides/aws.md`,
+        `the stack ${ACCOUNT_STACK} does not exist in this account and region: to create it, see docs/guides/aws-manual.md`,
       );
     const [unmanaged] = unmanagedStacksOf(ref, sweep, owner);
     if (unmanaged) return refused(`${unmanaged.what}: ${unmanaged.why}`, 'metadata.name');

@@ -72,6 +72,7 @@ export async function createCliBench(given: Partial<CliContext> = {}): Promise<C
     sharedState: never('sharedState'),
     hostPreflight: async () => anExam(),
     pluginTest: never('pluginTest'),
+    awsAccount: never('awsAccount'),
     openRegion: never('openRegion'),
     simulate: never('rehearse'),
     ...given,

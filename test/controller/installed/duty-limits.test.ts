@@ -60,6 +60,18 @@ describe('an installed copy', () => {
     expect(otherWriter(installed, { ...laptop, isResumed: true })).toBeNull();
   });
 
+  it('on its own EC2 instance is the only controller that acts, with or without the spec', () => {
+    const desired = aDesired();
+    const spec = { ...desired.spec, spec: { ...desired.spec.spec, controller: { runsOn: 'Instance' } } } as const;
+    const declared: Declared = { kind: 'document', desired: { ...desired, spec } };
+    const facts = (place: string) => ({ writer: '0.7', term: 9, takesOver: true, keeper: { place, controller: 'a' } });
+    const managed = aRecord({ keeper: { place: 'instance', controller: 'b' } });
+    const reasons = (place: string) =>
+      [assignedToManagers(declared, facts(place)), otherWriter(managed, facts(place))].map((hold) => hold?.reason);
+    expect(reasons('table skep')).toEqual(['ManagedElsewhere', 'ManagedElsewhere']);
+    expect(reasons('instance')).toEqual([undefined, undefined]);
+  });
+
   it('is the only controller that acts on a spec with spec.controller', () => {
     const desired = aDesired();
     const spec = { ...desired.spec, spec: { ...desired.spec.spec, controller: { runsOn: 'Managers' } } } as const;

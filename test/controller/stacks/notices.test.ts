@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { dockerWarningsIn, ignoredOptionWarnings } from '../../../src/controller/stacks/notices.ts';
+import { dockerWarningsIn, ecrWarnings, ignoredOptionWarnings } from '../../../src/controller/stacks/notices.ts';
 
 const file = {
   services: {
@@ -34,4 +34,10 @@ it('all output of a successful docker command is preserved', () => {
     'Ignoring unsupported options: restart, news',
     'a warning of the engine',
   ]);
+});
+
+it('names the services whose image is in ECR, and so needs registryAuth', () => {
+  const services = { api: { image: '123456789012.dkr.ecr.eu-west-3.amazonaws.com/api:1' }, web: { image: 'nginx' } };
+  expect(ecrWarnings({ services })).toEqual([expect.stringContaining('the image of api from ECR')]);
+  expect(ecrWarnings({ services: { web: services.web } })).toEqual([]);
 });

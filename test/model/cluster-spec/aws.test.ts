@@ -264,3 +264,19 @@ describe('an AWS spec', () => {
     expect([labels(web), labels(big)]).toEqual(['on-demand', 'spot']);
   });
 });
+
+describe('a cluster with its own controller instance', () => {
+  const aws = `${AWS.replace('example.com', 'own-1a.s3.eu-west-3.amazonaws.com')}\n    access: {ssh: {user: admin}}`;
+  const errorsOf = (more: string, block = aws) =>
+    parse(`${POOLS}\n  controller: {runsOn: Instance}${more}`, block).said;
+  const backups = (to: string): string => `\n  backups: {to: "${to}", env: backup.env}`;
+
+  it.each(['s3:s3.amazonaws.com/own-1a/backups', 's3:https://own-1a.s3.eu-west-3.amazonaws.com/x'])(
+    "refuses the backup repository %s, which is in the controller's bucket",
+    (to) => expect(errorsOf(backups(to))).toContain("is in the controller's bucket"),
+  );
+  it('accepts another bucket, but no role in another account', () => {
+    expect(errorsOf(backups('s3:s3.amazonaws.com/own-1a-backups'))).toBe('');
+    expect(errorsOf('', `${aws}\n    roleArn: arn:aws:iam::123456789012:role/x`)).toContain('cannot be combined');
+  });
+});

@@ -66,7 +66,7 @@ const BACK = [
 ] as const;
 
 it('the setup guide detaches every policy that it attached before deleting the stack, because AWS cannot delete an attached policy', () => {
-  const page = readFileSync(new URL('../../../docs/guides/aws.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/guides/aws-manual.md', import.meta.url), 'utf8');
   const [before = '', after = ''] = page.split('## Remove everything');
   const commandsIn = (text: string) =>
     [...text.matchAll(/^aws (?:iam|cloudformation) ([\w-]+)/gm)].map(([, name]) => name);

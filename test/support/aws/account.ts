@@ -23,7 +23,7 @@ const path = (relative: string): string => fileURLToPath(new URL(`../../../${rel
 export const IMAGES = { engine: 'ami-076f415166b04f5fe', bare: 'ami-0b301ce3ce347599c' } as const;
 const REGION = 'us-east-1';
 
-/** An account and region of the product's own on this machine, prepared as docs/guides/aws.md says. */
+/** An account and region of the product's own on this machine, prepared as docs/guides/aws-manual.md says. */
 export interface Account {
   readonly engine: RealEngine;
   /** Machines get the files of `directory` at `url`. */

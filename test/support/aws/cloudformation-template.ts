@@ -11,7 +11,7 @@ export type Template = Readonly<Record<string, unknown>> & {
 };
 
 /** Of the newest version. */
-const FILES = { account: 'account', base: 'base-2', pool: 'pool-2' } as const;
+const FILES = { account: 'account', base: 'base-2', pool: 'pool-2', controller: 'controller' } as const;
 
 /** A shipped template's text. */
 export const templateText = (name: keyof typeof FILES): string =>

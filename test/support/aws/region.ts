@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
+import { Hono } from 'hono';
 import { systemClock } from '../../../src/base/clock.ts';
 import { systemRandom } from '../../../src/base/random.ts';
 import type { Engine } from '../../../src/docker/engine.ts';
@@ -21,6 +22,7 @@ export async function startRegion(
   machines: Pick<RegionOptions, 'engine' | 'hostConfig' | 'imageOf'> = {
     ...{ engine: engineOfNames(), hostConfig: {}, imageOf: (image) => image },
   },
+  onRequest: (request: Request) => Promise<void> = async () => {},
 ): Promise<RegionHere> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-region-'));
   const store = openStore(join(directory, 'region.db'));
@@ -33,7 +35,12 @@ export async function startRegion(
       throw error;
     },
   });
-  const served = await serve(region.app);
+  const served = await serve(
+    new Hono().all('*', async ({ req: { raw } }) => {
+      await onRequest(raw);
+      return region.app.fetch(raw);
+    }),
+  );
   return {
     url: served.endpoint,
     said: () => lines.join('\n'),

@@ -12,7 +12,8 @@ const VARIABLES: Readonly<Record<string, string>> = {
   SKEP_PROGRAMS:
     'directory of the [programs](../guides/clouds.md#programs) for `provider: cloud`, default `/etc/skep/programs`',
   SKEP_INSTALLED: 'set on a manager on which skep is installed: the directory with its configuration and state',
-  SKEP_CONTROLLER_OF: "set on a [controller's own EC2 instance](../guides/aws.md): the name of its cluster",
+  SKEP_CONTROLLER_OF:
+    "set on a [controller's own EC2 instance](../guides/aws.md): the name of its cluster. Its boot script also sets `SKEP_BUCKET`, `SKEP_INSTANCE_ID` and `SKEP_REGISTRY`",
   SKEP_TABLE: 'name of the [table](../guides/table.md) on AWS, default `skep`',
   DOCKER_HOST: 'engine of [local clusters](../guides/doctor.md#which-engine)',
   AWS_REGION: 'the region of clusters on AWS. `AWS_PROFILE` and the other variables of the AWS SDK also apply',

@@ -71,6 +71,7 @@ export function createScreen(sim: Simulation, desk: Desk, crew: Controllers): Sc
       hostPreflight: never,
       servers: never,
       pluginTest: never,
+      awsAccount: never,
       openRegion: never,
       simulate: never,
     };

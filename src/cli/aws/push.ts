@@ -1,0 +1,79 @@
+import { EXIT } from '../../base/exit.ts';
+import type { FileDestination } from '../../delivery/destination.ts';
+import { pushFiles } from '../../delivery/push.ts';
+import { bucketDestination } from '../../launcher/bucket-files.ts';
+import {
+  assertSameCluster,
+  findControllerStack,
+  type Launcher,
+  missingStackError,
+  outputsOf,
+} from '../../launcher/launcher.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import type { Paths } from '../../model/paths.ts';
+import { findClusterSpec } from '../../spec-files/find-spec.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import type { CliContext } from '../context.ts';
+import type { SyncFlags } from '../edit/sync.ts';
+import { offerPush } from '../install/deliver-edit.ts';
+import { type PushOptions, printPushResult } from '../install/push.ts';
+import { waitUntilReady } from './wait-ready.ts';
+import { withLauncher } from './with-launcher.ts';
+
+/** Sends a cluster's files to its controller's bucket. */
+export const pushToInstance = (located: LocatedSpec, options: PushOptions, paths: Paths, context: CliContext) =>
+  withBucket(located, paths, context, async (destination, launcher) => {
+    await push(located, destination, options, launcher, context);
+    return EXIT.success;
+  });
+
+/** Call after an edit. Offers to push it and, with `--sync`, waits until exactly this version of the spec is Ready. */
+export async function syncInstance(spec: ClusterSpec, flags: SyncFlags, paths: Paths, context: CliContext) {
+  const located = await findClusterSpec(spec.metadata.name, paths);
+  await offerPush(
+    { name: spec.metadata.name, isAwaited: flags.sync === true, receiver: 'controller' },
+    context,
+    (use) =>
+      withBucket(located, paths, context, async (destination, launcher) => {
+        await use(destination, (options) => push(located, destination, options, launcher, context));
+        if (flags.sync) await waitUntilReady(spec, flags.timeout, launcher);
+      }),
+  );
+  return EXIT.success;
+}
+
+function withBucket<T>(
+  located: LocatedSpec,
+  paths: Paths,
+  context: CliContext,
+  use: (destination: FileDestination, launcher: Launcher) => Promise<T>,
+): Promise<T> {
+  const { name, spec } = located.document;
+  return withLauncher(
+    { cluster: name ?? '', region: spec?.spec.aws?.region ?? null },
+    paths,
+    context,
+    async (launcher) => {
+      const outputs = outputsOf(await findControllerStack(launcher));
+      if (outputs === null) throw await missingStackError(launcher);
+      assertSameCluster(located, outputs);
+      return use(bucketDestination(launcher.account.bucket(outputs.Bucket), launcher.clock), launcher);
+    },
+  );
+}
+
+async function push(
+  located: LocatedSpec,
+  destination: FileDestination,
+  { settings, force }: PushOptions,
+  { cluster, by, paths }: Launcher,
+  context: CliContext,
+): Promise<void> {
+  const request = { cluster, located, settings: settings.files, force, by };
+  printPushResult(
+    cluster,
+    await pushFiles(destination, request, paths, context),
+    context,
+    'the controller already has',
+  );
+}

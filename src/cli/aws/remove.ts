@@ -1,0 +1,77 @@
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import type { Launcher } from '../../launcher/launcher.ts';
+import { deleteAccountStack, planRemoval, type Removal, remove, usersOfAccountStack } from '../../launcher/remove.ts';
+import { ACCOUNT_STACK } from '../../launcher/stacks.ts';
+import { forgetRegion } from '../../launcher/unfinished.ts';
+import { controllerStack } from '../../model/aws-controller.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
+import { describeDeletionImpact } from '../../report/deletion-impact.ts';
+import { printable } from '../../report/printable.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { print } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { withBillingNote, withLauncher } from './with-launcher.ts';
+
+export interface RemoveFlags {
+  readonly timeout: number;
+  readonly yesIKnow?: string;
+  readonly deleteAccountStack?: true;
+}
+
+/** Deletes a cluster together with its controller. Always waits, because the controller must be deleted last. */
+export function removeCluster(
+  {
+    cluster,
+    region,
+    located,
+  }: { readonly cluster: string; readonly region: string; readonly located: LocatedSpec | null },
+  flags: RemoveFlags,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  if (flags.yesIKnow !== undefined && flags.yesIKnow !== cluster)
+    throw badInput(`--yes-i-know ${flags.yesIKnow} does not match ${cluster}. Nothing was done.`);
+  return withLauncher({ cluster, region }, paths, context, async (launcher) => {
+    const removal = await planRemoval(located, launcher);
+    const where = `${await launcher.account.describe()}, region ${region}`;
+    if (removal.hasStack && flags.yesIKnow === undefined) await confirm(removal, where, cluster, context);
+    const advice = `To continue the deletion: ${SKEP.rm(cluster)}`;
+    await withBillingNote(launcher, advice, context, () => remove(removal, flags.timeout, launcher));
+    print(
+      context,
+      removal.hasStack
+        ? `${cluster} is deleted, with its controller, network and bucket. Backups of its services were not changed.`
+        : `There is no stack ${controllerStack(cluster)} in ${where}.`,
+    );
+    await offerAccountStack(removal.table, flags, launcher, context);
+    await forgetRegion(cluster, paths);
+    return EXIT.success;
+  });
+}
+
+async function confirm({ status }: Removal, where: string, cluster: string, context: CliContext): Promise<void> {
+  const effects = [
+    ...(status && status.status.nodes.length > 0 ? [describeDeletionImpact(status)] : []),
+    `In ${where}, skep deletes the nodes of ${cluster} with their disks, and then the stack ${controllerStack(cluster)}: the controller, the VPC, the SSH key, and the bucket with the pushed files. This cannot be undone.`,
+  ];
+  const answer = await context.ask(`${effects.map(printable).join('\n')}\nTo delete ${cluster}, type its name: `);
+  if (answer?.trim() === cluster) return;
+  const hint = answer === null ? ` In a script, pass --yes-i-know ${cluster}.` : '';
+  throw new CliError(`You did not type ${cluster}. Nothing was done.${hint}`);
+}
+
+async function offerAccountStack(table: string, flags: RemoveFlags, launcher: Launcher, context: CliContext) {
+  const users = await usersOfAccountStack(table, launcher);
+  const shared = `stack ${ACCOUNT_STACK} and the table ${table}`;
+  if (users === null || (users.length > 0 && !flags.deleteAccountStack)) return;
+  if (users.length > 0) return print(context, printable(`The ${shared} are still used by ${users.join(', ')}.`));
+  const question = `No other cluster uses the ${shared}. Delete them too? [y/N] `;
+  const answer = flags.deleteAccountStack ? 'yes' : flags.yesIKnow === undefined && (await context.ask(question));
+  if (!/^y(es)?$/i.test(String(answer).trim())) {
+    const command = SKEP.rmAccountStack(launcher.cluster, launcher.account.region);
+    return print(context, `The ${shared} remain, and cost nothing while unused. To delete them: ${command}`);
+  }
+  await deleteAccountStack(table, launcher);
+  print(context, `The ${shared} are deleted.`);
+}

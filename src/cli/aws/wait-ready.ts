@@ -1,0 +1,37 @@
+import { CliError } from '../../base/exit.ts';
+import { readControllerState } from '../../launcher/controller-state.ts';
+import { groupsOf, type Launcher, POLL_MS } from '../../launcher/launcher.ts';
+import { remedyFor, withRemedy } from '../../launcher/remedies.ts';
+import { describeMissingController } from '../../launcher/start-controller.ts';
+import { tableOf } from '../../model/aws-controller.ts';
+import { describeDuration } from '../../model/cluster-spec/duration.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { specHashOf } from '../../model/desired.ts';
+import { headlineOf } from '../../report/headline.ts';
+import { evaluateWait } from '../wait/evaluate-wait.ts';
+
+/**
+ * Resolves once a running controller reports this version of the spec as Ready. Unlike `skep wait`, it also stops at a
+ * launch that EC2 refuses, which Auto Scaling would retry for ever.
+ */
+export async function waitUntilReady(spec: ClusterSpec, timeoutMs: number, launcher: Launcher): Promise<void> {
+  const { account, cluster, clock, signal, report } = launcher;
+  const table = account.table(tableOf(spec).table);
+  const target = { for: 'Ready', specHash: specHashOf(spec) } as const;
+  const [startedAt, deadline] = [clock.now(), clock.monotonic() + timeoutMs];
+  for (; ; await clock.sleep(POLL_MS, signal)) {
+    const { leader, status } = await readControllerState(table, cluster, clock.now());
+    const result = evaluateWait(status, target);
+    if (result.kind === 'done' && leader) return;
+    const reason = result.kind === 'done' || !leader ? 'the controller is not responding' : result.reason;
+    if (result.kind === 'failed')
+      throw new CliError(withRemedy(`${cluster} will not be Ready without intervention: ${result.reason}`));
+    report(`${cluster}  ${status ? headlineOf(status.status).label : 'waiting'}  ${reason}`);
+    for (const { name, launchFailure } of await groupsOf(launcher))
+      if (launchFailure && launchFailure.at >= startedAt && remedyFor(launchFailure.message))
+        throw new CliError(withRemedy(`EC2 refused to launch an instance of ${name}: ${launchFailure.message}`));
+    if (clock.monotonic() < deadline) continue;
+    if (!leader) throw new CliError(await describeMissingController(table, cluster));
+    throw new CliError(`${cluster} is not Ready after ${describeDuration(timeoutMs)}: ${reason}.`);
+  }
+}

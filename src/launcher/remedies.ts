@@ -1,0 +1,34 @@
+/** What to do about an error of EC2 or CloudFormation. Neither has error codes in these messages. */
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    /vCPU (limit|capacity)|VcpuLimitExceeded/i,
+    'In the Service Quotas console, request a higher value for the EC2 quota "Running On-Demand Standard instances" (L-1216C47A), or declare fewer nodes.',
+  ],
+  [
+    /eligible for Free Tier/i,
+    'The account is on the Free plan. Upgrade the plan, or set machine.instanceType of each pool to an eligible type, such as t3.small or m7i-flex.large.',
+  ],
+  [
+    /instance ?type.* (does not exist|is not valid)|InvalidInstanceType|requested configuration is currently not supported/i,
+    'Set machine.instanceType of the pool to a type that this region offers.',
+  ],
+  [
+    /maximum number of (VPCs|internet gateways)|VpcLimitExceeded/i,
+    'Delete an unused VPC, or request a higher value for the VPC quota "VPCs per Region" (L-F678F1CE) in the Service Quotas console.',
+  ],
+  [
+    /Instance ?Connect ?Endpoint.*(quota|limit|maximum)/i,
+    'AWS allows five EC2 Instance Connect Endpoints in each region: delete an unused one, or use another region.',
+  ],
+  [
+    /not authorized|AccessDenied|Access Denied|UnauthorizedOperation/i,
+    'docs/reference/aws-permissions.md lists the required permissions.',
+  ],
+];
+
+/** Null for errors that may be transient. */
+export const remedyFor = (message: string): string | null =>
+  REMEDIES.find(([pattern]) => pattern.test(message))?.[1] ?? null;
+
+export const withRemedy = (message: string): string =>
+  [message.replace(/\.?\s*$/, '.'), remedyFor(message) ?? []].flat().join('\n');

@@ -1,0 +1,78 @@
+/**
+ * An AWS account and region, for the commands that create, upgrade and delete a controller's own stack, and for that
+ * controller. A call that fails rejects with a `CliError` that names the cause and its remedy.
+ */
+export interface AwsAccount {
+  readonly region: string;
+  /** E.g. `account 123456789012`. Names the access key or the profile if the account has no stack yet. */
+  describe(): Promise<string>;
+  /** All stacks, by name. */
+  stacks(): Promise<ReadonlyMap<string, AwsStack>>;
+  /** Starts the creation. The stack has termination protection. */
+  createStack(name: string, template: string, parameters: Parameters): Promise<void>;
+  /** Starts the update, unless it would change nothing. Parameters that are not given keep their values. */
+  updateStack(stack: AwsStack, template: string, parameters: Parameters): Promise<void>;
+  cancelUpdate(stack: AwsStack): Promise<void>;
+  /** Disables termination protection, and starts the deletion. */
+  deleteStack(stack: AwsStack): Promise<void>;
+  /** CloudFormation's reason for the first failure in the stack's last operation. */
+  failureOf(stack: AwsStack): Promise<string | null>;
+  /** Reports that an instance of the stack's `Group` works. Does nothing if the stack awaits no signal. */
+  signalSuccess(stack: string, instance: string): Promise<void>;
+  /** Those of the named Auto Scaling groups that exist. */
+  groups(names: readonly string[]): Promise<readonly AwsGroup[]>;
+  /** The value of an SSM parameter. */
+  parameter(name: string): Promise<string>;
+  bucket(name: string): AwsBucket;
+  table(name: string): AwsTable;
+  close(): void;
+}
+
+type Parameters = Readonly<Record<string, string>>;
+
+export interface AwsStack {
+  readonly name: string;
+  readonly id: string;
+  readonly status: string;
+  readonly parameters: Parameters;
+  readonly outputs: Readonly<Record<string, string>>;
+  readonly isProtected: boolean;
+}
+
+export interface AwsGroup {
+  readonly name: string;
+  readonly instances: readonly string[];
+  /** Set if the group lacks instances and its latest launch failed. `at` is in ms since the epoch. */
+  readonly launchFailure: { readonly message: string; readonly at: number } | null;
+}
+
+export interface AwsBucket {
+  /** Null if the object does not exist. `unchanged` if it still has the ETag `unless`. */
+  read(key: string, unless?: string): Promise<{ readonly text: string; readonly etag: string } | 'unchanged' | null>;
+  /**
+   * Returns false if the object no longer has this ETag, or exists although `etag` is null.
+   * @param sha256 stored with the object, for `sha256Of`
+   */
+  write(key: string, body: string | Uint8Array, etag: string | null, sha256?: string): Promise<boolean>;
+  /** Null if the object does not exist. */
+  sha256Of(key: string): Promise<string | null>;
+  /** Empty if the bucket does not exist. */
+  keys(): Promise<readonly string[]>;
+  remove(key: string): Promise<void>;
+}
+
+export interface AwsTable {
+  exists(): Promise<boolean>;
+  /** The stored text of a cluster's record, whoever owns it. Null if there is none. */
+  record(cluster: string): Promise<{ readonly owner: string; readonly text: string } | null>;
+  /** @param path `FOLDER/NAME` in the state of the controller `owner` */
+  readFile(owner: string, path: string): Promise<string | null>;
+  /** @param text null removes the file */
+  writeFile(owner: string, path: string, text: string | null): Promise<void>;
+  /** Deletes the lease, state and history of `owner`, and what the nodes of its deleted cluster left behind. */
+  forget(owner: string, cluster: string): Promise<void>;
+  /** The names of all clusters with a record, and of all owners with a lease. */
+  users(): Promise<readonly string[]>;
+  /** Deletes the table, despite its deletion protection. */
+  delete(): Promise<void>;
+}

@@ -1,0 +1,293 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, vi } from 'vitest';
+import { armFailpoints } from '../../src/base/failpoint.ts';
+import { fileSetObject } from '../../src/launcher/bucket-files.ts';
+import { templateOf } from '../../src/launcher/stacks.ts';
+import { SKEP } from '../../src/model/commands.ts';
+import type { AwsAccount } from '../../src/providers/aws-account.ts';
+import { runAdvice } from '../support/run-advice.ts';
+import { openEmptyAccount } from './empty-account.ts';
+
+const BOTH = ['skep-account', 'skep-prod-Controller'];
+
+/** Stops the command at its nth write to AWS, before or after it. Nothing but local cleanup runs afterwards. */
+const dieAt = (n: number) => ({
+  failpoint: armFailpoints(`*@${n}`, () => {
+    throw new RangeError('killed');
+  }),
+});
+const wasKilled = (run: Promise<unknown>): Promise<boolean> =>
+  run.then(
+    () => false,
+    (error: Error) => (error.message === 'killed' ? true : Promise.reject(error)),
+  );
+
+/** Auto Scaling reports this reason for every launch of the groups whose names match. */
+const refusing = (groups: RegExp, message: string) => ({
+  patch: (account: AwsAccount): Partial<AwsAccount> => ({
+    groups: async (names) =>
+      (await account.groups(names)).map((group) =>
+        groups.test(group.name) ? { ...group, launchFailure: { message, at: Date.now() } } : group,
+      ),
+  }),
+});
+
+describe('skep create --provider aws', { timeout: 240_000 }, () => {
+  it('lists what it would create with an estimate, and creates nothing without a typed yes', async () => {
+    const aws = await openEmptyAccount();
+    const line = `create prod --provider aws --managers 3 --size 2 --archive ${aws.release()}`;
+    for (const ask of [async () => null, async () => 'y']) expect((await aws.run(line, { ask })).code).toBe(1);
+    expect((await aws.run(line)).text).toMatchInlineSnapshot(`
+      "In the account of the access key test, region eu-west-3:
+        1. create the stack skep-account, which all clusters share: the DynamoDB table skep and IAM policies
+        2. create the stack skep-prod-Controller: a VPC, a private bucket and an SSH key
+        3. write the spec to prod.yaml
+        4. launch the controller, skep 0.7.0, on 1 × t3.small
+        5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 28.5
+      About $198 a month at the us-east-1 list prices of December 2026, without traffic. Needs an EC2 quota of 14 vCPUs, including one instance that is being replaced.
+      You did not answer yes. Nothing was done. In a script, pass --yes-i-know prod.
+      "
+    `);
+    expect([await aws.stackNames(), existsSync(join(aws.dir, 'clusters/prod.yaml'))]).toEqual([[], false]);
+  });
+
+  it('writes a short spec, and uploads a release in which the nodes find their agent', async () => {
+    const aws = await openEmptyAccount();
+    expect(await aws.create('prod', '--instance-type m7g.large')).toMatchObject({ code: 0 });
+    const spec = readFileSync(join(aws.dir, 'clusters/prod.yaml'), 'utf8');
+    expect(spec.replace(/[0-9a-fA-F]{12,}/g, 'ID')).toMatchInlineSnapshot(`
+      "apiVersion: skep/v1alpha1
+      kind: ClusterSpec
+      metadata:
+        name: prod
+      spec:
+        provider: aws
+        managers:
+          count: 1 # 1, 3, 5 or 7
+          machine:
+            instanceType: m7g.large
+        workers:
+          - name: default
+            count: 2
+            machine:
+              instanceType: m7g.large
+        engine:
+          version: "28.5"
+        controller:
+          runsOn: Instance
+        aws:
+          region: eu-west-3
+          templateVersion: 2
+          image:
+            ssm: /aws/service/debian/release/13/latest/arm64
+          keyName: skep-prod-Controller
+          access:
+            ssh:
+              user: admin
+          network:
+            vpcId: vpc-ID
+            subnetIds:
+              - subnet-ID
+              - subnet-ID
+              - subnet-ID
+            securityGroupIds:
+              - sg-ID
+          agent:
+            source: https://skep-prod-Controller-Bucket-ID.s3.eu-west-3.amazonaws.com/releases/0.7.0-ID.tgz
+            sha256: ID
+      "
+    `);
+    expect((await aws.account.stacks()).get('skep-prod-Controller')?.parameters.InstanceType).toBe('t4g.small');
+    const [, bucket, key] = /source: https:\/\/([^.]+)\.[^/]+\/(.+)/.exec(spec) ?? [];
+    const input = Buffer.from(await (await fetch(`${process.env.AWS_ENDPOINT_URL}/${bucket}/${key}`)).arrayBuffer());
+    expect(spec).toContain(String(execFileSync('sha256sum', { input })).slice(0, 64));
+    execFileSync('tar', ['-xzC', aws.dir], { input });
+    expect(readFileSync(join(aws.dir, 'skep-agent/package.json'), 'utf8')).toContain('0.7.0');
+  });
+
+  it('finishes when it is repeated after a kill at any step, and creates nothing twice', async () => {
+    for (let n = 1; ; n++) {
+      const aws = await openEmptyAccount();
+      if (!(await wasKilled(aws.create('prod', '', dieAt(n))))) return expect(n).toBeGreaterThan(10);
+      expect(await aws.create(), `killed at ${n}`).toMatchObject({ code: 0 });
+      const bucket = aws.account.bucket((await aws.outputs())?.Bucket ?? '');
+      expect([await aws.stackNames(), (await bucket.keys()).length]).toEqual([BOTH, 2]);
+      expect((await fileSetObject(bucket).get())?.set.sequence).toBe(1);
+      expect((await aws.account.groups(BOTH))[0]?.instances).toHaveLength(1);
+      await aws.close();
+    }
+  });
+
+  it('can be undone by skep rm after a kill at any step', async () => {
+    for (let n = 2; ; n += 2) {
+      const aws = await openEmptyAccount();
+      if (!(await wasKilled(aws.create('prod', '', dieAt(n))))) return;
+      const removed = await aws.run('rm prod --yes-i-know prod --delete-account-stack');
+      expect(removed, `killed at ${n}: ${removed.text}`).toMatchObject({ code: 0 });
+      expect([await aws.stackNames(), await aws.account.table('skep').exists()], `killed at ${n}`).toEqual([[], false]);
+      await aws.close();
+    }
+  });
+
+  it('asks nothing and changes nothing when it is repeated, but refuses other options and another directory', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const failpoint = vi.fn();
+    for (const command of ['create', 'up'])
+      expect(await aws.run(`${command} prod --provider aws`, { failpoint })).toMatchObject({ code: 0 });
+    expect(await aws.create('prod', '--size 5')).toMatchObject({ code: 2, text: expect.stringContaining('declared') });
+    expect((await aws.create('prod', '--specs other', { failpoint })).text).toContain('already exists in account');
+    expect(failpoint).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    ['--managers 2', 'spec.managers.count'],
+    ['--instance-type huge', 'an instance type such as'],
+    ['--set spec.managers.machine.instanceType=t4g.medium', 'mix Arm and x86'],
+    ['--set spec.stacks=[{name:\tshop,compose:\t[shop.yaml]}]', 'shop.yaml'],
+  ])('refuses %s before it creates anything', async (flags, message) => {
+    const aws = await openEmptyAccount();
+    expect(await aws.create('prod', flags)).toMatchObject({ code: 2, text: expect.stringContaining(message) });
+    expect(await aws.stackNames()).toEqual([]);
+  });
+
+  it('says how to provide missing credentials and a missing region', async () => {
+    const aws = await openEmptyAccount();
+    for (const name of ['AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE']) vi.stubEnv(name, join(aws.dir, 'none'));
+    for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE', 'AWS_REGION']) vi.stubEnv(name, undefined);
+    expect(await aws.create()).toMatchObject({ code: 2, text: expect.stringContaining('Pass --region') });
+    expect((await aws.create('prod', '--region eu-west-3')).text).toMatch(/^No usable AWS credentials.*AWS_PROFILE/);
+  });
+
+  it('stops at a vCPU quota with its remedy, and succeeds once the quota is raised', async () => {
+    const aws = await openEmptyAccount();
+    const message = 'You have requested more vCPU capacity than your current vCPU limit of 1 allows.';
+    aws.instances.areBooting = true;
+    const { code, text } = await aws.create('prod', '', refusing(/Controller/, message));
+    aws.instances.areBooting = false;
+    expect([code, text]).toEqual([1, expect.stringMatching(/vCPU limit of 1.*L-1216C47A.*No instance is running/s)]);
+    expect(await aws.create()).toMatchObject({ code: 0 });
+  });
+
+  it('with --sync, stops at an instance type that the Free plan refuses, and says what is billed', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const message = 'The specified instance type is not eligible for Free Tier.';
+    const { text } = await aws.create('prod', '--sync', refusing(/./, message));
+    expect(text).toMatch(/Free plan.*AWS is billing 1 instance of prod/s);
+    await runAdvice(text, SKEP.rm('prod'), (line) => aws.run(line, { ask: async () => 'prod' }));
+    expect(await aws.stackNames()).toEqual(['skep-account']);
+  });
+
+  it('upgrades an older account stack with its parameters, and leaves a newer one alone', async () => {
+    for (const [outputs, version] of [
+      ['Old:', '2'],
+      ['Version: {Value: "9"}\n  Old:', '9'],
+    ] as const) {
+      const aws = await openEmptyAccount();
+      const template = templateOf('account').replace('Version:\n', `${outputs}\n`);
+      await aws.account.createStack('skep-account', template, { NodeActions: 'sqs:SendMessage' });
+      await expect.poll(async () => (await aws.account.stacks()).get('skep-account')?.status).toBe('CREATE_COMPLETE');
+      expect((await aws.create()).text.includes('update the IAM policies')).toBe(version === '2');
+      const stack = (await aws.account.stacks()).get('skep-account');
+      expect([stack?.outputs.Version, stack?.parameters.NodeActions]).toEqual([version, 'sqs:SendMessage']);
+    }
+  });
+});
+
+describe('skep install on AWS', { timeout: 60_000 }, () => {
+  const install = (aws: Awaited<ReturnType<typeof openEmptyAccount>>, version: string) =>
+    aws.run(`install prod --archive ${aws.release(version)} --yes-i-know prod`);
+
+  it('replaces only the controller, keeps the old release, and refuses a downgrade or a jump', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const specOf = () => readFileSync(join(aws.dir, 'clusters/prod.yaml'), 'utf8');
+    const [spec, before] = [specOf(), await aws.account.groups(BOTH)];
+    expect((await install(aws, '0.7.0')).text).not.toContain('replace');
+    expect((await install(aws, '0.9.0')).text).toContain('Install skep 0.8 first');
+    expect(await aws.account.groups(BOTH)).toEqual(before);
+
+    const { code, text } = await install(aws, '0.8.0');
+    expect([code, specOf()], text).toEqual([0, spec]);
+    expect(await aws.account.groups(BOTH)).not.toEqual(before);
+    expect(await aws.account.bucket((await aws.outputs())?.Bucket ?? '').keys()).toHaveLength(3);
+    expect((await install(aws, '0.7.0')).text).toContain('Use skep 0.8 or later');
+
+    const [, source = '', sha256 = ''] = /source=(\S+) .*sha256=(\S+)/.exec(text) ?? [];
+    await runAdvice(text, SKEP.updateAgent('prod', { source, sha256 }), (line) => aws.run(`${line} --timeout 1s`));
+    expect(await install(aws, '0.9.0')).toMatchObject({ code: 0 });
+  });
+
+  it("reports the new instance's log and the rollback if it fails to start", async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const { code, text } = await install(aws, '0.7.13');
+    expect([code, text]).toEqual([
+      1,
+      expect.stringMatching(/skep: cannot start\n.*rolled the controller back to skep 0.7.0/),
+    ]);
+  });
+});
+
+describe('skep rm on AWS', { timeout: 240_000 }, () => {
+  const RM = 'rm prod --yes-i-know prod';
+
+  it('leaves nothing behind when it is repeated after a kill at any step', async () => {
+    for (let n = 1; ; n++) {
+      const aws = await openEmptyAccount();
+      await aws.create();
+      const bucket = aws.account.bucket((await aws.outputs())?.Bucket ?? '');
+      const isKilled = await wasKilled(aws.run(`${RM} --delete-account-stack`, dieAt(n)));
+      if (isKilled) expect(await aws.run(`${RM} --delete-account-stack`), `killed at ${n}`).toMatchObject({ code: 0 });
+      const left = [await aws.stackNames(), await bucket.keys(), await aws.account.table('skep').exists()];
+      expect([...left, existsSync(join(aws.dir, 'clusters/prod.yaml'))]).toEqual([[], [], false, false]);
+      if (!isKilled) return expect(n).toBeGreaterThan(16);
+      await aws.close();
+    }
+  });
+
+  it("works from the stack's name alone, and spares another cluster whose name starts the same", async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    await aws.create('prod-eu');
+    const others = (await aws.items()).filter((key) => key.includes('prod-eu'));
+    const cwd = join(aws.dir, 'elsewhere');
+    mkdirSync(cwd);
+    const { text } = await aws.run(`${RM} --region eu-west-3 --delete-account-stack`, { cwd });
+    expect(text).toContain('still used by skep-prod-eu-Controller');
+    expect([await aws.stackNames(), await aws.items()]).toEqual([['skep-account', 'skep-prod-eu-Controller'], others]);
+
+    const last = await aws.run('rm prod-eu --yes-i-know prod-eu');
+    expect(await aws.items()).toEqual([]);
+    await runAdvice(last.text, SKEP.rmAccountStack('prod-eu', 'eu-west-3'), aws.run);
+    expect(await aws.stackNames()).toEqual([]);
+  });
+
+  it('deletes nothing without the typed name, under Retain, with foreign objects, or in another account', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const failpoint = vi.fn();
+    const refusal = async (line: string) => (await aws.run(line, { failpoint })).text;
+    expect(await refusal('rm prod')).toContain('In a script, pass --yes-i-know prod');
+
+    const file = join(aws.dir, 'clusters/prod.yaml');
+    const spec = readFileSync(file, 'utf8');
+    writeFileSync(file, `${spec}  deletionPolicy: Retain\n`);
+    expect(await refusal(RM)).toContain('is Retain, so nothing was deleted');
+    await aws.run('push');
+    writeFileSync(file, spec);
+    await expect.poll(async () => (await aws.account.table('skep').record('prod'))?.text).toContain('Retain');
+    expect(await refusal(RM)).toContain('is Retain, so nothing was deleted');
+    await aws.run('push');
+    await expect.poll(async () => (await aws.account.table('skep').record('prod'))?.text).not.toContain('Retain');
+
+    await aws.account.bucket((await aws.outputs())?.Bucket ?? '').write('restic/config', 'backup', null);
+    expect(await refusal(RM)).toContain('such as restic/config');
+    vi.stubEnv('AWS_ACCESS_KEY_ID', 'other');
+    expect(await refusal(RM)).toContain("credentials of the cluster's account");
+    expect([failpoint.mock.calls, existsSync(file)]).toEqual([[], true]);
+  });
+});

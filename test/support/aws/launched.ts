@@ -1,0 +1,112 @@
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { systemClock } from '../../../src/base/clock.ts';
+import { noFailpoint } from '../../../src/base/failpoint.ts';
+import { systemRandom } from '../../../src/base/random.ts';
+import { INSTANCE_IMAGE } from '../../../src/local-aws/services/ec2/images.ts';
+import { createHostEngine } from '../../../src/providers/local/host.ts';
+import { dindHostConfig } from '../../../src/providers/local/machine-options.ts';
+import { made } from '../engine/made.ts';
+import { NODE_FLAGS, type RealEngine, SERVICE_IMAGE, startEngine } from '../engine/real-engine.ts';
+import { launcher } from '../real-cluster/controller-process.ts';
+import { removeFolder } from '../remove-folder.ts';
+import { createCallRecorder } from './recorded-calls.ts';
+import { startRegion } from './region.ts';
+
+/** An engine whose default instance image is Debian 13, and a release of the built program for it. */
+export interface LaunchBed {
+  readonly engine: RealEngine;
+  readonly directory: string;
+  /** For `--archive`. */
+  readonly archive: string;
+  close(): Promise<void>;
+}
+
+/** @param images the images that every instance has, besides the test service. There is no registry */
+export async function prepareLaunch(name: string, images: readonly string[] = []): Promise<LaunchBed> {
+  const directory = await mkdtemp(join(tmpdir(), 'skep-launch-'));
+  const pack = [fileURLToPath(new URL('../../../build/archive.mjs', import.meta.url)), 'controller', directory];
+  const packed = promisify(execFile)(process.execPath, pack, { env: { ...process.env, GZIP: '-1' } });
+  const engine = await startEngine(name, ['--images', 'service']);
+  const close = () => engine.down().finally(() => removeFolder(directory));
+  try {
+    await engine.docker('import', await made('debian-13-image'), 'debian:13');
+    const [tree, dropIn] = [join(directory, 'tree'), 'etc/systemd/system/docker.service.d'];
+    await mkdir(join(tree, dropIn), { recursive: true });
+    await writeFile(join(tree, dropIn, 'images.conf'), '[Service]\nExecStartPost=docker load -q -i /images.tar\n');
+    for (const image of images) await engine.docker('tag', SERVICE_IMAGE, image);
+    await engine.docker('save', '-o', join(tree, 'images.tar'), SERVICE_IMAGE, ...images);
+    await engine.docker('create', '--name', 'image', 'debian:13', '/sbin/init');
+    await engine.docker('cp', `${tree}/.`, 'image:/');
+    await engine.docker('commit', 'image', INSTANCE_IMAGE);
+    await engine.docker('rm', 'image');
+    return { engine, directory, archive: (await packed).stdout.split('\n')[0] ?? '', close };
+  } catch (error) {
+    await Promise.allSettled([packed]);
+    await close();
+    throw error;
+  }
+}
+
+/** An empty emulated account with real instances, and a directory in which to type commands. */
+export async function openLaunchAccount(name: string) {
+  const bed = await prepareLaunch(name);
+  const calls = createCallRecorder();
+  const engine = createHostEngine(bed.engine.dockerHost, systemClock);
+  const hostConfig = await dindHostConfig(NODE_FLAGS);
+  const machines = { engine: calls.onInstances(engine), hostConfig, imageOf: () => INSTANCE_IMAGE };
+  const region = await startRegion(machines, calls.onLaptop);
+  const env = {
+    ...{ AWS_ENDPOINT_URL: region.url, AWS_REGION: 'eu-west-3', AWS_EC2_METADATA_DISABLED: 'true' },
+    ...{ AWS_ACCESS_KEY_ID: 'ASIA123456789012SKEP', AWS_SECRET_ACCESS_KEY: 'test' },
+  };
+  Object.assign(process.env, env);
+  const { openAwsAccount } = await import('../../../src/providers/aws/launcher/open-account.ts');
+  const options = { clock: systemClock, random: systemRandom, failpoint: noFailpoint, version: '0.7.0' };
+  const account = await openAwsAccount(null, { ...options, signal: new AbortController().signal });
+  const cwd = join(bed.directory, 'laptop');
+  await mkdir(join(cwd, 'clusters'), { recursive: true });
+
+  /** @param line as typed in a shell. `code` is null if a failpoint killed the command */
+  async function type(line: string, more: Readonly<Record<string, string>> = {}) {
+    const script = line.replace(/^skep /, `exec ${process.execPath} ${launcher} `);
+    const child = spawn('sh', ['-c', script], {
+      cwd,
+      env: { ...process.env, ...more },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    let text = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (text += chunk));
+    const [code] = (await once(child, 'close')) as [number | null];
+    if (process.env.SKEP_TEST_LOGS)
+      await writeFile(join(process.env.SKEP_TEST_LOGS, `${name}.log`), `$ ${line}\n${text}`, { flag: 'a' });
+    return { code, text };
+  }
+
+  return {
+    ...bed,
+    cwd,
+    account,
+    calls,
+    type,
+    /** An address of this machine that instances can reach. */
+    host: `${bed.engine.subnet(0).split('.').slice(0, 2).join('.')}.255.1`,
+    /** Returns the output, and rejects unless the command succeeds. */
+    async run(line: string): Promise<string> {
+      const { code, text } = await type(line);
+      if (code !== 0) throw new Error(`${line} exited with ${code}:\n${text}\n${region.said()}`);
+      return text;
+    },
+    async close() {
+      account.close();
+      await region.end();
+      engine.close();
+      await bed.close();
+    },
+  };
+}
