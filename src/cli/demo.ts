@@ -95,6 +95,7 @@ function suggestions(environment: DemoEnvironment): readonly (readonly [title: s
     ['Ship a version', SKEP.setImage('demo', WEB_SERVICE, WEB_IMAGES.next)],
     ['Ship a broken one', SKEP.setImage('demo', WEB_SERVICE, WEB_IMAGES[isSimulated ? 'simulatedCrash' : 'crash'])],
     ['Diagnose it', SKEP.explain('demo', WEB_SERVICE)],
+    ['Go back', SKEP.rollback('demo')],
     ...(isSimulated ? [['Back up a database', SKEP.backUp('demo', DATABASE_SERVICE)] as const] : []),
     ['Scale a pool', SKEP.scale('demo', 'web', 3)],
     ['Lose a node', crash],

@@ -20,6 +20,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
     push: 'send changed files to the installed controller',
     wait: 'wait until a cluster is ready, deployed or deleted',
     'set-image': "set a service's image in its compose or env file",
+    rollback: 'return a stack to its last healthy deployment',
     restart: "restart a service's tasks",
     scale: 'change the number of nodes in a pool',
     update: 'set fields in a cluster spec',
@@ -29,6 +30,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
     ls: 'list clusters',
     ps: "list services, or a service's tasks",
     explain: 'explain the state of a cluster, or why a service fails',
+    deployments: 'list recent deployments and their results',
     events: 'list events',
     logs: "print the logs of a service's tasks",
     exec: 'run a command in a task on any node',
@@ -72,7 +74,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
 
 /** The commands that most users need. With their headings, they must fit one screen. */
 const COMMON = new Set(
-  'create adopt install run rm validate plan push wait status ps explain logs exec web doctor restore recover'.split(
+  'create adopt install run rm validate plan push wait rollback status ps explain logs exec web doctor restore recover'.split(
     ' ',
   ),
 );

@@ -10,6 +10,7 @@ import { addCompletion } from './commands/completion.ts';
 import { addConnect } from './commands/connect.ts';
 import { addCrash } from './commands/crash.ts';
 import { addCreate } from './commands/create.ts';
+import { addDeployments } from './commands/deployments.ts';
 import { addDocker } from './commands/docker.ts';
 import { addDoctor } from './commands/doctor.ts';
 import { addEvents } from './commands/events.ts';
@@ -33,6 +34,7 @@ import { addRequests } from './commands/requests.ts';
 import { addRestart } from './commands/restart.ts';
 import { addRestore } from './commands/restore.ts';
 import { addRm } from './commands/rm.ts';
+import { addRollback } from './commands/rollback.ts';
 import { addRun } from './commands/run.ts';
 import { addScale } from './commands/scale.ts';
 import { addSchema } from './commands/schema.ts';
@@ -79,6 +81,8 @@ const COMMANDS: readonly AddCommand[] = [
   addScale,
   addUpdate,
   addSetImage,
+  addRollback,
+  addDeployments,
   addRm,
   addRequests,
   addExec,

@@ -63,7 +63,7 @@ export async function gatherInputs(
   // Observe stacks before the swarm, so that a deployment reported as finished had finished before its services were
   // read.
   const stacks =
-    ref && hasStacks && (await reconciliation.stacks?.observe({ ...ref, retriedAt }, recordedStacks, signal));
+    ref && hasStacks && (await reconciliation.stacks?.observe({ ...ref, retriedAt, provider }, recordedStacks, signal));
   const observed =
     provider && ref
       ? await observe(ref, record, provider, reconciliation.clock, signal)

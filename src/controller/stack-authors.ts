@@ -1,13 +1,27 @@
 import { dirname, join } from 'node:path';
 import type { Authorship } from '../model/authorship.ts';
+import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import type { Desired } from '../model/desired.ts';
 import type { Deployment } from '../model/status/trends.ts';
 import { type Step, startsDeployment } from '../model/step.ts';
 import type { Reconciliation } from './reconcile-context.ts';
 
 /**
- * The last commit to the files of each stack that these steps deploy: its compose files, its env file, and the directories
- * below the spec's that contain them, where configs and secrets usually are.
+ * A stack's compose files, its env file, and the directories below the spec's that contain the compose files, where
+ * configs and secrets usually are.
+ * @param base the directory of the spec
+ */
+export function stackPathsOf(
+  base: string,
+  { compose, env }: Pick<StackDeclaration, 'compose' | 'env'>,
+): readonly string[] {
+  const files = compose.map((path) => join(base, path));
+  const directories = files.map(dirname).filter((directory) => directory !== base);
+  return [...files, ...directories, ...(env === null ? [] : [join(base, env)])];
+}
+
+/**
+ * The last commit to the files of each stack that these steps deploy.
  * @param deployments the earlier ones. If other files were deployed at the same commit, an uncommitted file has changed
  */
 export async function stackAuthorsOf(
@@ -23,8 +37,7 @@ export async function stackAuthorsOf(
     const hash = steps.flatMap((step) => (startsDeployment(step) && step.stack === name ? step.hash : [])).at(0);
     if (hash === undefined) continue;
     const files = compose.map((path) => join(base, path));
-    const directories = files.map(dirname).filter((directory) => directory !== base);
-    const related = [...files, ...directories, ...(env === null ? [] : [join(base, env)])];
+    const related = stackPathsOf(base, { compose, env });
     const found = await Promise.all(files.map((file) => authorOf(file, related)));
     const author = found.includes('by hand') ? 'by hand' : (found[0] ?? null);
     const commit = typeof author === 'object' ? author?.commit : undefined;

@@ -102,6 +102,7 @@ export const SKEP = {
   rm: (cluster: string) => `skep rm ${cluster}`,
   /** Also deletes the stack and the table that the clusters of a region share. */
   rmAccountStack: (cluster: string, region: string) => `skep rm ${cluster} --region ${region} --delete-account-stack`,
+  rollback: (cluster: string, stack?: string) => line('skep rollback', cluster, stack),
   rolloutNow: (cluster: string) => `skep rollout ${cluster} --now`,
   run: () => 'skep run',
   /** Creates a demo cluster if no other is declared. */

@@ -21,6 +21,11 @@ const branded = <Name extends string>() => z.string().transform((text) => text a
 /** The record's format and writer version. Parsed first, so that the error for an unsupported format can name them. */
 const recordHeaderSchema = z.object({ format: z.number(), writer: z.string() });
 
+const verifiedSchema = z.record(
+  z.string(),
+  z.object({ of: z.string(), digest: z.exactOptional(z.string()), networks: z.exactOptional(z.string()) }),
+);
+
 /** Fields that were added later are optional here. `readRecord` fills them in for older records. */
 const recordSchema = z.object({
   format: z.literal(FORMAT),
@@ -108,12 +113,7 @@ const recordSchema = z.object({
         at: z.number(),
         commit: z.string().nullable(),
         services: z.record(z.string(), z.string()),
-        verified: z.exactOptional(
-          z.record(
-            z.string(),
-            z.object({ of: z.string(), digest: z.exactOptional(z.string()), networks: z.exactOptional(z.string()) }),
-          ),
-        ),
+        verified: z.exactOptional(verifiedSchema),
         mismatches: z.exactOptional(z.record(z.string(), z.int())),
         isClean: z.boolean(),
         loginAt: z.exactOptional(z.number()),
@@ -122,6 +122,29 @@ const recordSchema = z.object({
         images: z.exactOptional(z.record(z.string(), z.string())),
         notices: z.exactOptional(z.array(z.string())),
         agreed: z.exactOptional(z.string()),
+        releases: z.exactOptional(
+          z.array(
+            z.object({
+              hash: z.string(),
+              at: z.number(),
+              commit: z.string().nullable(),
+              services: z.record(z.string(), z.string()),
+              verified: verifiedSchema,
+              jobs: z.array(z.string()),
+              failure: z.exactOptional(z.string()),
+            }),
+          ),
+        ),
+        rollback: z.exactOptional(
+          z.object({
+            from: z.string(),
+            to: z.string(),
+            at: z.number(),
+            by: z.string().nullable(),
+            why: z.exactOptional(z.string()),
+            isStarted: z.exactOptional(z.literal(true)),
+          }),
+        ),
         check: z.exactOptional(
           z.object({
             hash: z.string(),

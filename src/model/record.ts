@@ -214,6 +214,7 @@ export const intentSchema = z.object({
    * - `save`: back up `service` once, now.
    * - `restore`: restore `service` from a backup.
    * - `move`: move `service` and its data to the node `to`.
+   * - `rollback`: return the stack named by `change` to its last healthy deployment.
    */
   kind: z.enum([
     'pause',
@@ -231,6 +232,7 @@ export const intentSchema = z.object({
     'save',
     'restore',
     'move',
+    'rollback',
   ]),
   by: z.string(),
   at: z.number(),
@@ -260,7 +262,7 @@ export const intentSchema = z.object({
   to: z.exactOptional(z.string()),
   /** With `move`: the maximum downtime, in ms. */
   limitMs: z.exactOptional(z.number()),
-  /** With `confirm-change`: the digest of the held change. */
+  /** With `confirm-change`: the digest of the held change. With `rollback`: see `rollbackRequestOf`. */
   change: z.exactOptional(z.string()),
   /** With `confirm-change`, instead of `change`: the `takeoverDigest` of each stack that may be taken over before `until`. */
   takeovers: z.exactOptional(z.array(z.string()).readonly()),

@@ -154,6 +154,11 @@ export interface ObservedStack {
   readonly last: (StackWork & WorkResult) | null;
   /** The result of this controller's last check of a deployment. Omitted while a check runs, and if there was none. */
   readonly pulled?: PulledImages & { readonly hash: string };
+  /**
+   * Set while the stack is rolled back from its current files. `desired` and `specs` are then those of the saved release,
+   * unless there is a problem reading it. `isGone`: the swarm no longer has it.
+   */
+  readonly rollback?: { readonly problem?: string; readonly isGone?: true };
 }
 
 /** An image that nodes pull before a service is updated to it. */
@@ -185,6 +190,8 @@ export interface WorkResult {
   readonly notices?: readonly string[];
   /** After `check-deployment`. */
   readonly pulled?: PulledImages;
+  /** After `clean-deployment`: the swarm has a copy of the deployment, for rollbacks. */
+  readonly isSaved?: true;
 }
 
 /** The persisted state of a deployed stack. */
@@ -220,7 +227,45 @@ export interface StackRecord {
   readonly check?: DeploymentCheck;
   /** The deployment in progress, once it has passed its checks. */
   readonly attempt?: DeploymentAttempt;
+  /** The last deployments that became healthy, newest first. */
+  readonly releases?: readonly Release[];
+  readonly rollback?: Rollback;
 }
+
+/** A deployment that became healthy. The swarm has its rendered files, which may contain secrets. */
+export interface Release {
+  /** The hash of the desired deployment. */
+  readonly hash: string;
+  /** When it became healthy, in ms since the epoch. */
+  readonly at: number;
+  readonly commit: string | null;
+  /** Service → the hash of its files. */
+  readonly services: Readonly<Record<string, string>>;
+  /** Has the image digests that it ran. */
+  readonly verified: Readonly<Record<string, VerifiedService>>;
+  /** The services that ran to completion, whether or not they are declared as jobs. */
+  readonly jobs: readonly string[];
+  /** How it failed afterwards. skep never rolls back to such a release. */
+  readonly failure?: string;
+}
+
+export interface Rollback {
+  /** The hash of the desired deployment that is undone. The rollback lasts until that changes. */
+  readonly from: string;
+  /** The hash of the release. */
+  readonly to: string;
+  /** In ms since the epoch. */
+  readonly at: number;
+  /** The operator. Null for an automatic rollback. */
+  readonly by: string | null;
+  /** The failure that caused an automatic rollback. */
+  readonly why?: string;
+  /** True: it needs no more confirmation. */
+  readonly isStarted?: true;
+}
+
+/** The `change` of a rollback request, which applies only to the files that the operator saw. */
+export const rollbackRequestOf = ({ name, hash }: Pick<StackState, 'name' | 'hash'>): string => `${name}.${hash}`;
 
 export interface DeploymentCheck {
   /** The hash of the desired deployment. */
@@ -286,4 +331,8 @@ export interface StackState {
   readonly waitsFor?: 'Cluster' | 'Stacks';
   /** True if the swarm was unreachable, so this is the last known state. */
   readonly isUnseen?: true;
+  /** See the status schema for these three. */
+  readonly lastHealthy?: { at: string; commit: string | null; changedJobs?: string[] };
+  readonly rollback?: { at: string; by: string | null; isComplete: boolean };
+  readonly lateFailure?: string;
 }

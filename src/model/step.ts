@@ -150,6 +150,8 @@ export type Step = { readonly why: string } & (
        * version since then is skipped, because it would run again.
        */
       readonly jobs?: Readonly<Record<string, number>>;
+      /** In a rollback: the hash of the saved release that replaces the stack's files. */
+      readonly release?: string;
     }
   /** Removes the pin of a deployment from these services. Restarts no task. */
   | {
@@ -166,6 +168,10 @@ export type Step = { readonly why: string } & (
       readonly stack: string;
       readonly hash: string;
       readonly services: readonly string[];
+      /** The hashes of the earlier releases to retain, with their configs and secrets. */
+      readonly keep?: readonly string[];
+      /** As in `deploy`. Without it, the step saves the deployment as a release. */
+      readonly release?: string;
     }
   /** Sends the registry login to services whose nodes could not pull an image. Restarts no running task. */
   | {
@@ -201,9 +207,9 @@ export type StackStep = Extract<
   }
 >;
 
-/** A deployment starts with its check, if it needs one. */
+/** A deployment starts with its check, if it needs one. A rollback is part of the deployment that it undoes. */
 export const startsDeployment = (step: Step): step is Extract<Step, { readonly kind: 'check-deployment' | 'deploy' }> =>
-  step.kind === 'check-deployment' || step.kind === 'deploy';
+  step.kind === 'check-deployment' || (step.kind === 'deploy' && step.release === undefined);
 
 /** The reason for a record write that only persists observed state. */
 export const OBSERVATION_ONLY_REASON = 'observed state changed';
@@ -310,7 +316,7 @@ export function describeStep(step: Step): string {
     case 'check-deployment':
       return `check the new version of stack ${step.stack}`;
     case 'deploy':
-      return `deploy stack ${step.stack}`;
+      return `${step.release ? 'revert' : 'deploy'} stack ${step.stack}`;
     case 'clean-deployment':
       return `remove unused resources of stack ${step.stack}`;
     case 'unpin-services':

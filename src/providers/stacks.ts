@@ -39,6 +39,14 @@ export interface Stacks {
   deploy(cluster: ClusterName, services: readonly StackService[], signal: AbortSignal): AsyncResult<void>;
   /** Removes the pin of a deployment from each service that still has the given version. */
   unpin(cluster: ClusterName, versions: Readonly<Record<string, number>>, signal: AbortSignal): AsyncResult<void>;
+  /** Stores the data of a release, and removes the stack's other releases except those in `keep`. */
+  saveRelease(
+    cluster: ClusterName,
+    release: { readonly stack: string; readonly hash: string; readonly data: string; readonly keep: readonly string[] },
+    signal: AbortSignal,
+  ): AsyncResult<void>;
+  /** Null if the swarm does not have the release. */
+  readRelease(cluster: ClusterName, stack: string, hash: string, signal: AbortSignal): AsyncResult<string | null>;
   /** If `services` is null, removes all of the stack's services. */
   remove(
     cluster: ClusterName,

@@ -13,6 +13,7 @@ export interface ServiceRow {
   readonly running: number;
   /** Null for one task per node, and for a missing service. */
   readonly desired: number | null;
+  /** The image that its tasks run, or a list during an update. */
   readonly image: string | null;
   /** Null if skep does not manage the service's stack. */
   readonly declaredImage: string | null;
@@ -27,7 +28,8 @@ export function serviceRowsOf(status: ClusterStatus): readonly ServiceRow[] {
     stacks.flatMap((stack) => (stack.services ?? []).map((service) => [service.name, { ...service, stack }] as const)),
   );
   const live = services.map((service): ServiceRow => {
-    const { name, stack = null, running, image = null, cause = null } = service;
+    const { name, stack = null, running, cause = null } = service;
+    const image = service.runningImages?.join(', ') ?? service.image ?? null;
     const { image: declaredImage = null, change = null } = declared.get(name) ?? {};
     const health = serviceHealthOf(service, status);
     return { name, stack, health, running, desired: service.declared, image, declaredImage, change, cause };

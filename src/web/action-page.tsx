@@ -1,5 +1,12 @@
 import type { StatusFile } from '../model/status/status.ts';
-import { type ActionKind, isActionApplicable, releasedBy, startsDeletion, WEB_ACTIONS } from './actions.ts';
+import {
+  type ActionKind,
+  isActionApplicable,
+  releasedBy,
+  stackToRollBack,
+  startsDeletion,
+  WEB_ACTIONS,
+} from './actions.ts';
 import { badgeOfStatus } from './badge.ts';
 import { actionPath, asFullSentence } from './hold-card.tsx';
 import { Badge, Frame } from './parts.tsx';
@@ -29,7 +36,9 @@ interface ActionPageProps {
 export const ActionPage = ({ file, kind, change, mayAct, formKey, id, seen, refusal, reason }: ActionPageProps) => {
   const { name } = file.metadata;
   const action = WEB_ACTIONS[kind];
-  const command = `skep ${action.command.replace(/^\w+/, (word) => `${word} ${name}`)}${change ? ` --change ${change}` : ''}`;
+  const stack = kind === 'rollback' ? stackToRollBack(file.status, change) : undefined;
+  const argument = stack ? ` ${stack.name}` : change ? ` --change ${change}` : '';
+  const command = `skep ${action.command.replace(/^\w+/, (word) => `${word} ${name}`)}${argument}`;
   return (
     <Frame title={`${action.label}: ${name}`} depth={3}>
       <nav class="path">
@@ -55,7 +64,7 @@ export const ActionPage = ({ file, kind, change, mayAct, formKey, id, seen, refu
             </p>
           ))}
           <ul class="effects">
-            {action.effects(file).map((text) => (
+            {action.effects(file, change).map((text) => (
               <li>{text}</li>
             ))}
           </ul>

@@ -2,8 +2,16 @@ import { SKEP } from '../model/commands.ts';
 import { HOLD_RELEASE_INTENTS, type HoldReleaseIntent, isSwarmWideHold } from '../model/hold.ts';
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { Intent } from '../model/record.ts';
+import { rollbackRequestOf } from '../model/stack.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { describeDeletionImpact } from '../report/deletion-impact.ts';
+import {
+  canRollBack,
+  commitsDeployedSince,
+  describeLastHealthy,
+  revertWarnings,
+  type StackStatus,
+} from '../report/releases.ts';
 
 /**
  * The actions available in the web UI. Recovery, backups, reboots and scaling need more than a click, so they are
@@ -21,7 +29,7 @@ interface WebAction {
   /** The CLI command, without the cluster name. */
   readonly command: string;
   /** Sentences that describe the effects. */
-  effects(file: StatusFile): readonly string[];
+  effects(file: StatusFile, change?: string): readonly string[];
   /** True if the action permanently deletes something. */
   readonly isFinal?: true;
 }
@@ -92,6 +100,21 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
       'The rollout continues when the spec changes, or on request.',
     ],
   },
+  rollback: {
+    label: 'Roll back',
+    command: 'rollback',
+    effects({ status }, change) {
+      const stack = stackToRollBack(status, change);
+      if (!stack) return [];
+      const commits = commitsDeployedSince(status, stack).map((commit) => commit.slice(0, 8));
+      return [
+        `skep returns ${stack.name} to ${describeLastHealthy(stack)}, and removes the services that were added since.`,
+        'Jobs do not run again, and no data is restored. Changing the image of a service with local data needs another confirmation.',
+        `The stack stays there until its files change. To make the rollback permanent, revert ${commits.join(', ') || 'the change'} in git.`,
+        ...revertWarnings(stack),
+      ];
+    },
+  },
   rebalance: {
     label: 'Rebalance services',
     command: 'rebalance',
@@ -100,6 +123,10 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
     ],
   },
 };
+
+/** Undefined if the stack's files have changed since the request was offered, or it is rolled back already. */
+export const stackToRollBack = ({ stacks }: ClusterStatus, change?: string): StackStatus | undefined =>
+  stacks?.find((stack) => canRollBack(stack) && rollbackRequestOf(stack) === change);
 
 /** Whether releasing the hold takes the cluster over from another controller. */
 const isTakeover = ({ reason, ask }: Hold): boolean =>
@@ -132,9 +159,9 @@ export function otherActions({ phase, holds, nodes, lastProblem }: ClusterStatus
   ];
 }
 
-/** Whether the action still has something to release. Actions that release no holds are always allowed. */
+/** Whether the action still has something to release. Other actions, except a rollback, are always allowed. */
 export const isActionApplicable = (kind: ActionKind, status: ClusterStatus, change?: string): boolean =>
-  !isRelease(kind) ||
+  (kind === 'rollback' ? stackToRollBack(status, change) !== undefined : !isRelease(kind)) ||
   kind === 'retry' ||
   (kind === 'confirm' && status.deletesAt !== undefined) ||
   releasedBy(kind, status, change).length > 0;

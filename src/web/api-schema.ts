@@ -52,7 +52,13 @@ export const intentSchema = z.strictObject({
     .describe(
       'For pause: expiry time, which must be in the future. If omitted, the pause lasts until resumed. The longest of several pauses applies',
     ),
-  change: z.string().max(100).optional().describe('For confirm-change: the digest shown in the hold'),
+  change: z
+    .string()
+    .max(100)
+    .optional()
+    .describe(
+      "For confirm-change: the digest shown in the hold. For rollback: the stack's name and hash, as NAME.HASH",
+    ),
 });
 
 export const acceptedSchema = z.strictObject({ id: z.string().describe('ID of the intent') });

@@ -4,7 +4,7 @@ import { Timed } from './time.tsx';
 const WITH_NAME = 'abort|backup|confirm|connect|explain|pause|rebalance|recover|release|resume|retry|rollout';
 const OPTION = '--(?:now|start-over)(?![\\w-])|--[a-z-]+ \\S*[^\\s;:,.)]';
 /** Other subcommands, which distinguish a command from a sentence about skep. */
-const SKEP = 'adopt|docker|doctor|events|exec|forward|logs|plan|run|scale|status|trust|up|update|validate';
+const SKEP = 'adopt|docker|doctor|events|exec|forward|logs|plan|rollback|run|scale|status|trust|up|update|validate';
 const DOCKER = 'exec|node|service|start|swarm|system|unpause|volume';
 const PROGRAMS = `skep (?:${SKEP})|docker (?:${DOCKER})|aws [a-z]+ [a-z]+-[a-z-]+|git (?:checkout|pull|reset)|ssh-keygen`;
 /** Words that end a command and resume the sentence. */

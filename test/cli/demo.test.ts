@@ -55,6 +55,7 @@ describe('the demo', () => {
       expect.stringMatching(/^ {2}Ship a version +skep set-image /),
       expect.stringMatching(/^ {2}Ship a broken one +skep set-image demo shop_web alpine:3$/),
       expect.stringMatching(/^ {2}Diagnose it +skep explain /),
+      expect.stringMatching(/^ {2}Go back +skep rollback demo$/),
       expect.stringMatching(/^ {2}Scale a pool +skep scale /),
       expect.stringMatching(/^ {2}Lose a node +docker rm /),
       expect.stringMatching(/^ {2}Roll out an upgrade +skep update /),

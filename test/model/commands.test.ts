@@ -59,6 +59,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   retry: [SKEP.retry('shop')],
   rm: [SKEP.rm('shop')],
   rmAccountStack: [SKEP.rmAccountStack('shop', 'eu-west-3')],
+  rollback: [SKEP.rollback('prod'), SKEP.rollback('prod', 'shop')],
   rolloutNow: [SKEP.rolloutNow('shop')],
   run: [SKEP.run()],
   runAs: [SKEP.runAs('4b0f5563f4fe')],

@@ -30,12 +30,17 @@ describe('the suggestions of the simulated demo', () => {
     expect(await runAdvice(demo.said(), SKEP.ps('demo'), type)).toContain('shop_web');
   });
 
-  it('ship a version, break it and diagnose it', async () => {
+  it('ship a version, break it, diagnose it and go back', async () => {
     await runAdvice(demo.said(), SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'), type);
     await type('skep wait demo --for Deployed');
     await runAdvice(demo.said(), SKEP.setImage('demo', 'shop_web', 'nginx:fails'), type);
     await workspace.until('demo', 'failed', ({ status }) => stateOf(status, 'shop') === 'Failed');
     expect(await runAdvice(demo.said(), SKEP.explain('demo', 'shop_web'), type)).toContain('password');
+    expect(await runAdvice(demo.said(), SKEP.rollback('demo'), type)).toContain(
+      'shop runs its last healthy deployment',
+    );
+    expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
+    console.log(await type('skep deployments demo; skep status demo || true'));
     await type('skep set-image demo shop_web nginx:stable-alpine && skep wait demo --for Deployed');
   });
 

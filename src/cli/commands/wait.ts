@@ -40,7 +40,7 @@ export const addWait: AddCommand = ({ program, context, action }) => {
     )
     .option(
       '--well-for <duration>',
-      'then require this state to last this long. Fails on any problem that would trigger a notification',
+      'then require this state to last this long. A restarted task resets the timer. Fails on repeated restarts, and on any problem that would trigger a notification',
       parsePositiveDuration,
     )
     .addOption(timeoutFlag('time out after this long, not counting time spent healthy'));

@@ -11,9 +11,14 @@ export interface StabilityState {
   readonly unhealthySince: number | null;
   /** Whether the target was met at any time during this wait. */
   readonly wasHealthy: boolean;
+  /** Service → its last restart in the status, and how many polls have found a new one since the target was first met. */
+  readonly restarts?: Readonly<Record<string, { readonly lastAt: string; readonly seen: number }>>;
 }
 
 export const INITIAL_STABILITY: StabilityState = { healthySince: null, unhealthySince: null, wasHealthy: false };
+
+/** A lost node restarts a service's tasks once or twice, which only resets the timer. */
+const MAX_RESTARTS = 3;
 
 export interface StatusSample {
   readonly file: StatusFile | null;
@@ -35,12 +40,25 @@ export function evaluateStability(
   const problems = file ? troublesOf(withoutSimulatedFlag(file)) : [];
   const result = evaluateCurrentHealth(file, hasController, target);
   const isHealthy = result.kind === 'done' && problems.length === 0;
+  const { restarts, restarted } = countRestarts(previous, file);
   const stability: StabilityState = {
-    healthySince: isHealthy ? (previous.healthySince ?? monotonic) : null,
+    restarts,
+    healthySince: isHealthy ? (restarted.length > 0 ? monotonic : (previous.healthySince ?? monotonic)) : null,
     unhealthySince: problems.length > 0 ? (previous.unhealthySince ?? monotonic) : null,
     wasHealthy: previous.wasHealthy || isHealthy,
   };
   const withStability = (result: WaitResult) => ({ stability, result });
+  const unstable = restarted.find((name) => (restarts[name]?.seen ?? 0) >= MAX_RESTARTS);
+  if (unstable) return withStability(failed(`tasks of ${unstable} restarted ${MAX_RESTARTS} times`));
+  const crashed = file?.status.stacks?.find(
+    ({ name, hash, lateFailure }) => lateFailure && target.stacks?.[name] === hash,
+  );
+  if (crashed && previous.wasHealthy && restarted.length > 0)
+    return withStability(failed(`stack ${crashed.name}: ${crashed.lateFailure}`));
+  if (restarted.length > 0 && isHealthy)
+    return withStability(
+      waiting(`a task of ${restarted.join(', ')} restarted; the cluster must now remain ${target.for}`),
+    );
   if (stability.healthySince !== null) {
     const isStable = monotonic - stability.healthySince >= wellForMs;
     return withStability(isStable ? { kind: 'done' } : waiting(`is ${target.for}, and must remain so`));
@@ -55,6 +73,18 @@ export function evaluateStability(
   const lastedMs = monotonic - (stability.unhealthySince ?? monotonic);
   const wouldAlert = problems.some(({ reason }) => lastedMs >= troubleDelayMs(reason));
   return withStability(previous.wasHealthy && wouldAlert ? failed(problem.because) : waiting(problem.because));
+}
+
+/** A task may crash and be replaced between two polls, so the state alone would miss it. */
+function countRestarts({ restarts: known = {}, wasHealthy }: StabilityState, file: StatusFile | null) {
+  const restarts = { ...known };
+  const restarted: string[] = [];
+  for (const { service, lastAt } of file?.status.taskHistory?.restarts ?? []) {
+    const isNew = wasHealthy && known[service]?.lastAt !== lastAt;
+    if (isNew) restarted.push(service);
+    restarts[service] = { lastAt, seen: (known[service]?.seen ?? 0) + (isNew ? 1 : 0) };
+  }
+  return { restarts, restarted };
 }
 
 function evaluateCurrentHealth(file: StatusFile | null, hasController: boolean, target: WaitTarget): WaitResult {

@@ -59,6 +59,7 @@ export async function waitFor(
     }
     if (result.kind === 'done') {
       await (file === null ? assertAbsent(name, statusDir) : warnIfOutdated(statusDir, context));
+      report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);
       return EXIT.success;
     }
     if (result.kind === 'failed') {

@@ -46,6 +46,11 @@ const isDataRequestPending = (intent: Intent, record: ClusterRecord, now: number
   now - intent.at < 2 * DAY_MS && pendingRequests(record).some((request) => request.intent === intent);
 
 const DAY_MS = 86_400_000;
+/** A rollback is urgent or not wanted: one that was requested during a pause must not start days later. */
+const ROLLBACK_REQUEST_MS = 3_600_000;
+
+const isRollbackPending = ({ at, change = '' }: Intent, { deployments }: ClusterRecord, now: number): boolean =>
+  now - at < ROLLBACK_REQUEST_MS && !deployments?.[change.split('.')[0] ?? '']?.rollback;
 
 /** Maximum number of retained intents. The oldest are dropped first. */
 const MAX_INTENTS = 20;
@@ -85,6 +90,7 @@ export function pruneIntents(
     if (intent.kind === 'scale') return isScaling(intent, record, now);
     if (intent.kind === 'save' || intent.kind === 'restore') return isDataRequestPending(intent, record, now);
     if (intent.kind === 'move') return now - intent.at < DAY_MS && intent.at > (record.backups?.move?.asked ?? 0);
+    if (intent.kind === 'rollback') return isRollbackPending(intent, record, now);
     if (intent.kind === 'reboot') return isRebootPending(intent, record, now);
     return pauses.includes(intent);
   });

@@ -6,6 +6,7 @@ import type { ClusterRef } from '../../providers/provider.ts';
 import type { Stacks } from '../../providers/stacks.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
 import { parseImageName } from './registry/images.ts';
+import { encodeRelease } from './saved-release.ts';
 import { stackServices } from './stack-services.ts';
 
 /** Executes a stack step in a simulated swarm. */
@@ -20,12 +21,21 @@ export async function executeSimulatedStackStep(
   if (step.kind === 'renew-login') return { problem: null };
   if (step.kind === 'unpin-services') return resultOf(await stacks.unpin(cluster, step.versions, signal));
   if (step.kind === 'remove-deployment') return resultOf(await stacks.remove(cluster, step.stack, null, signal));
-  if (step.kind === 'clean-deployment')
-    return resultOf(await stacks.remove(cluster, step.stack, step.services, signal));
   const rendered = await render(ref, step.stack, signal);
   if (!rendered?.ok) return { problem: rendered?.problem ?? 'the stack is no longer in the cluster spec' };
   if (rendered.value.desired.hash !== step.hash) return { problem: 'the stack files changed during the deployment' };
   if (step.kind === 'check-deployment') return { problem: null, pulled: pull(step.pulls) };
+  if (step.kind === 'clean-deployment') {
+    const { stack, hash, keep = [] } = step;
+    const removed = await stacks.remove(cluster, stack, step.services, signal);
+    if (!removed.ok || step.release) return resultOf(removed);
+    const saved = await stacks.saveRelease(
+      cluster,
+      { stack, hash, keep, data: encodeRelease(stack, rendered.value) },
+      signal,
+    );
+    return { ...resultOf(saved), ...(saved.ok && { isSaved: true }) };
+  }
   const removedFirst = await stacks.remove(cluster, step.stack, step.first, signal);
   if (!removedFirst.ok) return resultOf(removedFirst);
   return resultOf(await stacks.deploy(cluster, stackServices(rendered.value, step), signal));

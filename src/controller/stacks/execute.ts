@@ -6,6 +6,7 @@ import type { Result } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
 import { clientArgs } from '../../docker/client-env.ts';
 import { createEngine, type Engine, segment } from '../../docker/engine.ts';
+import { EngineError } from '../../docker/engine-error.ts';
 import { openManagerSocket } from '../../docker/manager-socket.ts';
 import { durationMs } from '../../model/cluster-spec/duration.ts';
 import { describeProblem } from '../../model/problem.ts';
@@ -22,8 +23,10 @@ import { pinBeforeUpdate, unpinServices } from './pin-services.ts';
 import { pullImages } from './pull-images.ts';
 import { missingDigestWarnings, type RunningService, runningDigests } from './registry/images.ts';
 import { createLogins } from './registry/registry-logins.ts';
+import { namesNeededBy, readReleases, saveRelease } from './release-configs.ts';
 import type { RenderedStack } from './render.ts';
 import { restoreStackLabels } from './restore-stack-labels.ts';
+import { encodeRelease, releaseNameOf } from './saved-release.ts';
 import { describePortConflict } from './shared-ports.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { fileToDeploy, namesIn, type StackFile, withFiles } from './stack-file.ts';
@@ -39,7 +42,7 @@ export interface StackStepExecutorOptions {
   readonly run: RunProgram;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly decrypt: DecryptFile;
-  /** Renders a stack. Returns null if the cluster spec no longer declares it. */
+  /** Renders a stack, or returns its saved release. Returns null if the cluster spec no longer declares it. */
   readonly render: (
     ref: ClusterRef,
     stack: string,
@@ -52,6 +55,8 @@ const DOCKER_CLI_TIMEOUT_MS = 10 * 60_000;
 
 /** Timeout for one request to a manager. On AWS, reaching the manager alone takes a few seconds. */
 const ENGINE_TIMEOUT_MS = 60_000;
+/** A reconciliation waits for this request. */
+const FETCH_TIMEOUT_MS = 10_000;
 /** Number of concurrent requests: one per resource kind. */
 const ENGINE_CONNECTIONS = 4;
 
@@ -133,7 +138,7 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
       stack,
     ];
     await pinBeforeUpdate(engine, step, signal);
-    const text = fileToDeploy(stack, file, kept, names, images, rendered.value.written);
+    const text = fileToDeploy(stack, file, kept, names, images, rendered.value.desired);
     const { problem, stderr } = await docker(args, text, rendered.value.values);
     if (problem !== null) {
       const undeployedSuffix = await describeUndeployed(
@@ -171,11 +176,28 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
     return SUCCEEDED;
   }
 
-  async function clean(ref: ClusterRef, stack: string, engine: Engine, signal: AbortSignal): Promise<WorkResult> {
+  async function clean(
+    ref: ClusterRef,
+    { stack, hash, keep = [], release }: Extract<StackStep, { readonly kind: 'clean-deployment' }>,
+    engine: Engine,
+    signal: AbortSignal,
+  ): Promise<WorkResult> {
     const rendered = await render(ref, stack, signal);
     if (!rendered?.ok) return failed(rendered?.problem ?? 'the stack is no longer in the cluster spec');
-    const stillInUse = await removeUnused(engine, stack, namesIn(stack, rendered.value.file), signal);
-    return stillInUse.length === 0 ? SUCCEEDED : failed(`docker still uses ${stillInUse.join(', ')}`);
+    if (rendered.value.desired.hash !== hash) return failed('the stack files changed during the deployment');
+    const refusal = release
+      ? null
+      : await saveRelease(engine, stack, hash, encodeRelease(stack, rendered.value), signal).catch((error) => {
+          // Docker rejects a config that is too large.
+          if (error instanceof EngineError && error.status === 400) return error.message;
+          throw error;
+        });
+    const retained = namesNeededBy(stack, await readReleases(engine, stack, [hash, ...keep], signal));
+    const needed = new Set([...namesIn(stack, rendered.value.file), ...retained]);
+    const stillInUse = await removeUnused(engine, stack, needed, signal);
+    if (stillInUse.length > 0) return failed(`docker still uses ${stillInUse.join(', ')}`);
+    if (refusal) return { ...SUCCEEDED, notices: [`this deployment could not be saved for rollbacks: ${refusal}`] };
+    return { ...SUCCEEDED, ...(retained.includes(releaseNameOf(stack, hash)) && { isSaved: true }) };
   }
 
   async function check(
@@ -200,16 +222,7 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
     if (step.kind === 'check-deployment') return check(ref, provider, step, signal);
     const tempDir = await mkdtemp(join(await inMemoryTempRoot(), 'skep-'));
     const socket = await openManagerSocket((dialSignal) => provider.dial(ref.cluster, dialSignal), signal);
-    const engine = createEngine({
-      clock: systemClock,
-      poolSize: ENGINE_CONNECTIONS,
-      limitMs: ENGINE_TIMEOUT_MS,
-      async connect(dialSignal) {
-        const connection = await provider.dial(ref.cluster, dialSignal);
-        if (connection.ok) return connection.value;
-        throw new Error(`no manager is reachable: ${describeProblem(connection.problem)}`);
-      },
-    });
+    const engine = managerEngineOf(ref.cluster, provider, ENGINE_TIMEOUT_MS);
     const client: Client = {
       engine,
       tempDir,
@@ -231,7 +244,7 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
           return await deploy(ref, step, client, signal);
         case 'clean-deployment':
           await removeServices(engine, step.services, signal);
-          return await clean(ref, step.stack, engine, signal);
+          return await clean(ref, step, engine, signal);
         case 'unpin-services':
           await unpinServices(engine, step, signal);
           return SUCCEEDED;
@@ -246,6 +259,30 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
       await rm(tempDir, { recursive: true, force: true });
     }
   };
+}
+
+const managerEngineOf = (cluster: ClusterRef['cluster'], provider: Pick<Provider, 'dial'>, limitMs: number): Engine =>
+  createEngine({
+    clock: systemClock,
+    poolSize: ENGINE_CONNECTIONS,
+    limitMs,
+    async connect(dialSignal) {
+      const connection = await provider.dial(cluster, dialSignal);
+      if (connection.ok) return connection.value;
+      throw new Error(`no manager is reachable: ${describeProblem(connection.problem)}`);
+    },
+  });
+
+/** Returns the data of a saved release, or null if the swarm does not have it. Rejects if no manager responds. */
+export async function fetchRelease(
+  cluster: ClusterRef['cluster'],
+  provider: Pick<Provider, 'dial'>,
+  { stack, hash }: { readonly stack: string; readonly hash: string },
+  signal: AbortSignal,
+): Promise<string | null> {
+  const engine = managerEngineOf(cluster, provider, FETCH_TIMEOUT_MS);
+  const [data = null] = (await readReleases(engine, stack, [hash], signal).finally(() => engine.close())).values();
+  return data;
 }
 
 const SUCCEEDED: WorkResult = { problem: null };

@@ -196,7 +196,7 @@ const portsOf = ({ ports = [] }: ComposeService): readonly string[] =>
  * Builds the file for `docker stack deploy`. Each service gets labels that record what was declared.
  * @param names the Docker names of the services to include. Docker leaves the others unchanged.
  * @param images image overrides, by service name
- * @param written see `desiredFrom`
+ * @param desired the hashes and fields for the labels
  */
 export function fileToDeploy(
   stack: string,
@@ -204,9 +204,8 @@ export function fileToDeploy(
   liveSettings: LiveSettings,
   names: readonly string[],
   images: Readonly<Record<string, string>> = {},
-  written?: RawServices,
+  desired: DeclaredStack = desiredFrom(stack, file),
 ): string {
-  const desired = desiredFrom(stack, file, written);
   const selected = Object.entries(file.services).filter(([key]) => names.includes(`${stack}_${key}`));
   const services = mapValues(Object.fromEntries(selected), (service, key) => {
     const name = `${stack}_${key}`;

@@ -1,11 +1,11 @@
-import { STACK_LABEL } from '../../model/stack.ts';
+import { type DeclaredStack, STACK_LABEL } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService } from '../../providers/stacks.ts';
 import { parseImageName } from './registry/images.ts';
 import { mountsOf } from './service-data.ts';
 import { needsOf } from './service-needs.ts';
-import { type ComposeService, fileToDeploy, type RawServices, type StackFile } from './stack-file.ts';
+import { type ComposeService, fileToDeploy, type StackFile } from './stack-file.ts';
 
 /** The service fields that a simulated swarm honors, in the format of `docker stack config`. */
 interface Service {
@@ -44,7 +44,7 @@ const MODES = ['global', 'replicated-job', 'global-job'] as const;
 
 /** Converts a deployment into services for a simulated swarm. Pure. */
 export function stackServices(
-  { file, written }: { readonly file: StackFile; readonly written?: RawServices },
+  { file, desired }: { readonly file: StackFile; readonly desired?: DeclaredStack },
   {
     stack,
     kept,
@@ -54,7 +54,7 @@ export function stackServices(
     jobs = {},
   }: Extract<StackStep, { readonly kind: 'deploy' }>,
 ): readonly StackService[] {
-  const { services } = JSON.parse(fileToDeploy(stack, file, kept, names, {}, written).replaceAll('$$', '$')) as {
+  const { services } = JSON.parse(fileToDeploy(stack, file, kept, names, {}, desired).replaceAll('$$', '$')) as {
     readonly services: Readonly<Record<string, Service>>;
   };
   return Object.entries(services).map(([key, { image = '', deploy = {}, volumes, ports = [] }]): StackService => {

@@ -2,19 +2,27 @@ import { resolve } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import { createGate } from '../../base/gate.ts';
 import { createHints } from '../../base/hints.ts';
-import { ok } from '../../base/result.ts';
+import { fail, ok } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import type { ObservedStack, StackFilesResult, StackRecord, StackWork, WorkResult } from '../../model/stack.ts';
+import {
+  filesHashOf,
+  type ObservedStack,
+  type StackFilesResult,
+  type StackRecord,
+  type StackWork,
+  type WorkResult,
+} from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
-import type { StackStepExecutor, StackStepExecutorOptions } from './execute.ts';
+import type { StackStepExecutorOptions } from './execute.ts';
 import { executeSimulatedStackStep } from './execute-simulated.ts';
 import type { FollowedImages } from './registry/followed-images.ts';
 import { tagsIn, withDigestsOf } from './registry/images.ts';
 import { insecureRegistries } from './registry/insecure-registries.ts';
 import { createRenderer, describeStackError, type RenderedStack, type Renderer } from './render.ts';
+import { loadRelease, type ReleaseResult } from './rollback-source.ts';
 import { withoutSharedPorts } from './shared-ports.ts';
 import { createSopsDecryptor } from './sops.ts';
 import { desiredFrom } from './stack-file.ts';
@@ -40,10 +48,12 @@ export interface Stacks {
 type StacksRef = Pick<ClusterRef, 'cluster' | 'spec' | 'path'> & {
   /** When an operator last requested a retry, in ms since the epoch. Undefined if never. */
   readonly retriedAt?: number | undefined;
+  /** Reads the release of a stack that is rolled back. Without it, only the fact of the rollback is observed. */
+  readonly provider?: Provider | null;
 };
 
 /** The stacks on the record, by name. */
-export type RecordedStacks = Readonly<Record<string, Pick<StackRecord, 'images'>>>;
+export type RecordedStacks = Readonly<Record<string, Pick<StackRecord, 'images' | 'rollback'>>>;
 
 export interface StacksOptions {
   /** Defaults to rendering with the Docker CLI. */
@@ -113,22 +123,56 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
     return ok({ ...rendered.value, file, desired, notices: [...rendered.value.notices, ...notices] });
   }
 
-  const renderNow: StackStepExecutorOptions['render'] = (ref, name, signal) => render(ref, name, {}, signal);
-  let client: Promise<StackStepExecutor> | null = null;
-  /** Loaded lazily, because only deployments need the Docker client. */
-  async function loadClient(): Promise<StackStepExecutor> {
-    const { createStackStepExecutor } = await import('./execute.ts');
-    return createStackStepExecutor({ run, env, decrypt, render: renderNow });
+  /** Stack key → the release to which it is rolled back. A release never changes. */
+  const releases = new Map<string, { readonly hash: string; readonly rendered: RenderedStack }>();
+  async function releaseOf(
+    { cluster, provider }: StacksRef,
+    stack: string,
+    hash: string,
+    signal: AbortSignal,
+  ): Promise<ReleaseResult> {
+    const cached = releases.get(keyOf(cluster, stack));
+    if (cached?.hash === hash) return cached;
+    if (!provider) return { problem: 'only the controller reads it' };
+    const result = await loadRelease(cluster, provider, { stack, hash }, signal);
+    if ('rendered' in result) releases.set(keyOf(cluster, stack), { hash, ...result });
+    return result;
   }
+
   async function executeStep(
     ref: ClusterRef,
     provider: Provider,
     step: StackStep,
     signal: AbortSignal,
   ): Promise<WorkResult> {
+    const renderNow: StackStepExecutorOptions['render'] = async (current, name) => {
+      if (!('release' in step) || step.release === undefined) return render(current, name, {}, signal);
+      const release = await releaseOf({ ...current, provider }, name, step.release, signal);
+      return 'rendered' in release ? ok(release.rendered) : fail(release.problem ?? '');
+    };
     if (provider.stacks) return executeSimulatedStackStep(ref, provider.stacks, step, renderNow, signal);
-    client ??= loadClient();
-    return (await client)(ref, provider, step, signal);
+    // Loaded lazily, because only deployments need the Docker client.
+    const { createStackStepExecutor } = await import('./execute.ts');
+    return createStackStepExecutor({ run, env, decrypt, render: renderNow })(ref, provider, step, signal);
+  }
+
+  /** What replaces the observation of a stack's files while it is rolled back from them. */
+  async function observeRollback(
+    ref: StacksRef,
+    name: string,
+    { rollback }: RecordedStacks[string] = {},
+    files: RenderedStack | null,
+    signal: AbortSignal,
+  ): Promise<Partial<ObservedStack>> {
+    if (!rollback || rollback.from !== files?.desired.hash) {
+      releases.delete(keyOf(ref.cluster, name));
+      return {};
+    }
+    const release = await releaseOf(ref, name, rollback.to, signal);
+    if (!('rendered' in release)) return { rollback: release };
+    const { desired, specs: declared = {} } = release.rendered;
+    const followed = { filesHash: filesHashOf(files.desired), images: desired.followed?.images ?? {} };
+    return { desired: ok({ ...desired, followed }), specs: declared, rollback: {} };
   }
 
   async function observeStack(
@@ -143,6 +187,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       rendererOf(ref.spec).forget(key);
       followed?.forget(key);
     }
+    const rollback = await observeRollback(ref, name, recorded[name], rendered?.ok ? rendered.value : null, signal);
     const pulled = checks.get(key);
     const desired = rendered?.ok ? ok(rendered.value.desired) : rendered;
     const { notices = [], updateGaps = [], specs: declared } = rendered?.ok ? rendered.value : {};
@@ -155,6 +200,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       doing: running.get(key)?.work ?? null,
       last: results.get(key) ?? null,
       ...(pulled && { pulled }),
+      ...rollback,
     };
   }
 

@@ -20,11 +20,19 @@ export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<Clus
   return deployments.length > 0 ? { deployments: deployments.slice(0, MAX_DEPLOYMENTS) } : {};
 }
 
-/** A failed deployment can still succeed, e.g. when its image is pushed later. A successful one is final. */
+/**
+ * A failed deployment can still succeed, e.g. when its image is pushed later. A successful one can fail
+ * within its watch period, or be rolled back.
+ */
 function withResult(deployment: Deployment, stack: Stack | undefined, now: number): Deployment {
   const { message: _, ...rest } = deployment;
   const isOpen = deployment.result === 'Deploying';
   const endedAt = isoTime(now);
+  if (stack?.hash === deployment.hash && (stack.rollback || stack.lateFailure)) {
+    const result = stack.rollback?.isComplete ? 'RolledBack' : stack.lateFailure ? 'Failed' : deployment.result;
+    const isSame = result === deployment.result || deployment.result === 'RolledBack';
+    return isSame ? deployment : { ...rest, result, endedAt, message: stack.lateFailure ?? stack.because };
+  }
   if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return deployment;
   if (!stack || stack.state === 'Removing' || (stack.hash !== null && stack.hash !== deployment.hash))
     return isOpen ? { ...rest, result: 'Superseded', endedAt } : deployment;

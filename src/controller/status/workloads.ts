@@ -49,6 +49,7 @@ export function servicesOf({ members, services, tasks }: SwarmView): NonNullable
     .map((service) => ({
       name: service.name,
       ...(service.image && { image: service.image }),
+      ...(service.runningImages && { runningImages: [...service.runningImages] }),
       running: running.get(service.id) ?? 0,
       declared: desiredCountOf(service),
       ...stateOf(service, members),

@@ -44,6 +44,17 @@ export const stacksSchema = z.array(
       .default('Correct')
       .describe('Correct: redeploy a service that was changed manually. Report: only report the drift'),
     timeout: duration().default('10m').describe('The stack fails if its services are not up within this time'),
+    onFailure: z
+      .enum(['Report', 'Rollback'])
+      .optional()
+      .describe(
+        'Report (the default): leave a failed deployment as it is. Rollback: return to the last healthy one, unless a job ran or a service with data changed',
+      ),
+    watch: duration()
+      .optional()
+      .describe(
+        'A deployment still fails if its services crash within this time after they became healthy. Default 5m',
+      ),
   }),
 );
 

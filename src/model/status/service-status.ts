@@ -11,6 +11,10 @@ const causeSchema = z.strictObject({
 export const serviceStatusSchema = z.strictObject({
   name: z.string().describe('As in `docker service ls`'),
   image: z.string().optional().describe('Without its digest; if absent: not known'),
+  runningImages: z
+    .array(z.string())
+    .optional()
+    .describe('The images of its running tasks; if absent: they all have `image`'),
   running: z.int().describe('Running tasks'),
   declared: z.int().nullable().describe('Desired tasks; if null: one per node'),
   stack: z.string().optional().describe('Its stack; if absent: none'),

@@ -115,6 +115,29 @@ const stack = z.strictObject({
     .string()
     .optional()
     .describe('The value for skep confirm NAME --change that selects the second choice; if absent: there is only one'),
+  lastHealthy: z
+    .strictObject({
+      at: time('When it became healthy'),
+      commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
+      changedJobs: z
+        .array(z.string())
+        .optional()
+        .describe('Jobs that changed since, and that reverting the files would run again; if absent: none'),
+    })
+    .optional()
+    .describe('The deployment to which `skep rollback` returns, or has returned; if absent: there is none'),
+  rollback: z
+    .strictObject({
+      at: time('When it was requested'),
+      by: z.string().nullable().describe('Who requested it; if null: it was automatic'),
+      isComplete: z.boolean().describe('Whether the services run the last healthy deployment, and are healthy'),
+    })
+    .optional()
+    .describe('The rollback that lasts until the files change; if absent: none'),
+  lateFailure: z
+    .string()
+    .optional()
+    .describe('How the current deployment failed within `watch` after it became healthy; if absent: it did not'),
   waitsFor: z
     .enum(['Cluster', 'Stacks'])
     .optional()

@@ -14,7 +14,9 @@ export const deploymentSchema = z.strictObject({
   endedAt: time('When skep observed the result; if absent: in progress').optional(),
   result: z
     .enum(['Deploying', 'Succeeded', 'Failed', 'RolledBack', 'Superseded'])
-    .describe('Succeeded: the stack was observed healthy. Superseded: its files changed before there was a result'),
+    .describe(
+      'Succeeded: the stack was observed healthy, and did not crash soon afterwards. Superseded: its files changed before there was a result',
+    ),
   summary: z.string().describe('What was deployed, and why; never the values of variables'),
   message: z.string().optional().describe('Why it failed or was rolled back'),
   commit: z.string().optional().describe("The last commit to the stack's files; if absent: not caused by a commit"),

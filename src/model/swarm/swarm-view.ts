@@ -101,6 +101,8 @@ export interface ServiceView {
   readonly mode: 'replicated' | 'global' | 'replicated-job' | 'global-job';
   /** Without the digest. Omitted if unknown, and by older agents. */
   readonly image?: string;
+  /** The images of the running tasks, without digests. Omitted if they all have `image`, and by older agents. */
+  readonly runningImages?: readonly string[];
   /** The digests of the current image and the rollback image. Omitted if unknown, and by older agents. */
   readonly digests?: readonly string[];
   /** Only for swarm-cronjob itself: the time zone of its schedules, if known. */
@@ -200,6 +202,8 @@ export interface StackFacts {
   readonly run?: RunFacts;
   /** Omitted unless the service is a one-shot job, and by older agents. */
   readonly job?: JobFacts;
+  /** When tasks of the current version crashed, by their nodes' clocks. Known only while a task is new or missing. */
+  readonly crashedAt?: readonly number[];
 }
 
 /** The result of the current version of a one-shot job. */

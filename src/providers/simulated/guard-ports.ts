@@ -69,6 +69,8 @@ export function guardData(guard: Guard, raw: ServiceData): ServiceData {
 export function guardStacks(guard: Guard, raw: Stacks): Stacks {
   return {
     deploy: guard('stacks', 'deploy', raw.deploy),
+    saveRelease: guard('stacks', 'saveRelease', raw.saveRelease),
+    readRelease: guard('stacks', 'readRelease', raw.readRelease),
     unpin: guard('stacks', 'unpin', raw.unpin),
     remove: guard('stacks', 'remove', raw.remove),
   };

@@ -53,10 +53,23 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
           startServiceUpdate(swarm, Object.assign(service, withoutPin(service)));
         }
       }),
+    saveRelease: (cluster, { stack, hash, data, keep }, signal) =>
+      onSwarm(cluster, 'clean-deployment', signal, (swarm) => {
+        const retained = Object.entries(swarm.releases?.[stack] ?? {}).filter(([other]) => keep.includes(other));
+        swarm.releases = { ...swarm.releases, [stack]: { ...Object.fromEntries(retained), [hash]: data } };
+      }),
+    async readRelease(cluster, stack, hash, signal) {
+      let data: string | null = null;
+      const result = await onSwarm(cluster, null, signal, (swarm) => {
+        data = swarm.releases?.[stack]?.[hash] ?? null;
+      });
+      return result.ok ? ok(data) : result;
+    },
     remove: (cluster, stack, names, signal) =>
       onSwarm(cluster, 'remove-deployment', signal, (swarm) => {
         const isRemoved = ({ name, labels }: WorldService): boolean =>
           labels[STACK_LABEL] === stack && (names?.includes(name) ?? true);
+        if (names === null) delete swarm.releases?.[stack];
         const ids = swarm.services.filter(isRemoved).map(({ id }) => id);
         swarm.services = swarm.services.filter(({ id }) => !ids.includes(id));
         swarm.tasks = swarm.tasks.filter(({ service }) => !ids.includes(service));

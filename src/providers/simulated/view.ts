@@ -146,11 +146,14 @@ export function viewService(swarm: WorldSwarm, service: WorldService): ServiceVi
   const mode =
     isScheduled(service.labels) || hasOneShotLabel(service.labels) ? JOB_MODE_OF[service.mode] : service.mode;
   const updating = update !== null;
+  const running = swarm.tasks.filter((task) => task.service === service.id && task.state === 'running');
+  const runningImages = [...new Set(running.flatMap(({ image }) => image ?? []))].sort();
   const failure = failureOf(swarm, service, mode, () => swarm.members.map((member) => viewMember(swarm, member)));
   return {
     ...fields,
     mode,
     digests: digestsOf(service),
+    ...(runningImages.some((image) => image !== service.image) && { runningImages }),
     updating,
     ...(deployment && { deployment }),
     ...(failure && { failure }),

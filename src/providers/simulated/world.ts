@@ -181,6 +181,8 @@ export interface WorldSwarm {
   peers: WorldPeer[];
   services: WorldService[];
   tasks: WorldTask[];
+  /** Stack → hash → the data of a saved release. */
+  releases?: Record<string, Record<string, string>>;
   /**
    * A root CA rotation is in progress. It lasts at least until `rotatesUntil`, and until every listed member has a new
    * certificate.

@@ -4,7 +4,7 @@ import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-data-item.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
-import type { ApiMount, ApiResources, ApiService, ApiServiceSpec } from './api.ts';
+import type { ApiMount, ApiResources, ApiService, ApiServiceSpec, ApiTask } from './api.ts';
 import { holdsDatabase } from './database-directory.ts';
 import { databaseSetupOf } from './database-setup.ts';
 
@@ -58,6 +58,17 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     updating: UpdateStatus?.State === 'updating' || UpdateStatus?.State === 'rollback_started',
     forceUpdate: task.ForceUpdate ?? 0,
   };
+}
+
+/** During an update, and after one that stopped, tasks run another image than the service specifies. */
+export function runningImagesOf(
+  { ID, Spec }: ApiService,
+  tasks: readonly ApiTask[],
+): Pick<ServiceView, 'runningImages'> {
+  const imageOf = (spec: ApiTask['Spec']): string => spec?.ContainerSpec?.Image?.split('@')[0] ?? '';
+  const running = tasks.filter(({ ServiceID, Status }) => ServiceID === ID && Status.State === 'running');
+  const images = [...new Set(running.map((task) => imageOf(task.Spec)).filter(Boolean))].sort();
+  return images.some((image) => image !== imageOf(Spec.TaskTemplate)) ? { runningImages: images } : {};
 }
 
 /** A Go program uses `TZ`, then /etc/localtime, which is UTC unless it is mounted. */

@@ -238,3 +238,15 @@ function specHashOf(spec: ApiServiceSpec): string {
   const placement = { ...Placement, Constraints: constraints };
   return sha256(canonicalJson({ ...rest, task, placement, mode, labels: others })).slice(0, 16);
 }
+
+/** A container that was lost in a reboot exits with 255. */
+const CRASH = /non-zero exit \((?!255\))|unhealthy container/;
+
+/** When tasks of the service's current version crashed. */
+export function crashesOf({ ID, Spec }: ApiService, history: readonly ApiTask[]): Pick<StackFacts, 'crashedAt'> {
+  const crashedAt = history
+    .filter(({ ServiceID, Status }) => ServiceID === ID && Status.State === 'failed' && CRASH.test(Status.Err ?? ''))
+    .filter((task) => comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate))
+    .map(({ Status }) => Date.parse(Status.Timestamp));
+  return crashedAt.length > 0 && !isJob(Spec) ? { crashedAt: crashedAt.sort((a, b) => a - b) } : {};
+}

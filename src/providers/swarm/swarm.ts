@@ -18,8 +18,14 @@ import { createMembership } from './membership.ts';
 import { createNodeUpdates } from './node-updates.ts';
 import { ambiguousExits, failuresOf, recentlyStartedServiceIds } from './service-failures.ts';
 import { createServiceUpdates } from './service-updates.ts';
-import { parseService } from './service-view.ts';
-import { completedReplicasOf, degradedServiceIds, stackFactsOf, tasksWithUnknownHealth } from './stack-facts.ts';
+import { parseService, runningImagesOf } from './service-view.ts';
+import {
+  completedReplicasOf,
+  crashesOf,
+  degradedServiceIds,
+  stackFactsOf,
+  tasksWithUnknownHealth,
+} from './stack-facts.ts';
 import { stateSizeOf } from './state-size.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 import { createSwarmUpdates } from './swarm-updates.ts';
@@ -158,9 +164,9 @@ async function readSwarmView(
   const failures = failuresOf(degraded, health);
   const views = services.map((service) => {
     const failure = failures.get(service.ID);
-    const view = { ...parseService(service), ...(failure && { failure }) };
+    const view = { ...parseService(service), ...runningImagesOf(service, desired), ...(failure && { failure }) };
     const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health);
-    if (deployment) return { ...view, deployment };
+    if (deployment) return { ...view, deployment: { ...deployment, ...crashesOf(service, history) } };
     const done = completedReplicasOf(service, [...desired, ...exited], schedulableNodes);
     return { ...view, ...(done > 0 && { done }) };
   });

@@ -5,6 +5,7 @@ import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { untimedMessageOf, untimedSummaryOf } from '../../model/status/summary.ts';
 import { moveBranches, nodesReady } from '../../report/cluster-branch.ts';
 import { describeLostQuorum, describeServiceImpact } from '../../report/lost-quorum.ts';
+import { isFailing } from '../../report/releases.ts';
 import { isRolloutProgressing } from '../../report/rollout.ts';
 import { serviceRowsOf } from '../../report/services.ts';
 import { otherActions } from '../actions.ts';
@@ -18,7 +19,7 @@ import { Panel } from '../table.tsx';
 import { Timed } from '../time.tsx';
 import { ActivityPanels } from './activity.tsx';
 import { Backups, Jobs } from './data-tables.tsx';
-import { Deployments } from './deployments.tsx';
+import { Deployments, RollbackLink } from './deployments.tsx';
 import { adviceOf, problemItemsOf } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Advice, Problems } from './problems.tsx';
@@ -83,6 +84,9 @@ export const ClusterPage = (props: ClusterProps) => {
         </span>
         {actions.length > 0 && (
           <div class="acts">
+            {status.stacks?.filter(isFailing).map((stack) => (
+              <RollbackLink cluster={name} stack={stack} isMain />
+            ))}
             {actions.map((kind) => (
               <ActionLink name={name} kind={kind} {...(kind === 'rebalance' && { isRare: true })} />
             ))}

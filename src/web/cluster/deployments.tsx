@@ -1,6 +1,8 @@
+import { rollbackRequestOf } from '../../model/stack.ts';
 import type { Deployment } from '../../model/status/trends.ts';
+import { canRollBack, type StackStatus } from '../../report/releases.ts';
 import { formatDuration } from '../backup-charts.tsx';
-import { capitalizeSentence } from '../hold-card.tsx';
+import { actionPath, capitalizeSentence } from '../hold-card.tsx';
 import { Panel, type StateProps, toWords } from '../table.tsx';
 import { Relative, Timed } from '../time.tsx';
 
@@ -15,6 +17,20 @@ export const DEPLOYMENT_STYLE: Readonly<Record<Deployment['result'], Omit<StateP
 /** `image acme/web:1 → acme/web:2` becomes `image web:1 → 2`. */
 export const withShortImages = (summary: string): string =>
   summary.replace(/(?<= )((?:\S+\/)?([^\s/]+))(:[^\s:/]+ → )\1:(?=[^\s:/]+(\s|$))/g, '$2$3');
+
+interface RollbackLinkProps {
+  readonly cluster: string;
+  readonly stack: StackStatus;
+  readonly isMain?: boolean;
+}
+
+/** Links to the confirmation page, if the stack has a deployment to return to. */
+export const RollbackLink = ({ cluster, stack, isMain = false }: RollbackLinkProps) =>
+  canRollBack(stack) ? (
+    <a class={isMain ? 'button main' : undefined} href={actionPath(cluster, 'rollback', rollbackRequestOf(stack))}>
+      Roll back<span class={isMain ? undefined : 'hidden'}> {stack.name}</span>…
+    </a>
+  ) : null;
 
 const MAX_OPEN_DEPLOYMENTS = 5;
 

@@ -1,5 +1,6 @@
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import { canRollBack } from '../../report/releases.ts';
 import { isSameImage, SERVICE_STYLE, type ServiceRow } from '../../report/services.ts';
 import { shownStacksOf } from '../../report/stacks.ts';
 import { bySeverity } from '../../report/words.ts';
@@ -8,6 +9,7 @@ import { matchFilter } from '../search.ts';
 import { Sentence } from '../sentence.tsx';
 import { Panel, ServiceLink, State, Table } from '../table.tsx';
 import { Relative, Time } from '../time.tsx';
+import { RollbackLink } from './deployments.tsx';
 
 /** A longer list would push the nodes and backups out of reach. Unhealthy services are always listed. */
 const MAX_LISTED_SERVICES = 20;
@@ -140,6 +142,11 @@ export const Stacks = ({ file: { metadata, status }, now }: { readonly file: Sta
             cell: ({ commit }) => commit && <code>{commit.slice(0, 8)}</code>,
           },
           { title: 'Since', kind: 'wide number', cell: ({ since }) => <Relative at={since} now={now} /> },
+          stacks.some(canRollBack) && {
+            title: 'Action',
+            kind: 'wide',
+            cell: (stack) => <RollbackLink cluster={metadata.name} stack={stack} />,
+          },
         ]}
         noteOf={({ state, because }) => state !== 'Healthy' && <Sentence text={capitalizeSentence(because)} />}
       />

@@ -54,6 +54,19 @@ describe('skep wait --well-for', () => {
     const { code, afterMinutes, said } = await waitThrough(() => aStatus(), ['demo', '--well-for', '4m']);
     expect([code, afterMinutes]).toEqual([0, 4]);
     expect(said).toContain('is Ready, and must remain so for the next 4m');
+    expect(said).toMatch(/demo {2}stayed Ready for 4m\n$/);
+  });
+
+  it('counts restarts that no poll saw as a problem', async () => {
+    const restartedAt = (minute: number) => {
+      const restarts = [{ service: 'web', count: minute + 1, lastAt: new Date(NOW + minute * MINUTE).toISOString() }];
+      return aStatus('demo', { taskHistory: { samples: [], restarts } });
+    };
+    const once = await waitThrough((minute) => restartedAt(minute < 2 ? 0 : 2), ['demo', '--well-for', '4m']);
+    expect([once.code, once.afterMinutes]).toEqual([0, 6]);
+    const often = await waitThrough((minute) => restartedAt(minute - (minute % 3)), ['demo', '--well-for', '4m']);
+    expect([often.code, often.afterMinutes]).toEqual([1, 9]);
+    expect(often.said).toContain('did not stay Ready: tasks of web restarted 3 times');
   });
 
   it('fails on a persistent problem, with its reason', async () => {

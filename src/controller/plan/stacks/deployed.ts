@@ -11,6 +11,7 @@ import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, ta
 import { servicesAwaitingPin } from './homes.ts';
 import { firstFailedJob, firstRunningJob } from './one-shot.ts';
 import { withUnpinning } from './pins.ts';
+import { releasesAfter } from './releases.ts';
 import { evaluateStoppedUpdates, retryHint, rollbackReasonsOf } from './stopped-updates.ts';
 import {
   isRetryRequested,
@@ -101,14 +102,26 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   if (stackRecord.isClean) return healthy;
   const { last, doing } = observed;
   const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash ? last : null;
-  if (lastCleanup?.problem === null) return { ...healthy, note: { ...stackRecord, isClean: true } };
+  const releases = releasesAfter(stack, stackRecord);
+  if (lastCleanup?.problem === null) {
+    const notices = [...(stackRecord.notices ?? []), ...(lastCleanup.notices ?? [])];
+    const saved = { ...(lastCleanup.isSaved && { releases }), ...(notices.length > 0 && { notices }) };
+    return { ...healthy, note: { ...stackRecord, ...saved, isClean: true } };
+  }
   const dueMs = lastCleanup ? remainingBackoffMs(observed.name, desired.hash, situation) : 0;
   const services = liveServices.filter((service) => !declaredServices.includes(service)).map(({ name }) => name);
   const state = services.length > 0 ? awaitingRemoval(services, lastCleanup?.problem) : healthy;
   if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? STACK_RECHECK_MS : dueMs };
   const reason =
     services.length > 0 ? `the compose files no longer declare ${services.join(', ')}` : 'the stack is healthy';
-  const step = { kind: 'clean-deployment', stack: observed.name, hash: desired.hash, services, why: reason } as const;
+  const step = {
+    kind: 'clean-deployment',
+    stack: observed.name,
+    hash: desired.hash,
+    services,
+    keep: releases.map(({ hash }) => hash),
+    why: reason,
+  } as const;
   return { ...state, recheckMs: STACK_RECHECK_MS, steps: [step], isAgain: lastCleanup !== null };
 }
 

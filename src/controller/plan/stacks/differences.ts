@@ -152,7 +152,8 @@ export const takeoverRestartsOf = ({
  * @param swarm null if the cluster does not exist yet
  */
 export function serviceDifferences(stacks: readonly ObservedStack[], swarm: SwarmView | null): readonly Difference[] {
-  return stacks.flatMap(({ name, desired }): readonly Difference[] => {
+  return stacks.flatMap(({ name, desired, rollback }): readonly Difference[] => {
+    if (rollback) return [{ sign: '!', subject: `stack ${name}`, change: 'is rolled back until its files change' }];
     const seen = swarm ? servicesOf(name, swarm) : [];
     if (desired?.ok === false) return [{ sign: '!', subject: `stack ${name}`, change: desired.problem }];
     const services = desired?.value.services ?? [];

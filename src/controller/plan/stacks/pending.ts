@@ -23,6 +23,7 @@ import { attemptOf, deployNextWave, isOrdered, isSubmitted, withRetryQueued } fr
 import {
   backoffKeyOf,
   isRetryRequested,
+  REQUEUE_MS,
   remainingBackoffMs,
   STACK_RECHECK_MS,
   type StackPlan,
@@ -40,8 +41,6 @@ import {
  * transient.
  */
 const ATTEMPTS_BEFORE_FAILED = 4;
-/** Delay for an immediate requeue. */
-const REQUEUE_MS = 50;
 /** On AWS, the swarm's state comes from the agents' reports, which may be this much older than a deployment. */
 const MAX_REPORT_DELAY_MS = 30_000;
 

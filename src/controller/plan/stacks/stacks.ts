@@ -15,6 +15,7 @@ import { changedServices, servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
 import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
 import { evaluateRemovedStack } from './removed.ts';
+import { evaluateRollback } from './rollback.ts';
 import {
   backoffKeyOf,
   isRetryRequested,
@@ -23,6 +24,7 @@ import {
   type StackPlan,
   type StackSituation,
 } from './verdict.ts';
+import { withWatch } from './watch.ts';
 
 /** The steps and states of a cluster's stacks. */
 export interface StacksPlan {
@@ -47,13 +49,24 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
   const states: StackState[] = [];
   const plans = situation.stacks.map((observed) => {
     const plan = hasBeenReady ? evaluateStack(observed, situation, states, dataSteps) : AWAITING_CLUSTER;
-    const { note, state, because, recheckMs = null, change, waitsFor, isUnseen } = plan;
+    const {
+      note,
+      state,
+      because,
+      recheckMs = null,
+      change,
+      waitsFor,
+      isUnseen,
+      lastHealthy,
+      rollback,
+      lateFailure,
+    } = plan;
     if (note === null) delete records[observed.name];
     else if (note) records[observed.name] = note;
     const taskCounts = isLive(situation)
       ? taskCountsOf(servicesOf(observed.name, situation.swarm), situation.swarm)
       : { running: 0, declared: 0 };
-    const commit = records[observed.name]?.commit ?? null;
+    const commit = (rollback ? lastHealthy : records[observed.name])?.commit ?? null;
     const hash = observed.desired?.ok ? filesHashOf(observed.desired.value) : null;
     const notices = [
       ...(observed.notices ?? []),
@@ -69,6 +82,9 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(rolledBack.length > 0 && { rolledBack }),
       ...(waitsFor && { waitsFor }),
       ...(isUnseen && { isUnseen }),
+      ...(lastHealthy && { lastHealthy }),
+      ...(rollback && { rollback }),
+      ...(lateFailure && { lateFailure }),
       ...(notices.length > 0 && { notices }),
     };
     if (state !== null)
@@ -127,7 +143,21 @@ function evaluateStack(
     const reason = `${stoppedService.name} ${blocker.what}`;
     return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS };
   }
+  const evaluate = (current: StackSituation, record?: StackRecord) => evaluateDesired(current, record, earlierStacks);
   const recorded = situation.record.deployments?.[observed.name];
+  if (!recorded) return evaluate(stack);
+  const { rollback, ...record } = recorded;
+  if (rollback && (observed.rollback || rollback.from === stack.desired.hash))
+    return evaluateRollback(stack, { ...record, rollback }, evaluate);
+  return withWatch(stack, record, evaluate(stack, record));
+}
+
+/** Plans the deployment of `stack.desired`, or evaluates it if it is deployed. */
+function evaluateDesired(
+  stack: StackSituation,
+  recorded: StackRecord | undefined,
+  earlierStacks: readonly StackState[],
+): StackPlan {
   const stackRecord = recorded && refreshBaseline(stack, withoutStaleCheck(recorded, stack.desired.hash));
   const plan =
     stackRecord?.hash === stack.desired.hash

@@ -10,13 +10,15 @@ import type { StackPlan, StackSituation } from './verdict.ts';
 
 /** The summary names this many services, and counts the rest. */
 const MAX_NAMED_SERVICES = 3;
+/** A version counts as failing for this long after one of its tasks failed. */
+const RECENT_FAILURE_MS = 3_600_000;
 
 /**
  * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Persisted on the
  * record, because Docker forgets a rollback on any later update, even scaling.
  */
 export function rollbackReasonsOf(
-  { desired, liveServices }: StackSituation,
+  { desired, liveServices, situation }: StackSituation,
   stackRecord: StackRecord,
 ): Readonly<Record<string, string>> {
   const entries = desired.services.flatMap(({ name, hash }) => {
@@ -26,7 +28,9 @@ export function rollbackReasonsOf(
       deployment?.specHash === stackRecord.services[name] &&
       !stackRecord.mismatches?.[name];
     // A requested rollback is drift, unless it ends a deployment whose tasks failed: that one would fail again.
-    const isDrift = deployment?.isManualRollback && (stackRecord.isClean || deployment.error === undefined);
+    const { error } = deployment ?? {};
+    const isRecent = error && !error.isOfThis && error.at > Math.max(stackRecord.at, situation.now - RECENT_FAILURE_MS);
+    const isDrift = deployment?.isManualRollback && !(stackRecord.isClean ? isRecent : error);
     const currentReason = deployment?.stopped === 'rolled back' && !isDrift ? (deployment.error?.why ?? '') : undefined;
     const recordedReason = stackRecord.rolledBack?.[name];
     const reason = (recordedReason || currentReason) ?? recordedReason;

@@ -10,7 +10,7 @@ import type { LiveSituation, Situation } from '../situation.ts';
 /** Types and helpers shared by the stack planners. */
 
 /** The plan for one stack. A null `note` is removed from the record, and an omitted one is left unchanged. */
-export interface StackPlan {
+export interface StackPlan extends Pick<StackState, 'lastHealthy' | 'rollback' | 'lateFailure'> {
   /** The deployment waits for a listing of the backup repository. */
   readonly needsListing?: true;
   readonly state: StackState['state'] | null;
@@ -40,6 +40,8 @@ export interface StackSituation {
 
 /** Fallback polling interval for work that sends a hint when it finishes. */
 export const STACK_RECHECK_MS = 5_000;
+/** Delay for an immediate requeue. */
+export const REQUEUE_MS = 50;
 
 /** When `skep retry` was last run for the cluster, or 0. */
 export const retryRequestedAt = ({ record }: Pick<Situation, 'record'>): number =>

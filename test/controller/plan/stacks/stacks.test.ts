@@ -328,6 +328,45 @@ describe('a compose stack', () => {
     expect(because).toMatch(/^shop_api has 0 of 2 tasks running; the update of shop_web stopped: exit 1; a new commit/);
   });
 
+  describe('that crashes after it was healthy', () => {
+    const release = (hash: string, web: string, at: number) => ({
+      hash,
+      at,
+      commit: `${hash}abcdef99`,
+      services: { shop_web: web },
+      verified: {},
+      jobs: [],
+    });
+    const note = { ...NOTE, releases: [release('h2', 'w2', START - 50_000), release('h1', 'w1', 0)] };
+    const crashing = (...crashedAt: number[]) => ({ note, services: [aStackService('shop_web', {}, { crashedAt })] });
+
+    it('is no longer a healthy release after two crashes within the watch period', () => {
+      const failed = plan(crashing(START - 20_000, START - 5_000));
+      expect(failed.states).toMatchObject([
+        { state: 'Degraded', lateFailure: 'tasks of shop_web crashed after the deployment' },
+      ]);
+      expect(failed.because).toContain('the last healthy deployment (commit h1abcdef), run skep rollback NAME shop');
+      expect(plan(crashing(START - 5_000)).state).toBe('Healthy');
+      expect(plan({ ...crashing(START - 20_000, START - 5_000), stack: { watch: '10s' } }).state).toBe('Healthy');
+    });
+
+    it('is rolled back if the spec asks for that', () => {
+      const { note: next } = plan({ ...crashing(START - 20_000, START - 5_000), stack: { onFailure: 'Rollback' } });
+      expect(next?.rollback).toMatchObject({ from: 'h2', to: 'h1', by: null });
+    });
+
+    it("keeps an operator's docker service rollback, unless the version had no failures", () => {
+      const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'w1' };
+      const facts = { specHash: 's1', stopped: 'rolled back', isManualRollback: true } as const;
+      const error = { why: 'exit 1', at: START - 5_000 };
+      expect(plan({ services: [aStackService('shop_web', { labels }, { ...facts, error })] })).toMatchObject({
+        state: 'RolledBack',
+        steps: [],
+      });
+      expect(kinds(plan({ services: [aStackService('shop_web', { labels }, facts)] }))).toEqual(['deploy']);
+    });
+  });
+
   describe('with a one-shot job', () => {
     const job = (facts: NonNullable<StackFacts['job']>) => [
       aStackService('shop_web', { mode: 'replicated-job' }, { job: facts }),

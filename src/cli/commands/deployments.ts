@@ -1,0 +1,18 @@
+import type { AddCommand } from '../command.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { outputOption } from '../flags.ts';
+
+export const addDeployments: AddCommand = ({ program, context, action }) => {
+  const command = program
+    .command('deployments')
+    .description("List a cluster's last 20 deployments with their commits and results, latest first.")
+    .argument('<name>', 'the cluster')
+    .argument('[stack]', 'only this stack')
+    .addOption(outputOption('table', 'json'));
+  withPaths(command, 'specs', 'status').action(
+    action(async (cluster: string, stack: string | undefined, flags: PathFlags & { readonly output: string }) => {
+      const { listDeployments } = await import('../releases/list-deployments.ts');
+      return listDeployments({ cluster, stack, isJson: flags.output === 'json' }, pathsOf(flags, context), context);
+    }),
+  );
+};

@@ -1,0 +1,54 @@
+import { badInput, EXIT } from '../../base/exit.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
+import { tableWidthOf } from '../../report/paint.ts';
+import { printable, printableDeep, printableJson } from '../../report/printable.ts';
+import { describeLastHealthy, isFailing } from '../../report/releases.ts';
+import { ago } from '../../report/time.ts';
+import { print, printStderr } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { drawTable } from '../render/table.ts';
+import { expectStatus } from '../swarm/open-cluster.ts';
+
+interface Query {
+  readonly cluster: string;
+  readonly stack: string | undefined;
+  readonly isJson: boolean;
+}
+
+export async function listDeployments(
+  { cluster, stack, isJson }: Query,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  const { deployments = [], stacks = [] } = (await expectStatus(cluster, paths)).status;
+  const isSelected = (name: string): boolean => stack === undefined || name === stack;
+  const items = deployments.filter((deployment) => isSelected(deployment.stack));
+  const selected = stacks.filter(({ name }) => isSelected(name));
+  if (stack !== undefined && items.length + selected.length === 0) throw badInput(`${cluster} has no stack ${stack}`);
+  if (isJson) {
+    print(context, printableJson({ kind: 'DeploymentList', items }));
+    return EXIT.success;
+  }
+  const rows = printableDeep(items).map((item) => [
+    ago(Date.parse(item.startedAt), context.clock.now()),
+    item.stack,
+    item.result,
+    item.commit?.slice(0, 8) ?? '-',
+    item.author ?? '-',
+    // What follows the first clause is advice that may be out of date.
+    [item.subject ?? item.summary, ...(item.message?.split('; ', 1) ?? [])].join(': '),
+  ]);
+  const header = ['STARTED', 'STACK', 'RESULT', 'COMMIT', 'AUTHOR', 'CHANGE'];
+  print(
+    context,
+    rows.length > 0 ? drawTable(header, rows, tableWidthOf(context.stdout, context.env)) : 'No deployments yet.',
+  );
+  for (const each of selected.filter(({ lastHealthy }) => lastHealthy)) {
+    const target = describeLastHealthy(each);
+    if (each.rollback) printStderr(context, printable(`${each.name} is rolled back to ${target}.`));
+    else if (isFailing(each) || stack !== undefined)
+      printStderr(context, printable(`To return ${each.name} to ${target}: ${SKEP.rollback(cluster, each.name)}`));
+  }
+  return EXIT.success;
+}

@@ -1,0 +1,83 @@
+import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { isoTime } from '../../../model/iso-time.ts';
+import { isOneShot } from '../../../model/jobs/one-shot.ts';
+import type { Release, StackRecord, StackState } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { StackSituation } from './verdict.ts';
+
+/** The healthy deployments to which a stack can return: the latest, and one before it in case the latest fails later. */
+
+const DEFAULT_WATCH = '5m';
+/** One crash may be an accident. */
+const CRASHES_UNTIL_FAILED = 2;
+
+/** The release of the current files, if they have become healthy. */
+export const currentRelease = ({ desired }: StackSituation, { releases: [latest] = [] }: StackRecord) =>
+  latest?.hash === desired.hash ? latest : undefined;
+
+/** The release to which a rollback of the current files returns. */
+export const lastHealthyRelease = ({ desired }: StackSituation, { releases = [] }: StackRecord): Release | undefined =>
+  releases.find(({ hash, failure }) => hash !== desired.hash && failure === undefined);
+
+/** The releases once the current files are healthy. A repair of the same files changes nothing. */
+export function releasesAfter(stack: StackSituation, record: StackRecord): readonly Release[] {
+  const { desired, liveServices, situation } = stack;
+  if (currentRelease(stack, record)) return record.releases ?? [];
+  const release: Release = {
+    hash: desired.hash,
+    at: situation.now,
+    commit: record.commit,
+    services: Object.fromEntries(desired.services.map(({ name, hash }) => [name, hash])),
+    verified: record.verified ?? {},
+    jobs: liveServices.filter(hasRunOnce).map(({ name }) => name),
+  };
+  return [release, ...[lastHealthyRelease(stack, record) ?? []].flat()];
+}
+
+/** Includes migrations that are not declared as jobs. Erring here only keeps a rollback from touching a service. */
+const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
+
+export const isMigration = (service: ServiceView, { jobs }: Release): boolean =>
+  hasRunOnce(service) || jobs.includes(service.name);
+
+export const hasLocalData = ({ localData, labels }: ServiceView): boolean =>
+  localData.length > 0 && !isDiscarded(labels);
+
+/** The services that have another version than in the release, or are not part of it. */
+export const changedSince = (release: Release | undefined, services: readonly ServiceView[]): readonly ServiceView[] =>
+  services.filter(({ name, labels }) => labels[LABEL.deployed] !== release?.services[name]);
+
+/** When the watch period of a release ends, in ms since the epoch. */
+export const watchEndOf = ({ at }: Release, { declared }: StackSituation): number =>
+  at + durationMs(declared.watch ?? DEFAULT_WATCH);
+
+/** Describes how the services that the current deployment changed have crashed since, or returns null. */
+export function describeCrashes(stack: StackSituation, record: StackRecord, until: number): string | null {
+  const crashing = changedSince(lastHealthyRelease(stack, record), stack.liveServices).flatMap(
+    ({ name, deployment }) => {
+      const count = deployment?.crashedAt?.filter((at) => at > record.at && at <= until).length ?? 0;
+      // Docker does not give such a task another chance to crash.
+      return count === 0 ? [] : { name, count: deployment?.givenUp ? CRASHES_UNTIL_FAILED : count };
+    },
+  );
+  if (crashing.reduce((sum, { count }) => sum + count, 0) < CRASHES_UNTIL_FAILED) return null;
+  return `tasks of ${crashing.map(({ name }) => name).join(', ')} crashed after the deployment`;
+}
+
+export const withFailure = (record: StackRecord, hash: string, failure: string): StackRecord => ({
+  ...record,
+  releases: (record.releases ?? []).map((release) => (release.hash === hash ? { failure, ...release } : release)),
+});
+
+export function lastHealthyStatus(
+  release: Release,
+  services: readonly ServiceView[],
+): NonNullable<StackState['lastHealthy']> {
+  const changedJobs = changedSince(release, services).flatMap(({ name }) => (release.jobs.includes(name) ? name : []));
+  return { at: isoTime(release.at), commit: release.commit, ...(changedJobs.length > 0 && { changedJobs }) };
+}
+
+export const describeRelease = ({ commit }: Release): string =>
+  `the last healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;

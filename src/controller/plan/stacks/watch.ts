@@ -1,0 +1,99 @@
+import { SKEP } from '../../../model/commands.ts';
+import { filesHashOf, type Release, type Rollback, rollbackRequestOf, type StackRecord } from '../../../model/stack.ts';
+import {
+  changedSince,
+  currentRelease,
+  describeCrashes,
+  describeRelease,
+  hasLocalData,
+  isMigration,
+  lastHealthyRelease,
+  lastHealthyStatus,
+  watchEndOf,
+  withFailure,
+} from './releases.ts';
+import { REQUEUE_MS, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+
+/** The last phase of a deployment: notices a late failure, and names or takes the way back to the last healthy release. */
+
+/** @param plan the plan for the stack's current files */
+export function withWatch(stack: StackSituation, previous: StackRecord | undefined, plan: StackPlan): StackPlan {
+  if (!previous || !plan.note) return plan;
+  const note = withLateFailure(stack, { ...(previous.releases && { releases: previous.releases }), ...plan.note });
+  const current = currentRelease(stack, note);
+  const watched = {
+    ...withRecentCrashes(stack, note, plan),
+    note,
+    ...(current?.failure && { lateFailure: current.failure }),
+  };
+  const target = lastHealthyRelease(stack, note);
+  if (!target) return watched;
+  const { declared, desired, liveServices, observed, situation } = stack;
+  const described = { ...watched, lastHealthy: lastHealthyStatus(target, liveServices) };
+  const requested = rollbackRequestOf({ name: observed.name, hash: filesHashOf(desired) });
+  const request = situation.record.intents.find(({ kind, change }) => kind === 'rollback' && change === requested);
+  if (request) return startRollback(stack, previous, target, { by: request.by });
+
+  const isAutomatic = declared.onFailure === 'Rollback';
+  const failure = current ? current.failure : earlyFailure(stack, note, plan);
+  if (failure === undefined) {
+    const isWatched = isAutomatic && current && situation.now < watchEndOf(current, stack);
+    return isWatched ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
+  }
+  const changed = changedSince(target, liveServices);
+  if (changed.length === 0)
+    return target.commit
+      ? { ...described, because: `${watched.because}; the stack still has ${describeRelease(target)}` }
+      : described;
+  const [migration, stateful] = [changed.find((service) => isMigration(service, target)), changed.find(hasLocalData)];
+  const risk = migration ? `job ${migration.name} has run` : stateful && `${stateful.name} has data and was changed`;
+  const hasStarted = note.hash === desired.hash || note.attempt?.hash === desired.hash;
+  if (isAutomatic && hasStarted && !risk)
+    return startRollback(stack, current ? note : previous, target, { by: null, why: failure });
+  if (watched.state === 'Healthy') return described;
+  const refusal = isAutomatic && risk ? `; not rolled back automatically, because ${risk}` : '';
+  const advice = `to return to ${describeRelease(target)}, run ${SKEP.rollback('NAME', observed.name)}`;
+  return { ...described, because: `${watched.because}${refusal}; ${advice}` };
+}
+
+/** Why files that have not been healthy yet have failed. */
+function earlyFailure(stack: StackSituation, record: StackRecord, { state, because }: StackPlan): string | undefined {
+  // What follows the first clause is advice, which a rollback makes obsolete.
+  if (state === 'Failed' || state === 'RolledBack') return because.split('; ')[0];
+  const isStarting = record.hash === stack.desired.hash && !record.isClean;
+  return (isStarting && describeCrashes(stack, record, Number.POSITIVE_INFINITY)) || undefined;
+}
+
+function withLateFailure(stack: StackSituation, record: StackRecord): StackRecord {
+  const current = currentRelease(stack, record);
+  if (!current || current.failure !== undefined || record.hash !== current.hash) return record;
+  const until = watchEndOf(current, stack);
+  const [rolledBack] = stack.situation.now <= until ? Object.keys(record.rolledBack ?? {}) : [];
+  const failure = describeCrashes(stack, record, until) ?? (rolledBack && `${rolledBack} was rolled back`);
+  return failure ? withFailure(record, current.hash, failure) : record;
+}
+
+/** Between two crashes all tasks run. A failed release is not Healthy until its tasks have stopped crashing. */
+function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: StackPlan): StackPlan {
+  const failure = currentRelease(stack, record)?.failure;
+  if (failure === undefined || plan.state !== 'Healthy') return plan;
+  const isCrashing = stack.liveServices.some(({ deployment }) => deployment?.crashedAt?.some((at) => at > record.at));
+  return isCrashing ? { ...plan, state: 'Degraded', because: failure, recheckMs: STACK_RECHECK_MS } : plan;
+}
+
+/** Only records the rollback. The next observation reads the release from the swarm. */
+function startRollback(
+  { desired, situation }: StackSituation,
+  record: StackRecord,
+  target: Release,
+  cause: Pick<Rollback, 'by' | 'why'>,
+): StackPlan {
+  const rollback: Rollback = { from: desired.hash, to: target.hash, at: situation.now, ...cause };
+  return {
+    state: 'Deploying',
+    because: `rolling back to ${describeRelease(target)}`,
+    recheckMs: REQUEUE_MS,
+    // With these digests, the files have the same hash after a restart, before any registry has responded.
+    note: { ...record, rollback, ...(desired.followed && { images: desired.followed.images }) },
+  };
+}

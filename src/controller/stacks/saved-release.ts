@@ -1,0 +1,45 @@
+import { gunzipSync, gzipSync } from 'node:zlib';
+import type { RenderedStack } from './render.ts';
+import type { StackFile } from './stack-file.ts';
+
+/**
+ * The copy of a healthy deployment that a rollback deploys instead of the stack's files. It has the services' variables,
+ * as the services' own specs do, so it is stored in the swarm and never on the record. It refers to configs and secrets
+ * by name, and has none of their content. Pure.
+ */
+
+const FORMAT = 1;
+
+type SavedRelease = Pick<RenderedStack, 'file' | 'desired' | 'specs'>;
+
+/** The name of the Docker config. It has at most 62 of the 64 characters that Docker allows. */
+export const releaseNameOf = (stack: string, hash: string): string => `skep-${stack}-${hash}`;
+
+/** Returns base64, as the Engine API has a config's data. */
+export function encodeRelease(stack: string, { file, desired, specs }: RenderedStack): string {
+  const release = { format: FORMAT, file: withExistingContent(stack, file), desired, specs };
+  return gzipSync(JSON.stringify(release)).toString('base64');
+}
+
+/** Returns null if the data is damaged, or has the format of a later version. */
+export function decodeRelease(stack: string, data: string): SavedRelease | null {
+  try {
+    const text = gunzipSync(Buffer.from(data, 'base64')).toString();
+    const { format, ...release } = JSON.parse(text) as SavedRelease & { readonly format: number };
+    // Whatever the swarm returns, a rollback reads no file on the controller's host.
+    return format === FORMAT ? { ...release, file: withExistingContent(stack, release.file) } : null;
+  } catch {
+    return null;
+  }
+}
+
+function withExistingContent(stack: string, file: StackFile): StackFile {
+  const asExternal = (resources: StackFile['configs'] = {}) =>
+    Object.fromEntries(
+      Object.entries(resources).map(([key, { name, external }]) => [
+        key,
+        { name: name ?? (external ? key : `${stack}_${key}`), external: true },
+      ]),
+    );
+  return { ...file, configs: asExternal(file.configs), secrets: asExternal(file.secrets) };
+}
