@@ -163,7 +163,10 @@ it('skep rollback returns to the old digest and secret, and its git revert makes
   const tasks = () =>
     shop.cluster.swarm('service', 'ps', '-q', '--filter', 'desired-state=running', 'shop_one', 'shop_two');
   const before = await tasks();
+  // A push delivers only the result of several reverts.
+  await shop.cluster.controller.stop();
   shop.git('revert', '--no-commit', ...(/git revert (.*)/.exec(output)?.[1]?.split(' ') ?? []));
+  await shop.killController();
   await untilHealthy();
   expect([await tasks(), await migrationRuns()]).toEqual([before, 5]);
 });

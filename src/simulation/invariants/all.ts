@@ -17,6 +17,7 @@ import { S3 } from './one-swarm.ts';
 import { S11, S12 } from './outputs.ts';
 import { S8, S9 } from './ownership.ts';
 import { S1, S2 } from './quorum.ts';
+import { S35, S36 } from './releases.ts';
 import { S15 } from './removals.ts';
 import { S17 } from './services.ts';
 import { L4, S21, S23 } from './stacks.ts';
@@ -60,6 +61,8 @@ export const INVARIANTS = {
   S32,
   S33,
   S34,
+  S35,
+  S36,
   S37,
   S40,
   S38,

@@ -15,6 +15,7 @@ import {
   type Trace,
   type Violation,
 } from '../trace.ts';
+import { isRollback } from './releases.ts';
 
 /**
  * S21: a stack's service is redeployed although it matched its compose files and all its tasks were running, or an
@@ -27,6 +28,8 @@ export const S21: Invariant = (trace) =>
     return servicesIn(change.after).flatMap((current) => {
       const previous = before.find(({ id }) => id === current.id);
       if (!previous || previous.version === current.version || !isSame(previous, current)) return [];
+      // An operator's retry runs a failed job again: see S36.
+      if (previous.broken) return [];
       const action = previous.mode.endsWith('job')
         ? 'runs'
         : isServiceHealthy(previous, change.before)
@@ -82,14 +85,14 @@ function hadRecentFault({ entries }: Trace, { at, by }: Change): boolean {
  * S23: an older version of a stack is deployed over a newer one. A version's age is that of the last commit that
  * contains it, so a deliberate revert counts as new.
  */
-export const S23: Invariant = ({ entries }) => {
+export const S23: Invariant = (trace) => {
   /** For each service version, the latest commit that declares it among those that a controller has read. */
   const commits = new Map<string, string>();
   /** When each process last sent a deployment. */
   const sent = new Map<string, number>();
   const deployed = new Map<string, { readonly commit: string; readonly at: number; readonly by: string }>();
 
-  return entries.flatMap((entry): readonly Violation[] => {
+  return trace.entries.flatMap((entry): readonly Violation[] => {
     if (entry.kind === 'look') recordCommit(entry, commits);
     if (entry.kind === 'call' && entry.method === 'stacks.deploy') sent.set(entry.by, entry.at);
     if (entry.kind !== 'change' || entry.cause !== 'deploy') return [];
@@ -104,7 +107,7 @@ export const S23: Invariant = ({ entries }) => {
       deployed.set(key, { commit, at, by });
       // A request that a crashed process already sent cannot be cancelled.
       const isRecallable = last?.by === by || (last?.at ?? 0) <= (sent.get(by) ?? at);
-      return last && commit < last.commit && isRecallable
+      return last && commit < last.commit && isRecallable && !isRollback(trace, entry, current.name)
         ? [
             {
               invariant: 'S23',

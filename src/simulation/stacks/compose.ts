@@ -3,8 +3,9 @@ import type { Renderer } from '../../controller/stacks/render.ts';
 import { desiredFrom, type StackFile } from '../../controller/stacks/stack-file.ts';
 
 /**
- * Compose files whose content is encoded in their name, e.g. `web.3.bad.yaml`: service, version and kind. A cluster
- * spec and its stacks therefore change together, and a trace shows which version was declared.
+ * Compose files whose content is encoded in their name, e.g. `web.3.bad.yaml`: service, version and kind. In
+ * `web.3.plain.after-db.yaml`, web depends on db. A cluster spec and its stacks therefore change together, and a
+ * trace shows which version was declared.
  */
 
 const KINDS = {
@@ -18,6 +19,8 @@ const KINDS = {
   /** Nodes cannot pull the image. */
   unseen: { labels: { 'skep.simulated': 'no-image' }, update_config: { failure_action: 'rollback' } },
   job: { mode: 'replicated-job' },
+  /** A job that fails, and that Docker does not retry. */
+  flop: { mode: 'replicated-job', labels: { 'skep.simulated': 'fails' }, restart_policy: { condition: 'none' } },
   /** Exits successfully. */
   once: { restart_policy: { condition: 'none' } },
   /** Docker restarts a failed task only once. */
@@ -45,14 +48,15 @@ export const composeName = (service: string, version: number, kind: Kind): strin
 export function fileOf(names: readonly string[]): StackFile {
   if (names[0]?.startsWith('{')) return JSON.parse(names[0]) as StackFile;
   const services = names.map((name) => {
-    const [service = '', version = '1', kind = 'plain'] = name.split('.');
+    const [service = '', version = '1', kind = 'plain', suffix = ''] = name.split('.');
+    const dependencies = suffix.startsWith('after-') && { depends_on: [suffix.slice('after-'.length)] };
     const replicas = 1 + (Number(version) % 3);
     const placement = { constraints: [`node.role==${Number(version) % 2 === 0 ? 'manager' : 'worker'}`] };
     const data = ['data', 'home', 'shared', 'saved', 'rested'].includes(kind) && {
       volumes: [{ type: 'volume', source: kind === 'shared' ? kind : service, target: '/data' }],
     };
     const deploy = { replicas, ...KINDS[kind as Kind], ...(kind === 'data' && { placement }) };
-    return [service, { image: `${service}:${version}`, ...data, deploy }] as const;
+    return [service, { image: `${service}:${version}`, ...data, ...dependencies, deploy }] as const;
   });
   return { services: Object.fromEntries(services) };
 }

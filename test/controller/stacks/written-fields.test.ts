@@ -23,7 +23,14 @@ const writtenOf = ({ written }: Version) => ({
 
 /** What a plan says of the second version, where the first one was deployed. */
 function planOf(first: Version, second: Version, labels?: Readonly<Record<string, string>>): string | undefined {
-  const deployed = fileToDeploy('shop', fileOf(first), {}, ['shop_web'], {}, desiredFrom('shop', fileOf(first), writtenOf(first)));
+  const deployed = fileToDeploy(
+    'shop',
+    fileOf(first),
+    {},
+    ['shop_web'],
+    {},
+    desiredFrom('shop', fileOf(first), writtenOf(first)),
+  );
   const { services } = JSON.parse(deployed.replaceAll('$$', '$')) as StackFile;
   const own = { ...(labels ?? services.web?.deploy?.labels), 'com.docker.stack.namespace': 'shop' };
   const swarm = { services: [aService('shop_web', { labels: own })] } as unknown as SwarmView;

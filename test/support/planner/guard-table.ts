@@ -217,6 +217,18 @@ export const GUARDS: readonly Guard[] = [
     'an observation does not treat a deployment as done if it finished after the services were listed',
   ),
   guard(
+    'S35',
+    'a failed job blocks its dependents',
+    `${PLAN}stacks/order.test.ts`,
+    'leaves the application on its old version after a failed migration, which only a retry runs again',
+  ),
+  guard(
+    'S36',
+    'the swarm shows what was submitted',
+    `${PLAN}stacks/order.test.ts`,
+    'submits each service once, after its dependencies, although its controller keeps restarting',
+  ),
+  guard(
     'L4',
     'what Docker rolled back stays on the record',
     `${PLAN}stacks/stacks.test.ts`,

@@ -37,7 +37,7 @@ export async function startReleaseCluster(name: string, subnet: number, fields: 
     const file = await cluster.until(
       what,
       ({ status: { stacks: [first] = [] } }) => Boolean(first && check(first)),
-      150_000,
+      40_000,
     );
     return file.status.stacks?.[0] as Stack;
   }

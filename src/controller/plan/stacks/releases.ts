@@ -1,7 +1,7 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import { isOneShot } from '../../../model/jobs/one-shot.ts';
-import type { Release, StackRecord, StackState } from '../../../model/stack.ts';
+import type { Release, Rollback, StackRecord, StackState } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -78,6 +78,16 @@ export function lastHealthyStatus(
   const changedJobs = changedSince(release, services).flatMap(({ name }) => (release.jobs.includes(name) ? name : []));
   return { at: isoTime(release.at), commit: release.commit, ...(changedJobs.length > 0 && { changedJobs }) };
 }
+
+export const rollbackStatus = (
+  { at, by }: Rollback,
+  release: Release,
+  services: readonly ServiceView[],
+  isComplete = false,
+) => ({
+  lastHealthy: lastHealthyStatus(release, services),
+  rollback: { at: isoTime(at), by, isComplete },
+});
 
 export const describeRelease = ({ commit }: Release): string =>
   `the last healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;

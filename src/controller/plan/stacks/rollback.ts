@@ -1,15 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
-import { isoTime } from '../../../model/iso-time.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
-import {
-  changedSince,
-  describeRelease,
-  hasLocalData,
-  isMigration,
-  lastHealthyStatus,
-  withFailure,
-} from './releases.ts';
+import { changedSince, describeRelease, hasLocalData, isMigration, rollbackStatus, withFailure } from './releases.ts';
 import {
   confirmation,
   REQUEUE_MS,
@@ -40,11 +32,7 @@ export function evaluateRollback(
     const because = `could not return to the last healthy deployment: ${problem}`;
     return { state: 'Failed', because, recheckMs: STACK_RECHECK_MS, note: { ...record, releases, notices: [because] } };
   }
-  const lastHealthy = lastHealthyStatus(release, stack.liveServices);
-  const statusOf = (isComplete: boolean) => ({
-    lastHealthy,
-    rollback: { at: isoTime(rollback.at), by: rollback.by, isComplete },
-  });
+  const statusOf = (isComplete: boolean) => rollbackStatus(rollback, release, stack.liveServices, isComplete);
   if (problem !== undefined) {
     const because = `cannot read ${describeRelease(release)}, to which the stack is rolled back: ${problem}`;
     return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, ...statusOf(false) };
@@ -127,7 +115,7 @@ function describe(
 ): Pick<StackPlan, 'state' | 'because'> {
   if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted')
     return { state, because: `rolling back to ${describeRelease(release)}: ${because}` };
-  const cause = by === null ? `automatically, because ${why}` : `by ${by}`;
-  const summary = `rolled back to ${describeRelease(release)} ${cause}; ${because}`;
+  const cause = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
+  const summary = `returned to ${describeRelease(release)} ${cause}; ${because}`;
   return { state: 'RolledBack', because: `${summary}; the stack stays there until its files change` };
 }

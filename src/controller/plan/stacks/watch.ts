@@ -9,6 +9,7 @@ import {
   isMigration,
   lastHealthyRelease,
   lastHealthyStatus,
+  rollbackStatus,
   watchEndOf,
   withFailure,
 } from './releases.ts';
@@ -83,7 +84,7 @@ function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: Sta
 
 /** Only records the rollback. The next observation reads the release from the swarm. */
 function startRollback(
-  { desired, situation }: StackSituation,
+  { desired, liveServices, situation }: StackSituation,
   record: StackRecord,
   target: Release,
   cause: Pick<Rollback, 'by' | 'why'>,
@@ -93,6 +94,7 @@ function startRollback(
     state: 'Deploying',
     because: `rolling back to ${describeRelease(target)}`,
     recheckMs: REQUEUE_MS,
+    ...rollbackStatus(rollback, target, liveServices),
     // With these digests, the files have the same hash after a restart, before any registry has responded.
     note: { ...record, rollback, ...(desired.followed && { images: desired.followed.images }) },
   };

@@ -33,5 +33,10 @@ export const ABOUT: About = {
   'a stack leaves the document': { least: 50, isIn: ({ trace }) => changesOf(trace, 'remove-deployment').length > 0 },
   'a deployment is refused, late or lost': { least: 50, isIn: hasFault },
   'a controller dies around a deployment': { least: 20, isIn: hasDeath },
+  'a failed migration blocks its application': {
+    least: 10,
+    isIn: (ran) => isEver(ran, 'Failed', /^job .*not deployed yet/),
+  },
+  'skep rolls a stack back': { least: 10, isIn: (ran) => isEver(ran, 'RolledBack', /automatically, because/) },
   'a pool grows for a stack': { least: 20, isIn: hasGrown },
 };

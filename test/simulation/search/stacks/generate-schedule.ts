@@ -15,6 +15,7 @@ import { edit, withSpec } from '../drawn-documents.ts';
 const MINUTE = 60_000;
 /** Keeps these draws apart from what the same seed draws elsewhere. */
 const STREAM = 0x57ac;
+const RELEASE_STREAM = 0x7e1e;
 const NAMES = ['shop', 'proxy', 'mail'] as const;
 const SERVICES = ['web', 'api', 'tidy'] as const;
 const KINDS: readonly Kind[] = [
@@ -42,6 +43,7 @@ export function drawStackStory(seed: number): Scenario {
   const { chance, pick, between } = dice;
   const first = drawDocument(dice);
   const quietAt = STANDS_MS + between(MINUTE, pick([2 * MINUTE, 6 * MINUTE]));
+  const asDeclared = releaseStyleOf(seed);
   const events: TimedEvent[] = [];
   const happen = (at: number, deed: EventKind): void =>
     void events.push({ at: Math.round(at), what: { cluster: 0, ...deed } });
@@ -49,7 +51,7 @@ export function drawStackStory(seed: number): Scenario {
   const times = Array.from({ length: pick([1, 2, 3, 4]) }, () => between(STANDS_MS, quietAt)).sort((a, b) => a - b);
   for (const at of times) {
     now = chance(0.1) ? first : changed(dice, now);
-    happen(at, edit(now));
+    happen(at, edit(asDeclared(now)));
   }
   const kinds = [
     ...PEOPLE,
@@ -64,11 +66,33 @@ export function drawStackStory(seed: number): Scenario {
   if (chance(0.3)) happen(between(STANDS_MS, quietAt), { kind: 'checkout-old', ms: between(5_000, MINUTE) });
   return {
     seed,
-    files: { 'alpha.yaml': JSON.stringify(first) },
+    files: { 'alpha.yaml': JSON.stringify(asDeclared(first)) },
     events: events.sort((a, b) => a.at - b.at),
     quietAt,
     leastRecheckMs: pick([1_000, 5_000, 10_000]),
   };
+}
+
+/**
+ * In some schedules, each stack has a migration that changes with web and must complete before it. In some, skep rolls
+ * failed deployments back. These draws have their own stream, so the rest of a schedule does not depend on them.
+ */
+function releaseStyleOf(seed: number): (doc: Written) => Written {
+  const { chance, pick } = diceOf(seededRandom(seed ^ RELEASE_STREAM));
+  const [isOrdered, rollsBack, failingVersion] = [chance(0.3), chance(0.25), pick([0, 0, 2, 3])];
+  function withMigration([web = '', ...others]: readonly string[]): string[] {
+    const version = Number(web.split('.')[1]);
+    const after = (name: string, service = ''): string =>
+      service ? name.replace('.yaml', `.after-${service}.yaml`) : name;
+    const migration = composeName('migrate', version, version === failingVersion ? 'flop' : 'job');
+    return [after(web, 'migrate'), after(migration, others[0]?.split('.')[0]), ...others];
+  }
+  const styled = (stack: Stack): Stack => ({
+    ...stack,
+    ...(isOrdered && { order: 'DependsOn', compose: withMigration(stack.compose) }),
+    ...(rollsBack && { onFailure: 'Rollback', watch: '30s' }),
+  });
+  return (doc) => withSpec(doc, { stacks: (doc.spec.stacks ?? []).map(styled) });
 }
 
 function drawDocument(dice: Dice): Written {
