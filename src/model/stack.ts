@@ -190,8 +190,6 @@ export interface WorkResult {
   readonly notices?: readonly string[];
   /** After `check-deployment`. */
   readonly pulled?: PulledImages;
-  /** After `clean-deployment`: the swarm has a copy of the deployment, for rollbacks. */
-  readonly isSaved?: true;
 }
 
 /** The persisted state of a deployed stack. */

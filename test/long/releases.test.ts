@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../support/engine/docker-oracle.ts';
 import { type Stack, startReleaseCluster } from '../support/real-cluster/release-cluster.ts';
 
 /**
@@ -59,7 +60,7 @@ const migrationRuns = async () => Number(await inspect('{{.JobStatus.JobIteratio
 /** Also waits until the release is saved, which is the last step. */
 const untilHealthy = async () => {
   const { hash } = await shop.until('Healthy', ({ state }) => state === 'Healthy');
-  await expect.poll(() => shop.cluster.swarm('config', 'ls')).toContain(hash);
+  await eventually('saved', 60_000, async () => (await shop.cluster.swarm('config', 'ls')).includes(`${hash}`));
   await sleep(1_000);
 };
 

@@ -111,7 +111,10 @@ describe('a stack', () => {
     const seen: string[] = [];
     for (const text of ['one', 'two', 'three']) {
       await write('stacks/shop/greeting.txt', text);
-      await deployed({ ...file, configs, 'x-text': text });
+      const { hash } = await deployed({ ...file, configs, 'x-text': text });
+      await eventually('it is saved', 20_000, async () =>
+        (await c.swarm('config', 'ls')).includes(`skep-shop-${hash}`),
+      );
       await eventually('the new config', 10_000, async () =>
         (await names('config')).some((name) => !seen.includes(name)),
       );

@@ -34,7 +34,7 @@ export async function executeSimulatedStackStep(
       { stack, hash, keep, data: encodeRelease(stack, rendered.value) },
       signal,
     );
-    return { ...resultOf(saved), ...(saved.ok && { isSaved: true }) };
+    return resultOf(saved);
   }
   const removedFirst = await stacks.remove(cluster, step.stack, step.first, signal);
   if (!removedFirst.ok) return resultOf(removedFirst);

@@ -26,7 +26,7 @@ import { createLogins } from './registry/registry-logins.ts';
 import { namesNeededBy, readReleases, saveRelease } from './release-configs.ts';
 import type { RenderedStack } from './render.ts';
 import { restoreStackLabels } from './restore-stack-labels.ts';
-import { encodeRelease, releaseNameOf } from './saved-release.ts';
+import { encodeRelease } from './saved-release.ts';
 import { describePortConflict } from './shared-ports.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { fileToDeploy, namesIn, type StackFile, withFiles } from './stack-file.ts';
@@ -197,7 +197,7 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
     const stillInUse = await removeUnused(engine, stack, needed, signal);
     if (stillInUse.length > 0) return failed(`docker still uses ${stillInUse.join(', ')}`);
     if (refusal) return { ...SUCCEEDED, notices: [`this deployment could not be saved for rollbacks: ${refusal}`] };
-    return { ...SUCCEEDED, ...(retained.includes(releaseNameOf(stack, hash)) && { isSaved: true }) };
+    return SUCCEEDED;
   }
 
   async function check(

@@ -102,11 +102,9 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   if (stackRecord.isClean) return healthy;
   const { last, doing } = observed;
   const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash ? last : null;
-  const releases = releasesAfter(stack, stackRecord);
   if (lastCleanup?.problem === null) {
     const notices = [...(stackRecord.notices ?? []), ...(lastCleanup.notices ?? [])];
-    const saved = { ...(lastCleanup.isSaved && { releases }), ...(notices.length > 0 && { notices }) };
-    return { ...healthy, note: { ...stackRecord, ...saved, isClean: true } };
+    return { ...healthy, note: { ...stackRecord, ...(notices.length > 0 && { notices }), isClean: true } };
   }
   const dueMs = lastCleanup ? remainingBackoffMs(observed.name, desired.hash, situation) : 0;
   const services = liveServices.filter((service) => !declaredServices.includes(service)).map(({ name }) => name);
@@ -114,6 +112,8 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? STACK_RECHECK_MS : dueMs };
   const reason =
     services.length > 0 ? `the compose files no longer declare ${services.join(', ')}` : 'the stack is healthy';
+  // The step saves the release. It is recorded first, because the next deployment may start before the result is seen.
+  const releases = releasesAfter(stack, stackRecord);
   const step = {
     kind: 'clean-deployment',
     stack: observed.name,
@@ -122,7 +122,13 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     keep: releases.map(({ hash }) => hash),
     why: reason,
   } as const;
-  return { ...state, recheckMs: STACK_RECHECK_MS, steps: [step], isAgain: lastCleanup !== null };
+  return {
+    ...state,
+    recheckMs: STACK_RECHECK_MS,
+    steps: [step],
+    isAgain: lastCleanup !== null,
+    note: { ...stackRecord, releases },
+  };
 }
 
 /** A stack is not Healthy while it has services that its files no longer declare. */

@@ -1,15 +1,9 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack.ts';
+import { confirmation } from '../confirmation.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
 import { changedSince, describeRelease, hasLocalData, isMigration, rollbackStatus, withFailure } from './releases.ts';
-import {
-  confirmation,
-  REQUEUE_MS,
-  retryRequestedAt,
-  STACK_RECHECK_MS,
-  type StackPlan,
-  type StackSituation,
-} from './verdict.ts';
+import { REQUEUE_MS, retryRequestedAt, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /**
  * A rollback is an ordinary deployment of a saved release instead of the stack's files, so pins, live replica counts,
