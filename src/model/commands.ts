@@ -313,6 +313,8 @@ export const ON_CONTROLLER_HOST = {
   /** @param ssh the full SSH login command */
   checkEngine: (ssh: string) => `${ssh} docker version`,
   untrack: (path: string) => `git rm --cached -- ${quoteShellWord(path)}`,
+  /** @param commits newest first */
+  revertCommits: (commits: readonly string[]) => `git revert ${commits.map((commit) => commit.slice(0, 12)).join(' ')}`,
   pullCommits: () => 'git pull',
   /** For a detached HEAD, where `git pull` does not work. */
   checkOut: (commit: string) => `git checkout ${commit.slice(0, 10)}`,

@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { type Stack, startReleaseCluster } from '../support/real-cluster/release-cluster.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /**
  * Good and bad releases on real engines, under a client. `one` has one replica and Docker's defaults. `two` has two
@@ -166,7 +168,13 @@ it('skep rollback returns to the old digest and secret, and its git revert makes
   const before = await tasks();
   // A push delivers only the result of several reverts.
   await shop.cluster.controller.stop();
-  shop.git('revert', '--no-commit', ...(/git revert (.*)/.exec(output)?.[1]?.split(' ') ?? []));
+  const commits = shop
+    .git('rev-list', `${(await shop.stack())?.commit}..HEAD`)
+    .trim()
+    .split('\n');
+  await runAdvice(output, ON_CONTROLLER_HOST.revertCommits(commits), async (line) =>
+    shop.git(...line.split(' ').slice(1)),
+  );
   await shop.killController();
   await untilHealthy();
   expect([await tasks(), await migrationRuns()]).toEqual([before, 5]);

@@ -40,7 +40,7 @@ describe('the suggestions of the simulated demo', () => {
       'shop runs its last healthy deployment',
     );
     expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
-    console.log(await type('skep deployments demo; skep status demo || true'));
+    expect(await type('skep deployments demo')).toMatch(/shop +RolledBack/);
     await type('skep set-image demo shop_web nginx:stable-alpine && skep wait demo --for Deployed');
   });
 

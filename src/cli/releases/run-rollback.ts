@@ -1,6 +1,6 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
-import { SKEP } from '../../model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -104,6 +104,6 @@ async function revertAdvice(
   const [located] = specsNamed(await readSpecDirectory(specs), cluster);
   const since = stack.lastHealthy?.commit;
   const inGit = located && since ? await commitsOfStack(located, stack.name, since, context) : null;
-  const commits = (inGit ?? commitsDeployedSince(status, stack)).map((commit) => commit.slice(0, 12));
-  return `To make this permanent, ${commits.length > 0 ? `run: git revert ${commits.join(' ')}` : 'undo the change in its files.'}`;
+  const commits = inGit ?? commitsDeployedSince(status, stack);
+  return `To make this permanent, ${commits.length > 0 ? `run: ${ON_CONTROLLER_HOST.revertCommits(commits)}` : 'undo the change in its files.'}`;
 }
