@@ -32,7 +32,7 @@ export const idOf = ({ id, reason }: Pick<SentAlert, 'id' | 'reason'>): string =
 const keyOf = (alert: Pick<SentAlert, 'cluster' | 'id' | 'reason'>): string => `${alert.cluster} ${idOf(alert)}`;
 
 /** The rows of an earlier version have only `troubles`. */
-export const problemsOfRow = ({ problems, troubles = [] }: Row): readonly IndexProblem[] =>
+const problemsOfRow = ({ problems, troubles = [] }: Row): readonly IndexProblem[] =>
   problems ??
   troubles.map(({ reason, because }) => ({
     id: reason,

@@ -23,21 +23,30 @@ export function describeLostQuorum(status: ClusterStatus): string | null {
 function describeServices(services: NonNullable<ClusterStatus['services']>): string {
   if (services.length === 0) return '';
   const underReplicated = services.filter(({ running, declared }) => running < (declared ?? 0));
-  return `${underReplicated.length === 0 ? 'All services are running.' : describeUnderReplicated(underReplicated, services.length)} `;
+  return `${describeImpact(underReplicated, services)} `;
 }
 
 /** Describes under-replicated services when all nodes are present. Null if there are none. */
 export const describeServiceImpact = ({
   servicesBelowStrength: underReplicated,
   services = [],
-}: ClusterStatus): string | null =>
-  underReplicated.length === 0 ? null : describeUnderReplicated(underReplicated, services.length);
+}: ClusterStatus): string | null => (underReplicated.length === 0 ? null : describeImpact(underReplicated, services));
 
 type ServiceTaskCount = Pick<NonNullable<ClusterStatus['services']>[number], 'name' | 'running' | 'declared'>;
 
-function describeUnderReplicated(underReplicated: readonly ServiceTaskCount[], total: number): string {
-  const names = underReplicated.map(({ name, running, declared }) =>
-    running === 0 ? `${name} is down` : `${name} has ${running} of ${declared} tasks running`,
+function describeImpact(
+  underReplicated: readonly ServiceTaskCount[],
+  services: NonNullable<ClusterStatus['services']>,
+): string {
+  const failing = services.filter(
+    ({ name, cause, job }) => cause && !job && underReplicated.every((other) => other.name !== name),
   );
-  return `${nameList(names, 4)}${underReplicated.length < total ? '; all other services are running' : ''}.`;
+  const impacts = [
+    ...underReplicated.map(({ name, running, declared }) =>
+      running === 0 ? `${name} is down` : `${name} has ${running} of ${declared} tasks running`,
+    ),
+    ...failing.map(({ name }) => `${name} is failing`),
+  ];
+  if (impacts.length === 0) return 'All services are running.';
+  return `${nameList(impacts, 4)}${impacts.length < services.length ? '; all other services are running' : ''}.`;
 }

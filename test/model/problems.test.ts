@@ -7,6 +7,7 @@ import { STACK_STATES } from '../../src/model/stack.ts';
 import { indexRowOf } from '../../src/model/status/index-row.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { headlineOf, SEVERITY_STYLE } from '../../src/report/headline.ts';
+import { describeServiceImpact } from '../../src/report/lost-quorum.ts';
 import { serviceRowsOf } from '../../src/report/services.ts';
 import { shownStacksOf } from '../../src/report/stacks.ts';
 import { bySeverity } from '../../src/report/words.ts';
@@ -94,6 +95,27 @@ it('a stack is never shown as calmer than its worst service', () => {
   expect(shown({ stacks: [{ ...stack, state: 'Deploying' }], servicesBelowStrength })).toMatchObject([
     { state: 'Deploying', tone: 'bad' },
   ]);
+});
+
+it('the summary of the services does not say that a failing one is running', () => {
+  const cause = { reason: 'Crashed', message: 'it exits', nextStep: '' } as const;
+  const services = [
+    { name: 'web', running: 0, declared: 1 },
+    { name: 'api', running: 1, declared: 1, cause },
+  ];
+  expect(describeServiceImpact(aStatus('prod', { ...DOWN, services }).status)).toBe('web is down, api is failing.');
+});
+
+it.each([
+  [undefined, 'Updating', 'ServiceUpdating'],
+  ['planned', 'Updating', 'PlannedDowntime'],
+  ['overdue', 'Down', 'ServiceDown'],
+] as const)('an update with the downtime %s is %s in the table, and %s in the headline', (downtime, health, code) => {
+  const services = [
+    { name: 'web', running: 0, declared: 1, update: 'updating', ...(downtime && { downtime }) } as const,
+  ];
+  const { status } = aStatus('prod', { ...DOWN, services });
+  expect([serviceRowsOf(status)[0]?.health, headlineOf(status).code]).toEqual([health, code]);
 });
 
 describe('spec.alerts.mute', () => {

@@ -41,7 +41,8 @@ export function evaluateHealth({ running, desired, isJob, isUpdating, hasFailure
 /** The health of a service in a status file. */
 export function serviceHealthOf(service: ServiceStatus, status: ClusterStatus): ServiceHealth {
   if (status.staleSince !== undefined) return 'Unknown';
-  const { name, running, declared, cause, job = false, update } = service;
+  const { name, running, declared, cause, job = false, update, downtime } = service;
+  if (downtime === 'planned') return 'Updating';
   const shortfall = status.servicesBelowStrength.find((other) => other.name === name);
   const isDeploying = status.stacks?.some((stack) => stack.name === service.stack && stack.state === 'Deploying');
   const desired = shortfall?.declared ?? (declared === null ? running : Math.min(declared, running));
@@ -49,7 +50,7 @@ export function serviceHealthOf(service: ServiceStatus, status: ClusterStatus): 
     running: shortfall?.running ?? running,
     desired,
     isJob: job,
-    isUpdating: update === 'updating' || (isDeploying === true && shortfall !== undefined),
+    isUpdating: downtime !== 'overdue' && (update === 'updating' || (isDeploying === true && shortfall !== undefined)),
     hasFailure: cause !== undefined || update === 'paused' || update === 'rolled-back',
   });
 }

@@ -44,7 +44,7 @@ const ProblemList = ({ cluster, problems, now }: ProblemsProps) => (
           <p>
             <b>{service ? <a href={servicePath(cluster, service)}>{subject}</a> : <Sentence text={subject} />}</b>{' '}
             <Sentence text={capitalizeSentence(cause)} />
-            {isMuted && <span class="quiet"> Notifications are muted.</span>}
+            {isMuted && <span class="quiet"> (notifications are muted)</span>}
           </p>
           {nextStep && (
             <p class="quiet">
