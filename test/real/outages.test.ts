@@ -10,7 +10,8 @@ import { type RealCluster, startRealCluster } from '../support/real-cluster/real
 
 /** `npm run test:long -- outages` runs every outage, with the default resync period. CI runs three at once. */
 const LONG = process.env.SKEP_TEST_LONG === '1';
-const DELAY_MS = LONG ? 30_000 : 15_000;
+/** On a busy machine, a healthy update takes a service down for longer than the shortest delay. */
+const DELAY_MS = 30_000;
 const PROMISED_MS = DELAY_MS + 90_000;
 const DRILLED = LONG ? OUTAGES : OUTAGES.filter(({ isInCi }) => isInCi);
 /** Answers on port 9000 throughout, apart from its own update. */

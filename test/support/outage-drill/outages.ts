@@ -79,13 +79,13 @@ export const OUTAGES: readonly Outage[] = [
     cause: killContainer,
   },
   {
-    what: 'a process that crashes after 25 seconds',
+    what: 'a process that crashes after 10 seconds',
     service: 'latecrash',
     wave: 1,
     isInCi: true,
-    crashesEveryMs: 35_000,
+    crashesEveryMs: 20_000,
     says: /exits with code 4/,
-    cause: update('--args', 'sh -c "serve & sleep 25; exit 4"'),
+    cause: update('--args', 'sh -c "serve & sleep 10; exit 4"'),
   },
   {
     what: 'a deployment of a command that does not exist',
