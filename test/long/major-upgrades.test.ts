@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
@@ -53,10 +53,10 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     skep(0, ...(/run skep ([\w -]+)/.exec(stack?.because ?? '')?.[1]?.split(' ') ?? []));
 
   /** The client writes again, and the database has every row that it has confirmed. */
-  async function expectNoLoss(): Promise<void> {
+  async function expectNoLoss(skipped = 0): Promise<void> {
     const before = await eventually('the client has written', 90_000, confirmed);
     await eventually('the client writes', 90_000, async () => (await confirmed()).length > before.length);
-    const rows = await confirmed();
+    const rows = (await confirmed()).slice(skipped);
     expect((await sql('select id from orders')).split('\n')).toEqual(expect.arrayContaining(rows));
   }
 
@@ -68,7 +68,8 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
         ?.find(({ state }) => state === 'Running')
         ?.because.split(/[;(]/)[0]
         ?.trim();
-    const isNew = (phase: string | undefined): phase is string => phase !== undefined && !seen.includes(phase);
+    const isNew = (phase: string | undefined): phase is string =>
+      phase !== undefined && !seen.includes(phase) && (seen.length > 0 || /^(stopping|dumping)/.test(phase));
     const hasEnded = ({ stacks }: ClusterStatus) =>
       seen.length > 0 && ['Healthy', 'Held'].includes(stacks?.[0]?.state ?? '');
     for (;;) {
@@ -79,10 +80,6 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
         expect(status.stacks?.[0]).toMatchObject({ state: 'Healthy' });
         return seen.join();
       }
-      if (phase.startsWith('backing up') && seen.length === 0) {
-        await until('past the first backup', (one) => phaseOf(one) !== phase);
-        continue;
-      }
       seen.push(phase);
       await site.controller?.kill();
       site.startController();
@@ -90,7 +87,7 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
   }
 
   beforeAll(async () => {
-    site = await startShopSite('major-upgrades', [SERVER]);
+    site = await startShopSite('majors', [SERVER]);
     await site.importImages(SERVER, ['postgres-15', 'postgres-18']);
     await site.workspace.commit('stacks/shop.yaml', composeFile(15));
     site.startController();
@@ -100,6 +97,9 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
       alter role postgres password 'changed'`);
   });
   afterAll(() => site?.down());
+  afterEach(({ task }) =>
+    console.log(new Date().toISOString(), task.name, task.result?.state, task.result?.errors?.[0]?.message),
+  ); // TEMP
 
   it('is held while 15 keeps running, and goes to 17 although the controller is killed in each phase', async () => {
     await site.workspace.commit('stacks/shop.yaml', composeFile(17));
@@ -121,20 +121,9 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     console.log(planned);
   });
 
-  it('leaves 17 running on its data when the dump does not load', async () => {
-    await sql(`create table lines (id bigint references orders); set session_replication_role = replica;
-      insert into lines values (-1)`);
+  it('goes to 18 with its new mount although the controller is killed in each phase', async () => {
     await site.workspace.commit('stacks/shop.yaml', composeFile(18, '/var/lib/postgresql'));
     await follow(await heldWith('load a dump'));
-    console.log((await heldWith('violates foreign key'))?.because);
-    expect(await version()).toBe('17');
-    await expectNoLoss();
-    expect(await sql('select n from cache')).toBe('1');
-  });
-
-  it('goes to 18 with its new mount although the controller is killed in each phase', async () => {
-    await sql('delete from lines');
-    await follow(await heldWith('failed'));
     expect(await killInEachPhase()).toMatch(/dumping.*loading.*swapping/);
     expect(await version()).toBe('18');
     await expectNoLoss();
@@ -147,11 +136,22 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     expect([await version(), await sql('select count(*) from orders where id = 18')]).toEqual(['17', '0']);
   });
 
+  it('leaves 17 running on its data when the dump does not load', async () => {
+    // The undo has discarded these rows, as it warns.
+    const lost = (await confirmed()).length;
+    await sql(`create table lines (id bigint references orders); set session_replication_role = replica;
+      insert into lines values (-1)`);
+    await follow(await heldWith('load a dump'));
+    console.log((await heldWith('violates foreign key'))?.because);
+    expect(await version()).toBe('17');
+    await expectNoLoss(lost);
+    expect(await sql('select n from cache')).toBe('1');
+  });
+
   it('is reverted in the files, and a dump with an error is then restored only with --ignore-errors', async () => {
     await site.workspace.commit('stacks/shop.yaml', composeFile(17));
     await until('deployed', ({ stacks }) => stacks?.[0]?.state === 'Healthy');
     await version();
-    await sql('set session_replication_role = replica; insert into lines values (-1)');
     await skep(0, 'backup', 'prod', 'shop_db');
     expect(await skep(1, 'restore', 'prod', 'shop_db')).toMatch(/add\s+--ignore-errors/);
     await until('marked', ({ backups }) => JSON.stringify(backups).includes('DumpErrors'));

@@ -132,7 +132,7 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
   }
   const result = work ? workResultOf(work, situation) : null;
   const input: PhaseInput = { situation, declared: situation.desired.spec.spec.backups, entry, work, result };
-  const givesWay = result === null && isRepeatable(operation) && isRestoreWaiting(backups.services, situation);
+  const givesWay = result === null && mustGiveWay(operation, backups.services, situation);
   const transition: Transition = givesWay
     ? { next: { ...operation, phase: 'finish', since: situation.now }, work: null }
     : transitionOf(operation, input);
@@ -144,12 +144,15 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
 }
 
 /**
- * Routine work that is canceled for a restore, and is due again afterwards. Pruning is not: restic would leave its
- * exclusive lock behind.
+ * Whether routine work is canceled for a restore or an upgrade. It is due again afterwards. Pruning is never canceled:
+ * restic would leave its exclusive lock behind.
  */
-const isRepeatable = (operation: Operation): boolean =>
-  operation.kind === 'verify' ||
-  (operation.kind === 'backup' && !operation.request && operation.stoppedAt === undefined);
+function mustGiveWay(operation: Operation, entries: BackupsRecord['services'], situation: LiveSituation): boolean {
+  if (operation.kind === 'verify')
+    return isRestoreWaiting(entries, situation) || nextUpgrade(entries, situation) !== null;
+  const isRoutineBackup = operation.kind === 'backup' && !operation.request && operation.stoppedAt === undefined;
+  return isRoutineBackup && isRestoreWaiting(entries, situation);
+}
 
 function transitionOf(operation: Operation, input: PhaseInput): Transition {
   if (operation.kind === 'backup') return advanceBackup(operation, input);

@@ -22,7 +22,7 @@ export function versionHold({ observed, situation }: StackSituation, names: read
   );
   const confirmed = pending.find(({ change }) => change.decision);
   if (confirmed)
-    return upgrading(`${confirmed.service.name} is being backed up for its upgrade to ${confirmed.change.to}`);
+    return upgrading(`the upgrade of ${confirmed.service.name} to ${confirmed.change.to} starts with a backup`);
   return pending[0] ? hold(pending[0], services[pending[0].service.name]?.aside?.setup) : null;
 }
 

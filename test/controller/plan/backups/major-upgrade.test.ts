@@ -4,7 +4,7 @@ import { isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
 import type { PulledImages } from '../../../../src/model/stack.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { START } from '../../../support/planner/builders.ts';
-import { aBackupWorld, BACKUPS, DB, HOME, MINUTE } from './support/backup-world.ts';
+import { aBackupWorld, BACKUPS, DAY, DB, HOME, MINUTE } from './support/backup-world.ts';
 
 const OLD_MOUNT = { shop_pg: '/var/lib/postgresql/data' };
 const NEW_MOUNT = { shop_pg: '/var/lib/postgresql' };
@@ -164,6 +164,15 @@ describe('a confirmed upgrade of PostgreSQL', () => {
     run(endings);
     expect(isAwaitingRestore(world.service())).toBe(true);
     expect(world.state()?.state).toBe('AwaitingRestore');
+  });
+
+  it('cancels a running restore test', () => {
+    const { world, run, confirm } = changing('postgres:17', 'postgres:18');
+    world.repeat(1, { prove: null }, 8 * DAY);
+    confirm();
+    run({ ...SAME_ROWS, prove: null });
+    run({ ...SAME_ROWS, prove: null });
+    expect(world.kinds()).toEqual(['backup', 'prove', 'backup', 'stage', 'swap']);
   });
 
   it('fails if someone starts the service after the dump', () => {
