@@ -18,6 +18,8 @@ const dataDiskSchema = z.object({
     z.object({
       /** The service was pinned to `node`, and returns there when it is released. */
       wasPinned: z.boolean(),
+      /** The engine ID does not tell the new disk from the old one, so volumes that appear on it prove nothing. */
+      hasSameEngine: z.exactOptional(z.literal(true)),
       /** An operator has agreed to a start without the data. */
       isAccepted: z.exactOptional(z.literal(true)),
     }),

@@ -45,12 +45,15 @@ export function hasDisk(node: Node, disk: DataDisk): boolean | null {
   if (hostnameOf(node) !== disk.node) return false;
   if (engine === null) return null;
   if (engine.nodeId === disk.nodeId) return true;
-  if (engine.id !== undefined && disk.engine !== undefined && engine.id !== disk.engine) return false;
+  if (hasOtherEngine(node, disk) || disk.missing?.hasSameEngine) return false;
   if (things === null) return null;
   // Older agents list no volumes, and a very long list ends in a placeholder such as "(3 more)".
   const isListComplete = things !== undefined && !things.some(({ name }) => name.startsWith('('));
   return !isListComplete || disk.volumes.every((volume) => things.some(({ name }) => name === volume));
 }
+
+export const hasOtherEngine = ({ machine: { engine } }: Node, disk: DataDisk): boolean =>
+  engine?.id !== undefined && disk.engine !== undefined && engine.id !== disk.engine;
 
 /** Whether an operator started the service without its data, or Docker did so on a server that skep did not join. */
 export function hasLeftItsDisk(service: ServiceView, situation: LiveSituation): boolean {

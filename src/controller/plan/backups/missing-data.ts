@@ -19,7 +19,7 @@ import { isStoppedByMove } from '../moves/move.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { pinOf, sharersOf } from './data-nodes.ts';
-import { diskOf, hasDisk, hostnameOf, nodeRunning } from './disk-identity.ts';
+import { diskOf, hasDisk, hasOtherEngine, hostnameOf, nodeRunning } from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
 import { placeStep } from './transition.ts';
 
@@ -87,7 +87,13 @@ function planService(service: ServiceView, situation: LiveSituation): ServicePla
   const isLost = candidates.some((node) => hasDisk(node, disk) === false);
   const isHeld = missing !== undefined || (isLost && nodesRunning(service, situation.swarm).length === 0);
   if (!isHeld || isBusy) return { disk, unsafe: candidates };
-  const held = { ...disk, missing: missing ?? { wasPinned: pinOf(service) !== null } };
+  const hasSameEngine = candidates.some(
+    (node) => hostnameOf(node) === disk.node && hasDisk(node, disk) === false && !hasOtherEngine(node, disk),
+  );
+  const held: DataDisk = {
+    ...disk,
+    missing: { wasPinned: pinOf(service) !== null, ...missing, ...(hasSameEngine && { hasSameEngine }) },
+  };
   if (!isWaiting)
     return {
       disk: held,

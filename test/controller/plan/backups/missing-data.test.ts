@@ -88,6 +88,14 @@ describe('a reinstalled server', () => {
     expect(world.state()?.warnings).toEqual([]);
   });
 
+  it('does not take a new volume for the old one, if its server image gave it the same engine ID', () => {
+    const { world, join } = afterLeaving({ id: 'old', things: [] });
+    world.settle();
+    join(OLD_DISK, {});
+    world.settle();
+    expect(isAwaitingRestore(world.service())).toBe(true);
+  });
+
   it('runs the service after --empty, and the lost data remains the default', () => {
     const { world, join } = afterLeaving(NEW_DISK);
     const [lost] = world.stored();
