@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
@@ -97,9 +97,6 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
       alter role postgres password 'changed'`);
   });
   afterAll(() => site?.down());
-  afterEach(({ task }) =>
-    console.log(new Date().toISOString(), task.name, task.result?.state, task.result?.errors?.[0]?.message),
-  ); // TEMP
 
   it('is held while 15 keeps running, and goes to 17 although the controller is killed in each phase', async () => {
     await site.workspace.commit('stacks/shop.yaml', composeFile(17));
