@@ -6,7 +6,7 @@ import type { ClusterStatus } from '../model/status/status.ts';
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** A line of the notify file that does not work. Neither field contains a URL. */
-export interface ReceiverFailure {
+interface ReceiverFailure {
   /** Such as `slack hooks.slack.com (line 2)`. */
   readonly receiver: string;
   readonly why: string;

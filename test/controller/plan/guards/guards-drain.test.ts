@@ -231,8 +231,8 @@ describe('a drain', () => {
     ['does not wait for a finished job once the node is drained', withMember(one, W1, draining('web')), ['removed']],
     ['pauses the node first when a global job runs there', withHello(one, { mode: 'global-job' }), ['pause']],
     [
-      'does not wait for a global service',
-      withHello(withMember(one, W1, draining('web')), { mode: 'global', replicas: null }),
+      'does not wait for a global service that is labelled skip',
+      withHello(withMember(one, W1, draining('web')), { mode: 'global', replicas: null, labels: skip() }),
       ['removed'],
     ],
     [
