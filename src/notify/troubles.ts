@@ -57,6 +57,7 @@ export function updateAlerts(
       if (!active.get(keyOf(alert))?.policy) active.set(keyOf(alert), alert);
     }
   }
+  const rowsByName = new Map(rows.map((row) => [row.name, row]));
   const retained = previous.flatMap((alert): readonly TrackedAlert[] => {
     const current = active.get(keyOf(alert));
     const isOver = isResolved(alert, monotonic);
@@ -65,11 +66,22 @@ export function updateAlerts(
     // A problem that is muted or expected is not resolved, but it starts no alert.
     if (current && !isOver && (current.policy || alert.toldAt !== null)) return [continued(alert, current)];
     if (alert.toldAt === null && (isOver || !alert.isIntermittent)) return [];
+    if (alert.stands && isUnknown(alert, rowsByName.get(alert.cluster))) return [{ ...alert, policy: undefined }];
     return [
       alert.stands ? { ...alert, stands: false, since: monotonic, policy: undefined, errorSince: undefined } : alert,
     ];
   });
   return [...retained, ...[...active.values()].filter(({ policy }) => policy)];
+}
+
+/** A problem of a subject that is down, or that skep cannot observe, is absent without being resolved. */
+function isUnknown({ subject, toldAt }: TrackedAlert, row: Row | undefined): boolean {
+  if (!row || !subject || toldAt === null || row.phase === 'Deleted') return false;
+  const isDown = (other: IndexProblem): boolean =>
+    (other.reason === 'NodeDown' || other.reason === 'ServiceDown') &&
+    other.subject?.kind === subject.kind &&
+    other.subject.name === subject.name;
+  return row.staleSince !== undefined || problemsOfRow(row).some(isDown);
 }
 
 const DELETION: IndexProblem = { id: DOCUMENT_MISSING, reason: DOCUMENT_MISSING, severity: 'error' };

@@ -236,6 +236,19 @@ describe('problems of hosts, certificates and data', () => {
     ]);
   });
 
+  it('are not resolved while their node is down, or skep cannot observe it', () => {
+    const [node] = aStatus().status.nodes as [ClusterStatus['nodes'][number]];
+    const full = { notices: [disk('w1')] };
+    const unknown: readonly Fields[] = [
+      { phase: 'Degraded', nodes: [{ ...node, name: 'w1', state: 'down' }] },
+      { phase: 'Degraded', staleSince: '2026-01-01T00:00:00Z' },
+    ];
+    for (const status of unknown)
+      expect(told([200, full], [600, status], [600, full]).filter((line) => line.includes('DiskFull'))).toEqual([
+        '120: DiskFull w1',
+      ]);
+  });
+
   it('are no troubles, which skep wait and the rule SkepHeld read', () => {
     expect(indexRowOf(aStatus('prod', withDisks('w1'))).troubles).toEqual([]);
   });

@@ -16,7 +16,7 @@ export function indexProblemsOf(status: ClusterStatus, problems: readonly Cluste
   const notifies = (problem: ClusterProblem): boolean =>
     alertPolicyOf(problem) !== 'never' && problem.severity !== 'progress' && !problem.isMuted;
   const isManaged = ({ source }: ClusterProblem): boolean =>
-    managesWorkloads(status.phase) || source === 'cluster' || source === 'hold';
+    managesWorkloads(status.phase) || status.deletesAt !== undefined || source === 'cluster' || source === 'hold';
   return problems
     .filter((problem) => problem.severity !== 'advice' && isManaged(problem) && appliesTo(status, problem))
     .map((problem): IndexProblem => {
