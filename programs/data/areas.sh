@@ -11,6 +11,9 @@
 #   has-data  the swap replaced at least one file
 #
 # SKEP_AREAS has one line per area, with the tab-separated fields that for_each_area reads.
+#
+# These scripts run in containers that cannot delete files, and use trash.sh instead.
+. "${0%/*}/trash.sh"
 
 TAB=$(printf '\t')
 
@@ -67,59 +70,77 @@ expect_unmoved() {
     fail "$recorded has become a symbolic link since the restore was staged. Move the directory back, or restore again"
 }
 
-# open_journal JOURNAL: sets journal (its directory) and state.
+# open_journal JOURNAL: sets journal (its directory) and state. The state is "unreadable" if the file cannot be read, is
+# damaged, or is missing although the swap has replaced data. Nothing of such a restore may be deleted.
 open_journal() {
+  local files
   journal=$(host_path "$1") || exit
-  # shellcheck disable=SC2034 # for the caller
-  state=$(cat "$journal/state" 2>/dev/null)
-  return 0
+  state=unreadable
+  files=$(ls -A "$journal" 2>/dev/null) || return 0
+  if printf '%s\n' "$files" | grep -qx state; then
+    state=$(cat "$journal/state" 2>/dev/null)
+    case $state in staged | saving | placing | placed | 'done') ;; *) state=unreadable ;; esac
+  elif ! printf '%s\n' "$files" | grep -qx has-data; then
+    state=
+  fi
 }
+
+print_state() {
+  open_journal "$1"
+  printf '{"journal":%s,"state":"%s"}\n' "$(json_string "$1")" "$state"
+}
+
+# clear_journal_file NAME: takes a file of the journal out of use.
+clear_journal_file() { [ ! -e "$journal/$1" ] || mv "$journal/$1" "$journal/$1.cleared"; }
 
 # The area's directories, parents first.
 area_directories() { if [ -e "$journal/$n.dirs" ]; then LC_ALL=C sort -u "$journal/$n.dirs"; else echo .; fi; }
 
-# remove_volume NAME: asks the controller to remove a Docker volume after this container has exited.
-remove_volume() { [ "$1" = - ] || printf '{"removeVolume":"%s"}\n' "$1"; }
-
-# Whether skep names its own directories like this.
-is_own_directory() {
-  local name="${1%/_data}"
-  case ${1##*/}:${name##*/} in _data:skep-staged-?* | _data:skep-replaced-?*) ;; _data:*) false ;; *.skep_?*:*) ;; *) false ;; esac
-}
-
-# remove_directory PATH: the root of a volume is only emptied, because Docker removes it. These scripts can reach other
-# data too, so any directory that skep did not create is refused.
-remove_directory() {
-  [ -d "$1" ] || return 0
-  is_own_directory "$1" || fail "refusing to remove ${1#"$SKEP_HOST"}/, which skep did not create"
-  case $1 in */_data) find "$1" -mindepth 1 -maxdepth 1 -exec rm -rf {} + ;; *) rm -rf "$1" ;; esac
-}
-
 # copy_attributes FROM TO: copies the owner and the mode.
 copy_attributes() { chown "$(stat -c %u:%g "$1")" "$2" && chmod "0$(stat -c %04a "$1")" "$2"; }
 
-# can_rename FROM TO: whether entries can be renamed between two directories. Hard links have the same restrictions, and
-# unlike mv, ln does not fall back to copying.
+# can_rename FROM TO: whether entries can be renamed between two directories. If they cannot, mv makes a copy, which has
+# another inode.
 can_rename() {
-  local code
-  rm -f "$1/.skep_probe" "$2/.skep_probe"
-  touch "$1/.skep_probe" && ln "$1/.skep_probe" "$2/.skep_probe"
-  code=$?
-  rm -f "$1/.skep_probe" "$2/.skep_probe"
-  return $code
+  local probe inode
+  probe=$(mktemp -d "$1/.skep_probe_XXXXXX") || return
+  inode=$(stat -c %d:%i "$probe")
+  mv "$probe" "$2/" && probe=$2/${probe##*/} && [ "$(stat -c %d:%i "$probe")" = "$inode" ]
+  set -- $?
+  rmdir "$probe"
+  return "$1"
 } 2>/dev/null
 
-# expect_no_mounts_below DIRECTORY SOURCE: a mount point cannot be moved.
-expect_no_mounts_below() {
-  local escaped
-  escaped=$(printf %s "$1/" | sed 's/\\/\\134/g; s/ /\\040/g')
-  cut -d ' ' -f 5 /proc/self/mountinfo | prefix=$escaped awk 'index($0, ENVIRON["prefix"]) == 1 { exit 1 }' ||
-    fail "another file system is mounted inside $2, so its contents cannot be replaced. Unmount that file system, and mount it into the service separately"
+# Prints a path as /proc/self/mountinfo does.
+escape_mount_path() { printf %s "$1" | sed 's/\\/\\134/g; s/ /\\040/g'; }
+
+has_mounts_below() {
+  ! cut -d ' ' -f 5 /proc/self/mountinfo | prefix=$(escape_mount_path "$1/") awk 'index($0, ENVIRON["prefix"]) == 1 { exit 1 }'
 }
 
-remove_staged() { remove_directory "$staged" && remove_volume "$staged_volume"; }
+# has_files DIRECTORY: whether it has anything but directories and trash. An error counts as a file.
+has_files() { [ -d "$1" ] && [ -n "$(find "$1" -name '.skep_trash_*' -prune -o ! -type d -print 2>&1 | head -n 1)" ]; }
 
-remove_replaced() { remove_directory "$replaced" && remove_volume "$replaced_volume"; }
+# delete_own DIRECTORY VOLUME: Docker deletes the contents of its own volumes, but not a directory that a volume refers to.
+delete_own() {
+  case $1 in */"$2"/_data) ;; *) delete_directory "$1" || return ;; esac
+  delete_volume "$2"
+}
 
-# The directories inside the live data through which a swap copies between file systems.
-remove_transit() { [ "$type" = file ] || rm -rf "$transit-in" "$transit-out"; }
+delete_staged() { delete_own "$staged" "$staged_volume"; }
+
+# Replaced files are deleted only on request, whatever the journal says.
+delete_replaced_if_empty() { has_files "$replaced" || delete_own "$replaced" "$replaced_volume"; }
+
+# A swap between file systems copies through two directories inside the live data. Outside a swap, the outgoing one has
+# files only if the journal is wrong, and then they may be the only copy.
+delete_unused_transit() {
+  [ "$type" != file ] || return 0
+  delete_directory "$transit-in" && { has_files "$transit-out" || delete_directory "$transit-out"; }
+}
+
+# Requests the deletion of all trash of the area.
+request_area_deletions() {
+  local directory
+  for directory in "$staged" "$replaced" "$replaced/.skep_partial" "$transit-in" "$transit-out"; do request_deletion "$directory"; done
+}

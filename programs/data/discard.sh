@@ -1,4 +1,5 @@
-# Removes the staged data of restores whose swap has not started. Never removes replaced data.
+# Requests the deletion of what restores no longer need, above all the staged data of those whose swap has not started.
+# Never touches replaced data.
 #
 # SKEP_JOURNALS  their journals, one per line
 # SKEP_STRICT    the journal for which a started swap is an error. Others are skipped
@@ -8,11 +9,11 @@
 . "${0%/*}/areas.sh"
 
 discard_area() {
-  remove_transit && remove_replaced || return
-  [ -n "$is_undo" ] || remove_staged || return
+  delete_unused_transit && delete_replaced_if_empty || return
+  [ -n "$is_undo" ] || delete_staged || return
   # An empty volume would look like the service's data, so a service that waits for a restore would start on it.
-  if printf '%s\n' "$SKEP_CREATED" | grep -qxF "$source" && [ -d "$live" ] && [ -z "$(ls -A "$live")" ]; then
-    remove_volume "$source"
+  if printf '%s\n' "$SKEP_CREATED" | grep -qxF "$source" && [ -d "$live" ] && [ -z "$(ls -A "$live" 2>&1)" ]; then
+    delete_volume "$source"
   fi
 }
 
@@ -21,11 +22,15 @@ discard() {
   case $state in
     '' | staged)
       is_undo=$(printf '%s\n' "$SKEP_UNDOS" | grep -xF "$1")
-      rm -f "$journal/state" && sync "$journal" && for_each_area "$1" discard_area || exit
-      remove_volume "$(journal_volume "$1")"
+      clear_journal_file state && sync "$journal" && for_each_area "$1" discard_area || exit
+      delete_volume "$(journal_volume "$1")"
       ;;
-    'done') [ -e "$journal/has-data" ] || [ "$1" = "$SKEP_STRICT" ] || remove_volume "$(journal_volume "$1")" ;;
+    'done')
+      for_each_area "$1" request_area_deletions || exit
+      [ -e "$journal/has-data" ] || [ "$1" = "$SKEP_STRICT" ] || delete_volume "$(journal_volume "$1")"
+      ;;
     placed) ;;
+    unreadable) [ "$1" != "$SKEP_STRICT" ] || fail "the state of this restore cannot be read from the volume $(journal_volume "$1"), so its data is kept" ;;
     *) [ "$1" != "$SKEP_STRICT" ] || fail 'the swap of this restore was interrupted, so the staged data is still needed. Run the restore again' ;;
   esac
 }

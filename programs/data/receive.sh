@@ -1,6 +1,8 @@
 # Restores a snapshot into volumes incrementally, on the destination of a move. Also completes a restore of files that
 # skep 0.6 started. volume-folders.sh describes the directories.
 #
+# This script deletes, so retire-volumes.sh first takes everything out of the volumes that the move did not put there.
+#
 # SKEP_SOURCES   the mount paths, one per line
 # SKEP_SNAPSHOT  the snapshot ID. In the final round of a move, it arrives with the release
 # SKEP_BYTES     the size of the snapshot
@@ -63,9 +65,12 @@ fetch() {
   [ ! -d "$coming$1" ] || has_data=1
 }
 
+dispose() { rm -rf "$1"; }
+
 # A volume that the snapshot lacks stays as it is.
 replace() {
   if [ -d "$1/.skep_coming$1" ]; then
+    rm -f "$1/.skep_copying"
     set_aside "$1" "$SKEP_MARK"
     [ ! -d "$1/.skep$SKEP_MARK" ] || : >"$1/.skep$SKEP_MARK/.skep_for_$SKEP_SNAPSHOT"
     mv "$1/.skep_coming" "$1/.skep_here$SKEP_MARK" && put_in_place "$1" "$SKEP_MARK" || return

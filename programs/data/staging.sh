@@ -19,6 +19,6 @@ require_space() {
 # Marks the staged data as complete. "swap" refuses data without this mark.
 seal_staging() {
   [ -n "${SKEP_JOURNAL-}" ] || return 0
-  sync -f "$SKEP_STAGED"/* && echo staged >"$SKEP_JOURNAL/state.new" && sync "$SKEP_JOURNAL/state.new" &&
+  sync -f "$SKEP_STAGED"/* "$SKEP_JOURNAL" && echo staged >"$SKEP_JOURNAL/state.new" && sync "$SKEP_JOURNAL/state.new" &&
     mv "$SKEP_JOURNAL/state.new" "$SKEP_JOURNAL/state" && sync "$SKEP_JOURNAL"
 }

@@ -11,6 +11,9 @@ find_replaced() {
   if [ -d "$1/.skep$SKEP_BEFORE" ] || [ -d "$1/.skep_here$SKEP_MARK" ] || [ -d "$1/.skep$SKEP_MARK" ]; then is_found=1; fi
 }
 
+# This container cannot delete. Only marker files are left, which stay with the replaced data.
+dispose() { mkdir -p "$2/.skep$3" && mv "$1" "$(unused_name "$2/.skep$3/.skep_markers")"; }
+
 undo() {
   if [ -d "$1/.skep$SKEP_BEFORE" ]; then
     set_aside "$1" "$SKEP_MARK"

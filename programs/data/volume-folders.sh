@@ -33,7 +33,6 @@ unused_name() {
 # set_aside VOLUME MARK: moves the application's entries to .skepMARK.
 set_aside() {
   local part="$1/.skep$2.part"
-  rm -f "$1/.skep_copying"
   # The second attempt takes what a container wrote after an earlier run was interrupted.
   for _ in 1 2; do
     has_entries "$1" || [ -d "$part" ] || return 0
@@ -44,7 +43,8 @@ set_aside() {
   ! has_entries "$1" || fail "could not move the existing files of ${1#"$DATA"/} aside"
 }
 
-# put_in_place VOLUME MARK: moves the entries of .skep_hereMARK to the top of the volume.
+# put_in_place VOLUME MARK: moves the entries of .skep_hereMARK to the top of the volume. The calling script defines
+# "dispose DIRECTORY VOLUME MARK" for what is left.
 put_in_place() {
   local here="$1/.skep_here$2" conflicts
   [ -d "$here" ] || return 0
@@ -61,7 +61,7 @@ put_in_place() {
       fail "could not move all files into ${1#"$DATA"/}"
     fi
   fi
-  rm -rf "$here"
+  dispose "$here" "$1" "$2"
   # A database assumes that the files it finds are on disk.
   sync -f "$1"
 }

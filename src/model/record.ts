@@ -258,6 +258,7 @@ export const intentSchema = z.object({
   /** With `restore`: see `Stage`. */
   dropDatabases: z.exactOptional(z.literal(true)),
   ignoreErrors: z.exactOptional(z.literal(true)),
+  exclude: z.exactOptional(z.array(z.string()).readonly()),
   /** With `restore` and `move`: the host name of the node. */
   to: z.exactOptional(z.string()),
   /** With `move`: the maximum downtime, in ms. */

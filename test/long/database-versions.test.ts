@@ -99,6 +99,7 @@ describe('a data directory on an anonymous volume', () => {
     await use('postgres-17');
     const db = await createDatabase(bench, 'postgres-17', 'anonymous', { volumePath: '/var/lib/postgresql' });
     await db.ready();
+    await db.sql(ORDERS);
     const { made, volatileDirectory } = await bench.work('anonymous', { kind: 'backup', way: 'postgres' });
     if (!made) throw new Error('the backup failed');
     const problem = expect.stringContaining('Mount a named volume at /var/lib/postgresql/data');
@@ -107,6 +108,14 @@ describe('a data directory on an anonymous volume', () => {
       .soft(await bench.work('anonymous', { kind: 'prove', way: 'postgres', backup: made.id }))
       .toEqual({ problem });
     expect(await bench.stage(db, made)).toEqual({ problem });
+
+    // What the warning advises.
+    const mounts = ['--mount-rm=/var/lib/postgresql', '--mount-add=source=anonymous_new,target=/var/lib/postgresql/data'];
+    await db.scale(0);
+    await bench.docker('service', 'update', '-d', ...mounts, 'anonymous');
+    await db.scale(1);
+    await bench.restore({ ...db, sources: ['anonymous_new'] }, made);
+    expect(await db.sql('SELECT COUNT(*) FROM orders')).toBe('3');
     await bench.docker('service', 'rm', 'anonymous');
   });
 });

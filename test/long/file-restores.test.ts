@@ -16,7 +16,7 @@ import { runAdvice } from '../support/run-advice.ts';
 let bench: FileBench;
 const host = mkdtempSync(join(tmpdir(), 'skep-binds-'));
 beforeAll(async () => {
-  bench = await fileBench('file-bak', [host]);
+  bench = await fileBench('file-bak', { binds: [host] });
 });
 afterAll(async () => {
   await bench?.down();
@@ -115,7 +115,11 @@ describe('a restore of files', () => {
 
     const { caveat } = succeeded(await bench.stage('test_web', snapshot, act.sources, act.mark));
     expect(caveat).toMatch('settings.json, which is not restored');
-    expect(await bench.work('test_web', { kind: 'swap', ...act })).toEqual({ problem: null, replaced: [] });
+    expect(await bench.work('test_web', { kind: 'swap', ...act })).toEqual({
+      problem: null,
+      replaced: [],
+      caveat: expect.stringContaining('The node has no GNU cp'),
+    });
     expect(await bench.sh('cat /srv/a.txt; stat -c %u:%g:%a /srv', ...targets)).toBe('one\n7:8:750');
     expect([readdirSync(disk), readFileSync(join(disk, 'a'), 'utf8')]).toEqual([['a'], 'one\n']);
     expect(JSON.parse(await bench.docker('volume', 'inspect', '-f', '{{json .Labels}}', 'test_a'))).toEqual(Labels);

@@ -6,6 +6,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -14,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { hostJob, type Journal } from '../../src/providers/swarm/data/journal.ts';
+import { areaTable, type Journal } from '../../src/providers/swarm/data/journal.ts';
 import { resultOf } from '../../src/providers/swarm/data/result.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
@@ -28,11 +29,12 @@ const NEW = { a: 'new', 'd/b': 'new' };
 /** The commands at which a script is killed. */
 const KILL_POINTS = ['mv', 'cp'];
 /** The long run also tries the other commands that change anything. */
-const MORE_KILL_POINTS = process.env.SKEP_TEST_LONG ? ['rm', 'mkdir', 'touch', 'chown', 'chmod'] : [];
+const MORE_KILL_POINTS = process.env.SKEP_TEST_LONG ? ['rmdir', 'mkdir', 'touch', 'chown', 'chmod'] : [];
 
 /** Counts the calls, renames one entry at a time, and kills the script or fails at the call numbered AT. */
 const WRAPPER = `#!/bin/sh
 PATH=\${PATH#*:}
+case "$*" in *.skep_probe_*) exec "\${0##*/}" "$@" ;; esac
 step() {
   read -r count <"$SKEP_HOST/count"; echo $((count + 1)) >"$SKEP_HOST/count"
   [ -z "$FAILS" ] || case "$*" in *"$FAILS"*) exit 1 ;; *) return ;; esac
@@ -42,13 +44,15 @@ if [ "\${0##*/} $1" != 'mv -n' ]; then step "$@"; exec "\${0##*/}" "$@"; fi
 shift; for to; do :; done
 while [ $# -gt 1 ]; do step "$1"; mv -n "$1" "$to"; shift; done`;
 
+const NO_RENAME = 'mktemp() { case "$*" in *.skep_probe_*) false ;; *) command mktemp "$@" ;; esac; };';
+
 interface Faults {
   readonly killedAt?: number;
   /** A command fails if its arguments contain this text. */
   readonly fails?: string;
 }
 
-/** @param isAcrossFileSystems hard links fail, as they do between file systems */
+/** @param isAcrossFileSystems the probe for renames fails, as it does between file systems */
 function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = false) {
   const root = mkdtempSync(join(tmpdir(), 'skep-swap-'));
   onTestFinished(() => removeFolder(root));
@@ -90,15 +94,23 @@ function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = f
     write('.', { count: '0\n' });
     const wrappers = killedAt === undefined && !fails ? '' : `${root}/wrappers:`;
     const env = {
-      ...hostJob(script, 'read', journals, variables).variables,
+      ...variables,
+      SKEP_AREAS: areaTable(journals),
       SKEP_HOST: root,
       PATH: `${wrappers}${process.env.PATH}`,
       AT: String(killedAt),
       FAILS: fails ?? '',
     };
     // A real sync would flush the whole disk of the machine that runs the tests.
-    const prelude = `export MAIN=$$; sync() { :; }; ${isAcrossFileSystems ? 'ln() { false; };' : ''}`;
+    const prelude = `export MAIN=$$; sync() { :; }; rm() { false; }; ${isAcrossFileSystems ? NO_RENAME : ''}`;
     const ran = spawnSync('sh', ['-c', `${prelude} . "$0"`, join(SCRIPTS, script)], { env, encoding: 'utf8' });
+    // The controller's part: see src/providers/swarm/data/deletion.ts.
+    for (const [, path = ''] of ran.stdout.matchAll(/"deleteDirectory":"([^"]+\/\.skep_trash_\w+)"/g))
+      rmSync(join(root, relative(root, path).replaceAll('..', '')), { recursive: true, force: true });
+    for (const [, volume = ''] of ran.stdout.matchAll(/"removeVolume":"(skep-[\w-]+)"/g)) {
+      rmSync(join(root, volume), { recursive: true, force: true });
+      write(`${volume}/_data`, {});
+    }
     return resultOf(ran.status ?? 137, ran.stdout, ran.stderr);
   }
 
@@ -140,7 +152,7 @@ describe('swap', () => {
       wasKilled = first.isCut === true;
       expect(first.isUnchanged).toBeUndefined();
       expect(wasKilled || killedAt > 10).toBe(true);
-      expect(node.swap(journal), `step ${killedAt}`).toEqual({
+      expect(node.swap(journal), `step ${killedAt}`).toMatchObject({
         problem: null,
         replaced: ['skep-replaced-_1-v', 'skep-replaced-_1-w'],
       });
@@ -153,9 +165,13 @@ describe('swap', () => {
 
   it.each([false, true])('rolls back all sources when one cannot be moved (copying: %s)', (isAcross) => {
     const node = aNode({ v: OLD, w: { immutable: 'old' } }, isAcross);
-    const result = node.swap(node.stage('_1', NEW), { fails: 'w/./immutable' });
+    const journal = node.stage('_1', NEW);
+    const result = node.swap(journal, { fails: 'w/./immutable' });
     expect(result).toMatchObject({ problem: expect.any(String), isUnchanged: true });
-    expect(node.live()).toEqual([OLD, { immutable: 'old' }]);
+    expect([node.live(), node.replaced(journal)]).toEqual([
+      [OLD, { immutable: 'old' }],
+      [{}, {}],
+    ]);
   });
 
   it('does not report unchanged data once it has placed a file', () => {
@@ -198,8 +214,13 @@ describe('swap', () => {
     expect([node.live(), node.replaced(first), node.replaced(second)]).toEqual([[{ a: 'newest' }], [OLD], [NEW]]);
   });
 
-  it.each([3, 5])('keeps what a container wrote while it was interrupted at step %i', (killedAt) => {
-    const node = aNode({ v: OLD });
+  it.each([
+    [3, false],
+    [5, false],
+    [4, true],
+    [8, true],
+  ])('keeps what a container wrote while it was interrupted at step %i (copying: %s)', (killedAt, isAcross) => {
+    const node = aNode({ v: OLD }, isAcross);
     const journal = node.stage('_1', NEW);
     node.swap(journal, { killedAt });
     const missing = Object.keys(OLD).filter((path) => !(path in node.read('v')));
@@ -268,7 +289,7 @@ describe('the removal of a directory', () => {
     expect(node.live()).toEqual([files]);
   });
 
-  it.each(['/v/.skep_before_1', '/v/a.skep_db_before_1', '/v/skep-replaced-db-0/_data'])('accepts %s', (path) => {
+  it.each(['/v/.skep_before_1', '/v/a.skep_db_before_1'])('accepts %s', (path) => {
     const node = aNode({ v: OLD });
     node.write(path, NEW);
     expect(node.run('remove-replaced.sh', { SKEP_JOURNAL: '', SKEP_PATHS: path }).problem).toBeNull();
@@ -293,6 +314,21 @@ describe('discard', () => {
     expect(node.discard(other).problem).toBeNull();
     node.swap(journal);
     expect([node.live(), node.replaced(journal)]).toEqual([[NEW], [OLD]]);
+  });
+
+  it.each([
+    ['is missing', () => {}],
+    ['cannot be read', (state: string) => mkdirSync(state)],
+    ['is damaged', (state: string) => writeFileSync(state, '\0\0')],
+    ['is wrong', (state: string) => writeFileSync(state, 'staged')],
+  ])('keeps replaced data when the state %s', (_, damage) => {
+    const node = aNode({ v: OLD });
+    const journal = node.stage('_1', NEW);
+    node.swap(journal);
+    rmSync(join(node.root, journal.path, 'state'));
+    damage(join(node.root, journal.path, 'state'));
+    node.discard(journal);
+    expect(node.replaced(journal)).toEqual([OLD]);
   });
 
   it('keeps replaced data, also that which an undo would have swapped in', () => {

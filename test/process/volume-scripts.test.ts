@@ -1,21 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { FilesRestore } from '../../src/model/data/data-work.ts';
-import type { Job, JobContext } from '../../src/providers/swarm/data/job.ts';
+import type { Job } from '../../src/providers/swarm/data/job.ts';
 import { moveJob } from '../../src/providers/swarm/data/move-jobs.ts';
+import { aScriptedNode } from '../support/engine/scripted-node.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 /** The scripts of moves and of skep 0.6's restores, in this machine's shell. test/long/move-copies.test.ts runs them with BusyBox and restic. */
@@ -34,6 +26,7 @@ const within = (folder: string, files: Files): Files =>
 const MV = `#!/bin/sh
 PATH=\${PATH#*:}
 how=; [ "$1" != -n ] || { how=-n; shift; }
+case $1 in *.skep_probe_*) exec mv "$@" ;; esac
 for to; do :; done
 while [ $# -gt 1 ]; do
   read -r count <"$ROOT/count"; echo $((count + 1)) >"$ROOT/count"
@@ -63,8 +56,6 @@ function aVolume(has: Files = OLD) {
   put({ ...within('bin', COMMANDS), ...within('store/one', NEW), 'store/two/a': 'two', ...within('data/v', has) });
   const replaced = join(root, 'volumes/replaced/_data');
   mkdirSync(replaced, { recursive: true });
-  mkdirSync(join(root, 'volumes/v'));
-  symlinkSync(volume, join(root, 'volumes/v/_data'));
   function runScript({ script, variables, release }: Job, diesAt: number) {
     put({ count: '0\n' });
     const paths = { SKEP_DATA: `${root}/data`, SKEP_SOURCES: volume, TMPDIR: root, ROOT: root };
@@ -73,10 +64,13 @@ function aVolume(has: Files = OLD) {
     return spawnSync('sh', command, { env, input: release === undefined ? '' : `${release}\n`, encoding: 'utf8' });
   }
   const run = async (act: FilesRestore | typeof UNDO, diesAt = 1_000) =>
-    runScript(await moveJob(act, { service: 'app' } as JobContext), diesAt);
+    runScript(await moveJob(act, aScriptedNode().context), diesAt);
   const finishMove = (diesAt = 1_000) =>
     runScript(
-      { script: 'finish-move.sh', variables: { SKEP_PAIRS: 'v replaced', SKEP_VOLUMES: `${root}/volumes` } },
+      {
+        script: 'retire-volumes.sh',
+        variables: { SKEP_HOST: root, SKEP_PAIRS: '/data/v\t/volumes/replaced/_data', SKEP_IS_OVER: '1' },
+      },
       diesAt,
     );
   /** Without skep's own small files. */
@@ -211,7 +205,9 @@ describe('the cleanup after a move', () => {
     const { run, finishMove, entries, remove } = aVolume({ a: '' });
     remove('a');
     await run({ ...RESTORE, isAhead: true, isOfMove: true });
-    expect(finishMove().stdout).toBe('{"removeVolume":"replaced"}\n');
-    expect(entries()).toEqual([]);
+    expect(finishMove().stdout).toMatch(
+      /^{"deleteDirectory":.*\/v\/.skep_trash_\w+",.*\n{"removeVolume":"replaced"}\n$/,
+    );
+    expect(entries()).toEqual([expect.stringMatching(/^.skep_trash_/)]);
   });
 });

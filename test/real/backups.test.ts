@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type BackupBench, backupBench, RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { NODE_IMAGES } from '../support/engine/real-engine.ts';
 
 const DATABASE = 'skep-test-db:1';
 /** Each line is a row. */
@@ -20,7 +21,9 @@ describe('a backup on a real engine', () => {
   }
 
   beforeAll(async () => {
-    bench = await backupBench('backups');
+    // Docker adds these defaults to the log options of the data container.
+    const logging = ['max-size=10m', 'max-file=3', 'compress=true', 'mode=non-blocking'];
+    bench = await backupBench('backups', { dockerd: logging.map((option) => `--log-opt=${option}`) });
     docker = bench.docker;
     const write = Object.entries(PROGRAMS).map(
       ([name, text]) => `printf '%s\\n' '#!/bin/sh' '${text}' >/bin/${name}; chmod +x /bin/${name}`,
@@ -31,7 +34,7 @@ describe('a backup on a real engine', () => {
   afterAll(() => bench?.down());
 
   it("runs on an engine whose containers cannot write to the test machine's system directories", async () => {
-    const mounts = await docker('run', '--rm', '-v', '/:/host', RESTIC_IMAGE, 'cat', '/proc/mounts');
+    const mounts = await bench.outer.docker('run', '--rm', '-v', '/:/host', '--entrypoint=cat', NODE_IMAGES.newest, '/proc/mounts');
     for (const point of ['/host', '/host/dev', '/host/usr']) expect(mounts).toMatch(new RegExp(` ${point} \\S+ ro,`));
   });
 

@@ -5,7 +5,7 @@ import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import type { RestoreFlags } from '../restore/flags.ts';
 
 /** The options that select a backup or control how it is restored. */
-const BACKUP_OPTIONS = ['at', 'fromCluster', 'fromService', 'dropDatabases', 'ignoreErrors', 'lostNode'];
+const BACKUP_OPTIONS = ['at', 'fromCluster', 'fromService', 'dropDatabases', 'ignoreErrors', 'lostNode', 'exclude'];
 
 export const addRestore: AddCommand = ({ program, context, action }) => {
   const command = program
@@ -22,6 +22,11 @@ export const addRestore: AddCommand = ({ program, context, action }) => {
     )
     .option('--to <node>', 'restore on this node, and run the service there from then on')
     .option('--lost-node <node>', 'restore the services whose data was on this unreachable node')
+    .option(
+      '--exclude <mount>',
+      'leave this volume or host path as it is; repeat for several',
+      (mount: string, earlier: readonly string[] = []) => [...earlier, mount],
+    )
     .option('--from-cluster <name>', 'use a backup that another cluster created in the same repository')
     .option('--from-service <service>', 'use a backup of another service')
     .option(

@@ -9,6 +9,7 @@ export interface RestoreFlags extends WaitFlags {
   readonly fromService?: string;
   readonly dropDatabases?: true;
   readonly ignoreErrors?: true;
+  readonly exclude?: readonly string[];
   readonly empty?: true;
   readonly undo?: true;
   readonly yesIKnow?: string;

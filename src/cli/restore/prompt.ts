@@ -5,11 +5,13 @@ import { ago } from '../../report/time.ts';
 import type { ServiceBackup } from '../backup/service-backup.ts';
 import type { SnapshotChoice } from './choose-snapshot.ts';
 import type { RestoreFlags } from './flags.ts';
+import type { RestoredMounts } from './mounts.ts';
 
 /** The steps that `skep restore` shows before it asks for confirmation. Pure. */
 
 export interface PlannedRestore extends SnapshotChoice {
   readonly backup: ServiceBackup;
+  readonly mounts: RestoredMounts;
   /** The target node. */
   readonly to: string;
 }
@@ -41,7 +43,7 @@ export function restoreSteps(
 
 function stepsOf(
   cluster: string,
-  { backup, snapshot, isSuspect, to }: PlannedRestore,
+  { backup, snapshot, isSuspect, mounts, to }: PlannedRestore,
   { at, fromCluster, lostNode }: RestoreFlags,
   now: number,
 ): readonly string[] {
@@ -55,7 +57,7 @@ function stepsOf(
     at === undefined && !isForeign && Date.parse(newest) > snapshot.at
       ? `. The newest backup, of ${formatUtcTime(Date.parse(newest))}, is not the default because it may lack data or precede a restore: --at selects it`
       : '';
-  const restore = `Restore ${service} on ${to} from the backup${source} taken at ${time} (${ago(snapshot.at, now)}, ${formatByteSize(snapshot.bytes)})${suspect}${newer}`;
+  const restore = `Restore ${service} on ${to} from the backup${source} taken at ${time} (${ago(snapshot.at, now)}, ${formatByteSize(snapshot.bytes)})${suspect}${newer}${describeMounts(mounts, snapshot.way)}`;
   const loss = isForeign ? `${service} loses all its current data` : `${service} loses all changes made after ${time}`;
   if (state === 'AwaitingRestore')
     return [restore, `Start ${describeAffectedServices(backup)}. Changes made after ${time} are lost`];
@@ -72,6 +74,18 @@ function stepsOf(
     restart,
     lostNode === undefined ? oldDataNote : `${oldDataNote}. If ${node} is still serving clients, shut it down first`,
   ];
+}
+
+function describeMounts(
+  { changed, excluded, system }: RestoredMounts,
+  method: SnapshotChoice['snapshot']['way'],
+): string {
+  const subject = method === 'files' ? 'the contents of' : 'the database files in';
+  return [
+    changed.length > 0 ? `. This replaces ${subject} ${changed.join(', ')}` : '',
+    excluded.length > 0 ? `. Excluded: ${excluded.join(', ')}` : '',
+    system.length > 0 ? `. Never replaced, because they belong to the node: ${system.join(', ')}` : '',
+  ].join('');
 }
 
 export const undoSteps = (backup: ServiceBackup, restoredFrom: number): readonly string[] => [

@@ -13,6 +13,7 @@ import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { chooseSnapshot } from './choose-snapshot.ts';
 import type { RestoreFlags } from './flags.ts';
+import { restoredMountsOf } from './mounts.ts';
 import { emptySteps, type PlannedRestore, restoreSteps, undoSteps } from './prompt.ts';
 import { covers, selectServices, targetNode, widestFirst } from './select-services.ts';
 
@@ -33,6 +34,7 @@ export async function restore(
 ): Promise<number> {
   if (service === undefined && (flags.undo || flags.empty || flags.fromService !== undefined))
     throw badInput('--undo, --empty and --from-service require a service');
+  if (service === undefined && flags.exclude) throw badInput('--exclude requires a service');
   const file = await statusForRequest(name, flags, paths, context);
   let listing: Promise<readonly Snapshot[]> | undefined;
   const list = () => {
@@ -85,16 +87,20 @@ async function proposeRestores(
     const busy = busyReason(file, backup);
     const choice = busy === null ? await chooseSnapshot(backup, flags, list) : fail(busy);
     if (!choice.ok) problems.set(backup, `Cannot restore ${backup.service}: ${choice.problem}`);
-    else planned.push({ ...choice.value, backup, to: targetNode(backup, flags.to, status) });
+    else {
+      const mounts = restoredMountsOf(backup.service, status, flags.exclude);
+      planned.push({ ...choice.value, backup, mounts, to: targetNode(backup, flags.to, status) });
+    }
   }
   const { dropDatabases, ignoreErrors } = flags;
   return {
     steps: restoreSteps(metadata.name, planned, flags, now),
-    requests: planned.map(({ backup, snapshot, to }) => ({
+    requests: planned.map(({ backup, snapshot, mounts, to }) => ({
       kind: 'restore',
       service: backup.service,
       snapshot,
       to,
+      ...(mounts.excluded.length > 0 && { exclude: mounts.excluded }),
       ...(dropDatabases && { dropDatabases }),
       ...(ignoreErrors && { ignoreErrors }),
     })),

@@ -1,10 +1,10 @@
 import { badInput, CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filledSourcesOf } from '../../model/data/sources.ts';
-import type { Observed } from '../../model/observed.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { backedUpServices, findServiceBackup, type ServiceBackup } from '../backup/service-backup.ts';
+import { observedServices } from './mounts.ts';
 
 /** Decides which services `skep restore` applies to, and on which node. Pure. */
 
@@ -85,9 +85,8 @@ export const widestFirst = (services: readonly ServiceBackup[], status: ClusterS
       (b.snapshot?.at ?? '').localeCompare(a.snapshot?.at ?? ''),
   );
 
-function sourcesOf({ service }: ServiceBackup, { observation }: ClusterStatus): readonly string[] {
-  const swarm = (observation as Partial<Observed> | null)?.swarm;
-  const services = (swarm?.ok && swarm.value?.services) || [];
+function sourcesOf({ service }: ServiceBackup, status: ClusterStatus): readonly string[] {
+  const services = observedServices(status);
   const view = services.find(({ name }) => name === service);
   return view ? filledSourcesOf(view, services) : [];
 }

@@ -4,6 +4,7 @@ import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
 import { lacksRepository, servicesNeedingBackup } from '../plan/backups/method.ts';
 import type { Notice } from './notices.ts';
@@ -64,6 +65,22 @@ export function missingRepositoryNotices({ swarm }: Pick<Observed, 'swarm'>, des
   ];
 }
 
+/** For databases whose spec shows the fault. A backup observes it in the running server, and then has its own warning. */
+export function anonymousVolumeNotices({ swarm }: Pick<Observed, 'swarm'>, backups: Backups): Notice[] {
+  const hasWarning = (name: string): boolean =>
+    backups.some(
+      ({ service, warnings }) => service === name && warnings?.some(({ reason }) => reason === 'AnonymousVolume'),
+    );
+  return ((swarm.ok && swarm.value?.services) || [])
+    .filter(({ name, labels, volatileDirectory }) => volatileDirectory && !isDiscarded(labels) && !hasWarning(name))
+    .map(({ name, volatileDirectory }) => ({
+      kind: 'AnonymousVolume',
+      subject: serviceSubject(name),
+      what: `${name} loses its data whenever its task is replaced, because ${volatileDirectory} is on an anonymous volume`,
+      cure: `dump the database while its task still runs, mount a new named volume at exactly ${volatileDirectory}, and load the dump. If the data is disposable, label the service skep.data=discard`,
+    }));
+}
+
 export const backupNotices = (cluster: string, backups: Backups, swarm: Observed['swarm']): Notice[] =>
   backups.flatMap((backup) => [
     ...stateNotice(cluster, backup),
@@ -71,6 +88,7 @@ export const backupNotices = (cluster: string, backups: Backups, swarm: Observed
     ...(backup.warnings ?? []).map(
       ({ reason, message }): Notice => ({
         kind: reason === 'RowsLost' ? 'BackupShrank' : 'BackupWarning',
+        ...(reason === 'AnonymousVolume' && { kind: reason }),
         subject: serviceSubject(backup.service),
         what: message,
         cure: `see ${reason} in docs/guides/backups.md#warnings`,

@@ -13,7 +13,7 @@ import { describeStep, describeStepPresent, type Step, stepKeyOf } from '../../m
 import { formatValidationError } from '../../model/validation-error.ts';
 import { backupHistoryOf } from './backup-history.ts';
 import { backupRequestsOf } from './backup-requests.ts';
-import { backupNotices, backupsOf, missingRepositoryNotices } from './backups.ts';
+import { anonymousVolumeNotices, backupNotices, backupsOf, missingRepositoryNotices } from './backups.ts';
 import { changeOf } from './change.ts';
 import { conditionsOf, messagesOf } from './conditions.ts';
 import { deploymentsOf } from './deployments.ts';
@@ -53,6 +53,7 @@ export function makeStatus(input: StatusInput): StatusFile {
     ...noticesOf(observed, desired, record),
     ...missingRepositoryNotices(observed, desired),
     ...backupNotices(observed.cluster, backups, observed.swarm),
+    ...anonymousVolumeNotices(observed, backups),
     ...jobNotices(observed.cluster, jobs),
     ...(input.controllerNotices ?? []),
   ];

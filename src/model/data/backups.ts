@@ -73,6 +73,7 @@ const serviceSchema = z.object({
   databaseFiles: optional(z.array(z.object({ engine: z.string(), path: z.string() })).readonly()),
   caveat: optional(z.string()),
   usedLegacyPassword: flag,
+  volatileDirectory: optional(z.string()),
   /** What the last restore test could not check. */
   testCaveat: optional(z.string()),
   /** Another swarm that recently backed up a service of this name under this cluster's name. */
@@ -181,6 +182,7 @@ export const BACKUP_WARNINGS = [
   'OtherSwarmActive',
   'NotRestored',
   'IntervalAdjusted',
+  'AnonymousVolume',
 ] as const;
 
 export interface BackupWarning {

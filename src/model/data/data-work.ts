@@ -72,6 +72,8 @@ export interface Stage {
   readonly mark: string;
   /** Do not refuse when the live server has databases that the dump lacks. They remain in the replaced data. */
   readonly dropDatabases?: true;
+  /** Volume names and bind mount paths that stay as they are. */
+  readonly exclude?: readonly string[];
   /** Continue loading a dump after SQL errors, and return them as `loadErrors`. */
   readonly ignoreErrors?: true;
   /**
@@ -123,6 +125,8 @@ interface Copy {
   readonly sources: readonly string[];
   /** `first`: a full copy. `again`: incremental. `last`: incremental, and no container may use the sources. */
   readonly round: (typeof COPY_ROUNDS)[number];
+  /** The copy is for a move, so the sources must pass its admission check. */
+  readonly isOfMove?: true;
 }
 export const COPY_ROUNDS = ['first', 'again', 'last'] as const;
 
@@ -176,6 +180,10 @@ export interface DataResult {
   readonly isCut?: true;
   /** A container uses the sources, so nothing was touched. The work can be repeated once that container has stopped. */
   readonly isInUse?: true;
+  /** With `isInUse`: the services that still use shared storage among the sources, on any node. */
+  readonly sharedWith?: readonly string[];
+  /** The admission check of a move has refused a source, so nothing was touched and a retry cannot succeed. */
+  readonly isRefused?: true;
   /** With a failed `swap`: the live data is known to be complete and unchanged. Without this, it may be half swapped. */
   readonly isUnchanged?: true;
   /** The repository rejected RESTIC_PASSWORD as written, and opened with the value as skep 0.6 interpolated it. */

@@ -15,6 +15,8 @@ export const moveSchema = z.object({
   others: z.exactOptional(z.record(z.string(), z.int())),
   /** True if the destination had no volumes with these names, so whatever the move leaves there can be deleted. */
   isFresh: z.exactOptional(z.literal(true)),
+  /** True if the service was not pinned to a node before the move. */
+  wasUnpinned: z.exactOptional(z.literal(true)),
   /** When the move was requested, in ms since the epoch. */
   asked: z.number(),
   /** The downtime limit, in ms. */

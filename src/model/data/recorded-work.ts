@@ -30,6 +30,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
     sources,
     mark: z.string(),
     dropDatabases: flag,
+    exclude: z.exactOptional(sources),
     ignoreErrors: flag,
     upgrade: z.exactOptional(
       z.object({
@@ -55,7 +56,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
     }),
   ]),
   z.object({ kind: z.literal('aside'), sources, mark: z.string() }),
-  z.object({ kind: z.literal('copy'), sources, round: z.enum(COPY_ROUNDS) }),
+  z.object({ kind: z.literal('copy'), sources, round: z.enum(COPY_ROUNDS), isOfMove: flag }),
   z.discriminatedUnion('way', [
     z.object({ kind: z.literal('undo'), way: database, before: z.string(), mark: z.string() }),
     z.object({ kind: z.literal('undo'), way: z.literal('files'), sources, before: z.string(), mark: z.string() }),

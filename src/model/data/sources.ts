@@ -1,4 +1,5 @@
 import type { ServiceView } from '../swarm/swarm-view.ts';
+import { isSystemPath } from './admission.ts';
 import { declaredMethod } from './backup-method.ts';
 
 /** Which volumes and bind mounts ("sources") a restore affects. The planner and `skep restore` must agree on this. */
@@ -6,6 +7,10 @@ import { declaredMethod } from './backup-method.ts';
 /** The named volumes and writable bind mounts. An anonymous volume does not outlive its task. */
 export const sourcesOf = ({ localData, pluginData = [], anonymousData = [] }: ServiceView): readonly string[] =>
   [...localData, ...pluginData].filter((source) => !anonymousData.includes(source));
+
+/** The sources without the node's system directories and files, which a restore never replaces. */
+export const ownSourcesOf = (service: ServiceView): readonly string[] =>
+  sourcesOf(service).filter((source) => !isSystemPath(source));
 
 /** The sources that hold data on the node itself. */
 export const localSourcesOf = (service: ServiceView): readonly string[] =>
@@ -17,7 +22,7 @@ export const localSourcesOf = (service: ServiceView): readonly string[] =>
  * has no other source exists to back up those volumes, so it restores them.
  */
 export function replacedSourcesOf(service: ServiceView, services: readonly ServiceView[]): readonly string[] {
-  const sources = sourcesOf(service);
+  const sources = ownSourcesOf(service);
   if (isDumped(service)) return sources;
   const belongsTo = (other: ServiceView, source: string): boolean =>
     isDumped(other)
@@ -41,6 +46,12 @@ export function remoteSourcesOf(service: ServiceView, replaced: readonly string[
   return [...pluginData.filter((source) => replaced.includes(source)), ...networkData.filter(isRestored)];
 }
 
+/** Every volume and path whose contents a restore of the service may change. */
+export function changedSourcesOf(service: ServiceView, services: readonly ServiceView[]): readonly string[] {
+  const replaced = replacedSourcesOf(service, services);
+  return [...new Set([...replaced, ...remoteSourcesOf(service, replaced)])];
+}
+
 /** Whether the service mounts one of these directories, or a path below one, even read-only. */
 export function mountsInside(
   { localData, anonymousData = [], readOnlyData = [] }: ServiceView,
@@ -51,6 +62,9 @@ export function mountsInside(
     (source) => source.startsWith('/') && paths.some((path) => `${path}/`.startsWith(source.replace(/\/*$/, '/'))),
   );
 }
+
+export const without = (sources: readonly string[], excluded: readonly string[]): readonly string[] =>
+  sources.filter((source) => !excluded.includes(source));
 
 const methodNameOf = ({ labels, image }: ServiceView) => declaredMethod(labels, image)?.way;
 

@@ -125,6 +125,7 @@ const NOTICE_ROWS = {
   BackupOld: { ...ERROR, title: 'Backup overdue' },
   BackupShrank: BACKUP_SHRANK,
   RestoreOld: { ...WARNING, title: 'Restore tests fail' },
+  AnonymousVolume: { ...WARNING, title: 'Databases on anonymous volumes' },
   BackupWarning: { ...ADVICE, title: 'Backup warnings' },
   DataNodeLost: { ...ERROR, title: 'Data node lost' },
   RebootsByItself: { ...ADVICE, title: 'Servers reboot automatically' },

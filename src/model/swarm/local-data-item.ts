@@ -17,15 +17,18 @@ export type LocalDataItem = Readonly<z.output<typeof localDataItemSchema>>;
 export const isDiscarded = (labels: Readonly<Record<string, string>> | null | undefined): boolean =>
   labels?.[LABEL.data] === 'discard';
 
-/** File system types (`mount -t`) for which a `local` volume is remote or in memory. */
-const NON_LOCAL_FS_TYPES = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'tmpfs'];
+/** Whether other machines can mount a file system of this type (`mount -t`) too. */
+export const isSharedFileSystem = (type: string): boolean =>
+  /^(nfs4?|cifs|smb3|ceph|glusterfs|gfs2|ocfs2|lustre|beegfs|gpfs|afs|9p|virtiofs|vboxsf|autofs|fuse(\..+)?)$/.test(
+    type,
+  );
 
 /** Docker's built-in volume driver. */
 export const LOCAL_VOLUME_DRIVER = 'local';
 
 /** Decides from the volume's spec alone. For other drivers only the engine knows more. */
 export const isLocalVolume = (driver: string, options: Readonly<Record<string, string>> | null | undefined): boolean =>
-  driver === LOCAL_VOLUME_DRIVER && !NON_LOCAL_FS_TYPES.includes(options?.type ?? '');
+  driver === LOCAL_VOLUME_DRIVER && options?.type !== 'tmpfs' && !isSharedFileSystem(options?.type ?? '');
 
 /** Excludes paths without data: sockets, kernel file systems, directories cleared on reboot, and time zone files. */
 export const isLocalFolder = (path: string): boolean =>

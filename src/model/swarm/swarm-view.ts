@@ -128,6 +128,8 @@ export interface ServiceView {
   readonly databaseData?: readonly string[];
   /** Only for services with `databaseData` or the label `skep.backup: postgres`. Omitted by older agents. */
   readonly database?: DatabaseSetup;
+  /** The data directory of an official database image, if the service's mounts leave it on an anonymous volume. */
+  readonly volatileDirectory?: string;
   /** As Docker writes them, e.g. `node.labels.tier==web`. */
   readonly constraints: readonly string[];
   /** What each task reserves. */

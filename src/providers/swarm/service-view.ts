@@ -5,7 +5,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-data-item.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec, ApiTask } from './api.ts';
-import { holdsDatabase } from './database-directory.ts';
+import { holdsDatabase, volatileDirectoryOf } from './database-directory.ts';
 import { databaseSetupOf } from './database-setup.ts';
 
 /**
@@ -30,6 +30,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
   const pluginData = mounts.filter(isPluginVolume).map((mount) => mount.Source || mount.Target);
   const mountFacts = describeMounts(mounts, task.ContainerSpec?.Env ?? []);
   const isDatabase = mountFacts.databaseData !== undefined || Spec.Labels?.[LABEL.backup] === 'postgres';
+  const volatileDirectory = volatileDirectoryOf(image, mounts, task.ContainerSpec?.Env ?? []);
   return {
     id: ID,
     version: Version.Index,
@@ -44,6 +45,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     ...(pluginData.length > 0 && { pluginData }),
     ...mountFacts,
     ...(isDatabase && { database: databaseSetupOf(task.ContainerSpec ?? {}) }),
+    ...(volatileDirectory && { volatileDirectory }),
     constraints: task.Placement?.Constraints ?? [],
     reservations: parseResources(task.Resources?.Reservations),
     ...(platforms.length > 0 && { platforms }),

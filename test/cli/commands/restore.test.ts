@@ -29,6 +29,31 @@ describe('skep restore with a service', () => {
     expect(await workspace.intents()).toMatchObject([{ to: 'w2', dropDatabases: true }]);
   });
 
+  const aVpn = () => {
+    const services = [aService('vpn', { localData: ['keys', '/etc/wireguard', '/srv/cache', '/lib/modules'] })];
+    const snapshot = { id: 'latest', at: new Date(JAN_3).toISOString(), bytes: 1, way: 'files' } as const;
+    const backups = [aBackup('vpn', { way: 'files', snapshot })];
+    return createBackupCli({ backups, observation: { swarm: { ok: true, value: { services } } } });
+  };
+
+  it('lists every volume and path that will change, and passes on --exclude', async () => {
+    const workspace = await aVpn();
+    expect(await workspace.run('restore', 'demo', 'vpn', '--exclude', '/srv/cache/')).toBe(0);
+    expect(workspace.output()).toContain(
+      'This replaces the contents of keys, /etc/wireguard. Excluded: /srv/cache. Never replaced, because they belong to the node: /lib/modules',
+    );
+    expect(await workspace.intents()).toMatchObject([{ exclude: ['/srv/cache'] }]);
+  });
+
+  it.each([
+    [['kyes'], 'does not change kyes (allowed: keys, /etc/wireguard, /srv/cache)'],
+    [['keys', '/etc/wireguard', '/srv/cache'], 'leaves nothing of vpn to restore'],
+  ])('refuses to exclude %j', async (mounts, why) => {
+    const workspace = await aVpn();
+    expect(await workspace.run('restore', 'demo', 'vpn', ...mounts.map((mount) => `--exclude=${mount}`))).toBe(2);
+    expect(workspace.output()).toContain(why);
+  });
+
   const repository = {
     demo: [
       aSnapshot('old', { at: JAN_2 + 700 }),

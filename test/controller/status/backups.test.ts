@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
+import { anonymousVolumeNotices } from '../../../src/controller/status/backups.ts';
+import { aService, aSwarm } from '../../support/planner/builders.ts';
 import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
 const BACKUPS = { to: 'rest:http://store/', env: 'backup.env' };
@@ -33,4 +35,16 @@ describe('the NotBackedUp notice', () => {
     ['has discardable data', { labels: { 'skep.data': 'discard' } }],
     ['has no volume', { localData: [] }],
   ])('omits a service that %s', async (_, service) => expect(await noticed(service)).toEqual([]));
+});
+
+describe('the AnonymousVolume notice', () => {
+  const noticesFor = (labels: Readonly<Record<string, string>>) => {
+    const services = [aService('db', { volatileDirectory: '/var/lib/mysql', labels }), aService('web')];
+    return anonymousVolumeNotices({ swarm: ok({ ...aSwarm([]), services }) }, []);
+  };
+
+  it('needs no backups', () =>
+    expect(noticesFor({})).toMatchObject([{ kind: 'AnonymousVolume', subject: { name: 'db' } }]));
+
+  it('omits disposable data', () => expect(noticesFor({ 'skep.data': 'discard' })).toEqual([]));
 });

@@ -1,68 +1,193 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
-import { LABEL } from '../../../src/model/swarm/labels.ts';
-import { hostMounts } from '../../../src/providers/swarm/data/host-access.ts';
-import type { Job, JobContext } from '../../../src/providers/swarm/data/job.ts';
-import type { Area } from '../../../src/providers/swarm/data/journal.ts';
-import { discardJob } from '../../../src/providers/swarm/data/staging.ts';
-import { swapJob } from '../../../src/providers/swarm/data/swap.ts';
+import type { DataAction } from '../../../src/model/data/data-work.ts';
+import { deleteRequested } from '../../../src/providers/swarm/data/deletion.ts';
+import { renamingJob } from '../../../src/providers/swarm/data/host-access.ts';
+import { prepareJob } from '../../../src/providers/swarm/data/jobs.ts';
+import { listSnapshots } from '../../../src/providers/swarm/data/list.ts';
+import { removeReplaced } from '../../../src/providers/swarm/data/replaced.ts';
+import { runScript } from '../../../src/providers/swarm/data/script-container.ts';
+import { aScriptedNode, type HostConfig, VOLUMES_DIRECTORY } from '../../support/engine/scripted-node.ts';
 
-const VOLUMES = '/var/lib/docker/volumes';
-const inVolume = (volume: string) => ({ path: `${VOLUMES}/${volume}/_data`, volume, isSibling: false });
-const sibling = (path: string) => ({ path, volume: 'skep-replaced-1', isSibling: true });
-const COMMON = { type: 'directory', isNew: false } as const;
-const AREAS: readonly Area[] = [
-  { ...COMMON, source: 'pg', live: inVolume('pg').path, staged: inVolume('skep-staged-0'), replaced: inVolume('old') },
-  {
-    ...COMMON,
-    source: '/srv/app/up',
-    live: '/srv/app/up',
-    staged: sibling('/srv/app/.skep_s'),
-    replaced: sibling('/srv/app/up.skep_r'),
-  },
+const SCRIPTS = new URL('../../../programs/data/', import.meta.url);
+const TRASH = '/srv/app/.skep_trash_0123456789ab_0';
+const MOUNTS = [
+  { Type: 'volume', Source: 'pg', Target: '/var/lib/postgresql/data' },
+  { Type: 'bind', Source: '/srv/app/up', Target: '/up' },
+  { Type: 'bind', Source: '/data', Target: '/files' },
 ];
+const SOURCES = MOUNTS.map(({ Source }) => Source);
+const FOREIGN = ['/etc', '/home', '/srv/other', '/srv/app/config', '/var/log', `${VOLUMES_DIRECTORY}/other`];
+const lines = (...messages: readonly object[]): string => messages.map((message) => JSON.stringify(message)).join('\n');
 
-/** A node that has the journal of the restore `_1`. */
-function aContext(): JobContext {
-  const Labels = { [LABEL.restore]: JSON.stringify({ service: 'db', mark: '_1', areas: AREAS }) };
-  const journal = { Name: 'skep-restore-db_1', Mountpoint: inVolume('skep-restore-db_1').path, Labels };
-  const call = async ({ path }: EngineCall) => (path === '/volumes' ? { Volumes: [journal] } : {});
-  return { engine: { call } as unknown as Engine, service: 'db' } as JobContext;
-}
-
-const hostAccessOf = ({ mounts, hostConfig }: Job) => [...(mounts ?? []), ...((hostConfig?.Binds ?? []) as string[])];
-
-describe('the scripts that move or delete data', () => {
-  const RESTORE = [`${VOLUMES}:/host${VOLUMES}`, '/srv/app:/host/srv/app'];
-
-  it("get Docker's volume directory and the parents of bind mounts, and not the node's root", async () => {
-    expect(hostAccessOf(await swapJob({ kind: 'swap', sources: ['pg'], mark: '_1' }, aContext()))).toEqual(RESTORE);
-    expect(hostAccessOf(await discardJob({ mark: '_1' }, aContext()))).toEqual(RESTORE);
+/** A node on which the service `app` runs next to other data. */
+const aNode = () =>
+  aScriptedNode({
+    paths: [...FOREIGN, '/data', '/srv', '/srv/app', '/srv/app/up', '/var', '/var/lib'],
+    volumes: { pg: {}, other: {}, nfs: { type: 'nfs', device: ':/export' } },
+    responses: {
+      '/services/app': { Spec: { TaskTemplate: { ContainerSpec: { Image: 'postgres', Mounts: MOUNTS } } } },
+      '/tasks': [{ Status: { State: 'running', ContainerStatus: { ContainerID: 'task' } } }],
+      '/containers/json': [{ Id: 'task' }],
+      '/containers/task/json': {
+        Image: 'postgres',
+        State: { Pid: 1 },
+        Config: {},
+        Mounts: MOUNTS.map(({ Type, Source, Target }) => ({
+          Type,
+          Name: Source,
+          Source,
+          Destination: Target,
+          RW: true,
+        })),
+      },
+      '/images/postgres/json': { Config: {} },
+    },
+    output: {
+      'inspect-snapshot.sh': lines(
+        { hostname: 'app', paths: ['/data'] },
+        ...['/data/pg', '/data/srv/app/up', '/data/data'].map((path) => ({ path, type: 'dir' })),
+      ),
+      'list.sh': '[]',
+      'remove-replaced.sh': lines({ deleteDirectory: `/host${TRASH}`, inode: '7' }),
+    },
   });
 
-  it('get nothing of the node when the restore has no journal there', async () => {
-    const undo = { kind: 'swap', sources: ['other'], mark: '_3', undoes: '_2' } as const;
-    expect(hostAccessOf(await swapJob(undo, aContext()))).toEqual([]);
-    expect(hostAccessOf(await discardJob({ mark: '_2' }, aContext()))).toEqual([]);
+const files = { way: 'files', backup: 'one', bytes: 1, sources: SOURCES } as const;
+const move = { way: 'files', backup: 'one', bytes: 1, sources: ['pg'], mark: '_before_9', isOfMove: true } as const;
+/** Every kind of action, in an order in which each has something to work on. */
+const ACTIONS: { readonly [Kind in DataAction['kind']]: readonly Extract<DataAction, { kind: Kind }>[] } = {
+  backup: [
+    { kind: 'backup', way: 'postgres' },
+    { kind: 'backup', way: 'files' },
+    { kind: 'backup', way: 'files', sources: SOURCES },
+  ],
+  prove: [
+    { kind: 'prove', way: 'files', backup: 'one' },
+    { kind: 'prove', way: 'postgres', backup: 'one' },
+  ],
+  stage: [
+    { kind: 'stage', ...files, mark: '_before_1' },
+    { kind: 'stage', ...files, way: 'postgres', mark: '_before_2' },
+  ],
+  swap: [
+    { kind: 'swap', sources: SOURCES, mark: '_before_1' },
+    { kind: 'swap', sources: SOURCES, mark: '_before_3', undoes: '_before_1' },
+  ],
+  discard: [{ kind: 'discard', sources: SOURCES, mark: '_before_2' }],
+  undo: [
+    { kind: 'undo', way: 'files', sources: SOURCES, before: '_before_0', mark: '_before_4' },
+    { kind: 'undo', way: 'postgres', before: '_before_0', mark: '_before_4' },
+  ],
+  copy: [{ kind: 'copy', sources: ['pg'], round: 'first', isOfMove: true }],
+  restore: [{ kind: 'restore', ...move, isAhead: true }],
+  aside: [{ kind: 'aside', sources: ['pg'], mark: '_moved_9' }],
+  forget: [{ kind: 'forget', backups: ['one'] }],
+};
+
+/** The containers of all jobs. */
+async function allContainers() {
+  const { context, containers } = aNode();
+  for (const action of Object.values(ACTIONS).flat()) await runScript(context, await prepareJob(action, context));
+  await removeReplaced(context, [], 'app_before_1');
+  await deleteRequested(context, lines({ deleteDirectory: '/volumes/nfs/.skep_trash_0123456789ab_0', inode: '7' }));
+  await listSnapshots(context, 'prod');
+  return containers;
+}
+
+/** The text of a script and of all that it sources, without comments. */
+function codeOf(script: string): string {
+  const code = readFileSync(new URL(script, SCRIPTS), 'utf8').replace(/^\s*#.*$/gm, '');
+  return [code, ...[...code.matchAll(/^\. "\$\{0%\/\*\}\/(.+)"$/gm)].map(([, name = '']) => codeOf(name))].join('\n');
+}
+const deletesTrees = (script: string): boolean => /\brm +-\w*r|--?delete\b/.test(codeOf(script));
+
+const writableIn = ({ Mounts = [], Binds = [] }: HostConfig): readonly string[] => [
+  ...Mounts.filter(({ ReadOnly }) => !ReadOnly).flatMap(({ Source }) => Source ?? []),
+  ...Binds.map((bind) => bind.split(':')[0] ?? ''),
+];
+const isCreatedBySkep = (source: string): boolean => /^skep-|\/\.skep_(staged|trash)_[^/]+$/.test(source);
+const cannotUnlink = ({ SecurityOpt = [] }: HostConfig): boolean =>
+  SecurityOpt.some((option) => /^seccomp=.*"unlink".*"unlinkat"/.test(option));
+
+describe('the container of every job', async () => {
+  const containers = await allContainers();
+
+  it('gets only what skep has created, if its script deletes directories', () => {
+    const deleting = containers.filter(({ script }) => deletesTrees(script));
+    const foreign = deleting.flatMap(({ script, hostConfig }) =>
+      writableIn(hostConfig).flatMap((source) => (isCreatedBySkep(source) ? [] : `${script} ${source}`)),
+    );
+    // retire-volumes.sh has just emptied that volume.
+    expect(foreign).toEqual(['receive.sh pg']);
+    const receive = containers.findIndex(({ script }) => script === 'receive.sh');
+    expect(containers[receive - 1]?.script).toBe('retire-volumes.sh');
+    const all = readdirSync(SCRIPTS).filter((name) => name.endsWith('.sh') && deletesTrees(name));
+    expect([...new Set(deleting.map(({ script }) => script))].sort()).toEqual(all.sort());
+  });
+
+  it("cannot delete a file or see foreign data, if it gets more than the service's own mounts", () => {
+    const wide = containers.filter(({ hostConfig }) =>
+      writableIn(hostConfig).some((source) => !isCreatedBySkep(source) && !SOURCES.includes(source)),
+    );
+    expect([...new Set(wide.map(({ script }) => script))].sort()).toEqual([
+      'discard.sh',
+      'remove-empty.sh',
+      'remove-replaced.sh',
+      'retire-volumes.sh',
+      'swap.sh',
+    ]);
+    for (const { script, hostConfig } of wide) {
+      const mounted = FOREIGN.filter((path) => writableIn(hostConfig).some((root) => path.startsWith(root)));
+      expect(hostConfig.MaskedPaths, script).toEqual(expect.arrayContaining(mounted.map((path) => `/host${path}`)));
+      expect(cannotUnlink(hostConfig), script).toBe(true);
+    }
+  });
+
+  it("gets the service's own mounts writable only to mark a copy, to receive one, or without deletion", () => {
+    const writers = containers.filter(
+      ({ hostConfig }) =>
+        !cannotUnlink(hostConfig) && writableIn(hostConfig).some((source) => SOURCES.includes(source)),
+    );
+    expect(writers.map(({ script }) => script)).toEqual(['backup-files.sh', 'copy.sh', 'receive.sh']);
   });
 });
 
-describe('the mounts of host directories', () => {
-  it('leave out a directory inside another one, so that renames between them work', () =>
-    expect(hostMounts({ directories: ['/srv/a', '/srv', '/srv2'] }).hostConfig).toEqual({
-      Binds: ['/srv:/host/srv', '/srv2:/host/srv2'],
-    }));
+describe('a job that renames', () => {
+  const jobFor = (...paths: string[]) => renamingJob(aNode().context, 'swap.sh', { paths }, {});
 
-  it('support a colon in a path', () =>
-    expect(hostMounts({ directories: ['/srv/a:b'] })).toEqual({
-      mounts: [{ Type: 'bind', Source: '/srv/a:b', Target: '/host/srv/a:b' }],
-      hostConfig: { Binds: [] },
-    }));
+  it('gets no mount for a directory inside another one, so that renames between them work', async () => {
+    const { hostConfig } = await jobFor('/srv/app/up', '/srv/b', '/srv2/c');
+    expect(hostConfig?.Binds).toEqual(['/srv:/host/srv', '/srv2:/host/srv2']);
+    expect((hostConfig as HostConfig).MaskedPaths?.filter((path) => path.startsWith('/host'))).toEqual([
+      '/host/srv/other',
+      '/host/srv/app/config',
+    ]);
+  });
 
-  it.each(['', '.', 'srv', '/srv/..'])('refuse the path "%s"', (path) =>
-    expect(() => hostMounts({ directories: [path] })).toThrow('not a valid directory'),
+  it('supports a colon in a path', async () =>
+    expect((await jobFor('/srv/a:b/c')).mounts).toEqual([
+      { Type: 'bind', Source: '/srv/a:b', Target: '/host/srv/a:b' },
+    ]));
+
+  it.each(['', '/', '.', 'srv', '/srv/..'])('refuses the path "%s"', (path) =>
+    expect(jobFor(path)).rejects.toThrow('not a valid path'),
+  );
+});
+
+describe("a script's request for a deletion", () => {
+  it.each(['/host/etc', '/host/srv/app/up.skep_app_before_1', `/host/x/..${TRASH}`, TRASH])(
+    'is refused for %s',
+    async (deleteDirectory) => {
+      const { context, containers } = aNode();
+      await expect(deleteRequested(context, lines({ deleteDirectory, inode: '7' }))).rejects.toThrow('refusing');
+      expect(containers).toEqual([]);
+    },
   );
 
-  it('are read-only for scripts that only inspect the node', () =>
-    expect(hostMounts('read').mounts).toMatchObject([{ Source: '/', ReadOnly: true }]));
+  it('is ignored for a volume that skep did not create', async () => {
+    const { context, deleted } = aScriptedNode({ volumes: { pg: {}, 'skep-staged-app_before_1-0': {} } });
+    await deleteRequested(context, lines({ removeVolume: 'pg' }, { removeVolume: 'skep-staged-app_before_1-0' }));
+    expect(deleted).toEqual(['skep-staged-app_before_1-0']);
+  });
 });

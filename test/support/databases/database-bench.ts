@@ -1,7 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createEngine } from '../../../src/docker/engine.ts';
@@ -12,7 +9,7 @@ import type { ServiceData } from '../../../src/providers/provider.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
 import { eventually } from '../engine/docker-oracle.ts';
-import { IMAGES, NODE_FLAGS, NODE_IMAGES, startEngine } from '../engine/real-engine.ts';
+import { startNodeContainer } from '../engine/node-container.ts';
 import type { Database } from './database.ts';
 import { importServer, type Server, volumeOf } from './servers.ts';
 import { REPOSITORY, RESTIC_PASSWORD, type SwarmNode, swarmNode } from './swarm-node.ts';
@@ -55,21 +52,12 @@ const LEGACY_DUMP = {
 };
 
 export async function databaseBench(name: string, servers: readonly Server[]): Promise<DatabaseBench> {
-  const outer = await startEngine(name, ['--images', IMAGES]);
-  const sockets = mkdtempSync(join(tmpdir(), 'skep-node-'));
-  await outer.docker(
-    ...['run', '-d', '--name=node', '--hostname=node', '--cgroupns=host', '--volume=/var/lib/docker', '--tmpfs=/run'],
-    ...[...NODE_FLAGS.capAdd, 'SYS_PTRACE'].map((capability) => `--cap-add=${capability}`),
-    ...NODE_FLAGS.securityOpt.map((option) => `--security-opt=${option}`),
-    ...[...NODE_FLAGS.binds, `${sockets}:/sockets`].map((bind) => `--volume=${bind}`),
-    ...[NODE_IMAGES.newest, 'dockerd', '-H', 'unix:///var/run/docker.sock', '-H', 'unix:///sockets/docker.sock'],
-  );
+  const { outer, socket, down } = await startNodeContainer(name);
   await eventually('the node is a swarm', 60_000, () => outer.inNode('node', 'swarm', 'init'));
   const node = await swarmNode(name, 'node');
   for (const server of servers) await importServer(node, server);
 
   const { signal } = new AbortController();
-  const socket = join(sockets, 'docker.sock');
   let closing = new AbortController();
   let data: ServiceData;
   let works = 0;
@@ -134,8 +122,7 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
     },
     async down() {
       closing.abort();
-      await outer.down();
-      rmSync(sockets, { recursive: true, force: true });
+      await down();
     },
   };
   bench.replaceProvider();

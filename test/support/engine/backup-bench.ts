@@ -1,6 +1,7 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { connect } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createEngine, type Engine, type EngineCall } from '../../../src/docker/engine.ts';
@@ -8,20 +9,24 @@ import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { DataAction, DataResult } from '../../../src/model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { BackupRepository, DataRef, ServiceData } from '../../../src/providers/provider.ts';
-import type { Mount } from '../../../src/providers/swarm/data/job.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 import type { ServiceMount } from '../../../src/providers/swarm/data/service-mounts.ts';
 import { eventually } from './docker-oracle.ts';
-import { type RealEngine, startEngine } from './real-engine.ts';
+import { type NodeOptions, startNodeContainer } from './node-container.ts';
+import type { RealEngine } from './real-engine.ts';
 
 /** Has restic, and rclone as its store. */
 export const RESTIC_IMAGE = 'skep-test-restic:1';
 export const PASSWORD = "it's a secret";
 
-/** One real engine with a store. A container with the label of a task stands for a task. */
+/** One node container with a store. A container with the label of a task stands for a task. */
 export interface BackupBench {
   readonly docker: RealEngine['docker'];
   readonly dockerHost: string;
+  /** The test engine that runs the node container. */
+  readonly outer: RealEngine;
+  /** Runs a shell command on the node itself. */
+  onNode(command: string): Promise<string>;
   /** The provider, and the arguments that address this engine. */
   readonly port: {
     readonly data: ServiceData;
@@ -48,36 +53,18 @@ export interface BackupBench {
   down(): Promise<void>;
 }
 
-/**
- * The root directory of a test engine is that of the machine that runs the tests. A container that asks for it gets
- * only these directories instead, at the same paths, so that a faulty script cannot damage the machine.
- */
-function confined(engine: Engine, directories: readonly string[]): Engine {
-  const confine = (mount: Mount): readonly Mount[] =>
-    mount.Source === '/' ? directories.map((Source) => ({ ...mount, Source, Target: mount.Target + Source })) : [mount];
-  return {
-    ...engine,
-    call(call, signal) {
-      if (call.path !== '/containers/create') return engine.call(call, signal);
-      const body = call.body as { readonly HostConfig: { readonly Mounts?: readonly Mount[] } };
-      const HostConfig = { ...body.HostConfig, Mounts: body.HostConfig.Mounts?.flatMap(confine) };
-      return engine.call({ ...call, body: { ...body, HostConfig } }, signal);
-    },
-  };
-}
-
-/** @param binds directories that the test has created for bind mounts */
-export async function backupBench(name: string, binds: readonly string[] = []): Promise<BackupBench> {
-  const { docker, dockerHost, down } = await startEngine(name, []);
+export async function backupBench(name: string, options: NodeOptions = {}): Promise<BackupBench> {
+  const { outer, socket, down } = await startNodeContainer(name, options);
+  const dockerHost = `unix://${socket}`;
+  const docker = async (...args: string[]): Promise<string> =>
+    (await promisify(execFile)('docker', ['-H', dockerHost, ...args], { maxBuffer: 64 << 20 })).stdout.trim();
   const closing = new AbortController();
   const { signal } = closing;
-  const socket = dockerHost.replace('unix://', '');
-  const volumes = `${await docker('info', '-f', '{{.DockerRootDir}}')}/volumes`;
-  const direct = createEngine({ clock: systemClock, poolSize: 2, connect: async () => connect(socket) });
-  const engine = confined(direct, [volumes, ...binds]);
+  const engine = createEngine({ clock: systemClock, poolSize: 2, limitMs: 60_000, connect: async () => connect(socket) });
   const specs = new Map<string, readonly ServiceMount[]>();
   const manager = {
     async call({ path }: EngineCall) {
+      if (!path.startsWith('/services/')) return [];
       const Mounts = specs.get(path.replace('/services/', ''));
       if (!Mounts) throw new EngineError(404, 'no such service');
       return { Spec: { TaskTemplate: { ContainerSpec: { Mounts } } } };
@@ -101,6 +88,8 @@ export async function backupBench(name: string, binds: readonly string[] = []): 
     declare: (service, ...mounts) => void specs.set(service, mounts),
     docker,
     dockerHost,
+    outer,
+    onNode: (command) => outer.docker('exec', 'node', 'sh', '-ec', command),
     image,
     async begin(service, act, changes) {
       works += 1;
@@ -115,7 +104,7 @@ export async function backupBench(name: string, binds: readonly string[] = []): 
     },
     prepare: (service, act) => data.prepare?.(ref, machine, { id: String(works + 1), service, act }, store),
     ended: () =>
-      eventually('the work has ended', 60_000, async () => {
+      eventually('the work has ended', 120_000, async () => {
         const seen = await bench.look();
         return seen.ok && seen.value?.id === String(works) && seen.value.result;
       }),

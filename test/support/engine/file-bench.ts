@@ -5,6 +5,7 @@ import type { DataResult } from '../../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../../src/model/data/snapshot.ts';
 import type { ServiceMount } from '../../../src/providers/swarm/data/service-mounts.ts';
 import { type BackupBench, backupBench } from './backup-bench.ts';
+import type { NodeOptions } from './node-container.ts';
 
 const run = promisify(execFile);
 
@@ -28,8 +29,8 @@ export function succeeded(result: DataResult): DataResult {
 }
 
 /** A `BackupBench` with shorthands for backups of files. */
-export async function fileBench(name: string, binds?: readonly string[]) {
-  const bench: BackupBench = await backupBench(name, binds);
+export async function fileBench(name: string, options?: NodeOptions) {
+  const bench: BackupBench = await backupBench(name, options);
   await bench.image('sqlite', SQLITE_IMAGE);
   const { docker } = bench;
   const sh = (script: string, ...mounts: readonly ServiceMount[]): Promise<string> =>

@@ -22,14 +22,21 @@ export interface MovingCluster extends RealCluster {
   nodeOf(service: string): Promise<string>;
 }
 
-/** @param databases what `test/env/data-image` makes besides restic, by the names of the images */
+/**
+ * @param databases what `test/env/data-image` makes besides restic, by the names of the images
+ * @param binds more bind mounts of every node
+ */
 export async function movingCluster(
   name: string,
   subnet: number,
   databases: Readonly<Record<string, string>> = {},
+  binds: readonly string[] = [],
 ): Promise<MovingCluster> {
   // Without it nobody gets into a task whose first process is not root: neither `docker exec` nor a dump.
-  const local = Object.keys(databases).length > 0 ? { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] } : {};
+  const local = {
+    ...(Object.keys(databases).length > 0 && { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] }),
+    ...(binds.length > 0 && { binds: [...NODE_FLAGS.binds, ...binds] }),
+  };
   const overrides = { managers: 1, workers: { web: 2 }, local } as const;
   const c = await startRealCluster(name, subnet, overrides);
   const { engine, workspace } = c;

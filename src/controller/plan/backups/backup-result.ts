@@ -87,12 +87,12 @@ const listOf = (snapshots: readonly Snapshot[]): NonNullable<ServiceBackupRecord
 
 /** Drops the warnings of the previous backup, and its list of expired snapshots. */
 function withoutWarnings(entry: ServiceBackupRecord): ServiceBackupRecord {
-  const { databaseFiles, caveat, usedLegacyPassword, otherSwarm, expired, ...rest } = entry;
+  const { databaseFiles, caveat, usedLegacyPassword, volatileDirectory, otherSwarm, expired, ...rest } = entry;
   return rest;
 }
 
 function warningFieldsOf(
-  { databaseFiles, caveat, usedLegacyPassword }: DataResult,
+  { databaseFiles, caveat, usedLegacyPassword, volatileDirectory }: DataResult,
   earlier: readonly Snapshot[],
   { swarm, since }: ServiceBackupRecord,
   now: number,
@@ -105,6 +105,7 @@ function warningFieldsOf(
     ...(databaseFiles?.length && { databaseFiles }),
     ...(caveat !== undefined && { caveat }),
     ...(usedLegacyPassword && { usedLegacyPassword }),
+    ...(volatileDirectory && { volatileDirectory }),
     ...(otherSwarm && { otherSwarm }),
   };
 }

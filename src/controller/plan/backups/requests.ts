@@ -4,7 +4,7 @@ import type { RequestRef, RestoreOperation } from '../../../model/data/operation
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
 import { type BackupMethodName, nodeOf } from '../../../model/data/snapshot.ts';
-import { replacedSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
+import { changedSourcesOf, replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
@@ -137,8 +137,11 @@ function restore(
     return refuse(`the backup was taken with the method ${chosen.way}, and ${service.name} uses ${method}`);
   const target = to ?? restoreTarget(service, nodeOf(chosen), situation);
   if (target === null) return wait(`no reachable node meets the placement constraints of ${service.name}`);
+  const { exclude } = request.intent;
+  if (exclude && without(changedSourcesOf(service, situation.swarm.services), exclude).length === 0)
+    return refuse(`every mount of ${service.name} is excluded`);
   const common = {
-    sources: replacedSourcesOf(service, situation.swarm.services),
+    sources: without(replacedSourcesOf(service, situation.swarm.services), exclude ?? []),
     mark: timestampSuffixOf(situation.now),
   };
   const stage: RecordedAction = {
@@ -147,6 +150,7 @@ function restore(
     backup: chosen.id,
     bytes: chosen.bytes,
     ...common,
+    ...(exclude && { exclude }),
     ...(dropDatabases && { dropDatabases }),
     ...(ignoreErrors && { ignoreErrors }),
   };

@@ -1,7 +1,13 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { StoppedService } from '../../../model/data/operation.ts';
-import { filledSourcesOf, mountsInside, remoteSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
+import {
+  filledSourcesOf,
+  mountsInside,
+  ownSourcesOf,
+  remoteSourcesOf,
+  sourcesOf,
+} from '../../../model/data/sources.ts';
 import {
   AWAITING_RESTORE,
   isAwaitingRestore,
@@ -9,7 +15,7 @@ import {
   withPinnedNode,
 } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
-import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, runningOn } from './data-nodes.ts';
@@ -32,12 +38,11 @@ export function servicesToStop(
     return fail(`${service.name} has a separate volume for each task, which skep cannot restore`);
   const filled = filledSourcesOf(service, swarm.services);
   const remote = remoteSourcesOf(service, replaced);
-  const locationsOf = (candidate: ServiceView) => [pinOf(candidate) ?? [], runningOn(candidate, swarm)].flat();
-  const affected = [target, ...locationsOf(service)];
+  const affected = [target, ...locationsOf(service, swarm)];
   const stopped: Record<string, StoppedService> = {};
   for (const candidate of [service, ...swarm.services.filter(({ id }) => id !== service.id)]) {
     const isRestoredService = candidate === service;
-    const locations = locationsOf(candidate);
+    const locations = locationsOf(candidate, swarm);
     const isAwaiting = isAwaitingRestore(candidate);
     // Any update makes Docker run a job again. The swap itself waits while a container uses the data.
     if (!isAwaiting && isJob(candidate)) continue;
@@ -50,13 +55,7 @@ export function servicesToStop(
         remote.includes(name),
       );
       const usesPart = locations.includes(target) && mountsInside(candidate, replaced);
-      // Such a service does not follow the data. It returns to where it was.
-      const pin =
-        pinOf(candidate) ??
-        (candidate.mode !== 'global' && new Set(locations).size === 1 && sourcesOf(candidate).length > 0
-          ? (locations[0] ?? null)
-          : null);
-      if (!isAwaiting && (usesRemote || usesPart)) stopped[candidate.name] = { replicas, home: pin, next: pin };
+      if (!isAwaiting && (usesRemote || usesPart)) stopped[candidate.name] = stoppedInPlace(candidate, swarm);
       continue;
     }
     if (candidate.mode === 'global') {
@@ -72,7 +71,7 @@ export function servicesToStop(
     const [location = null] = locations;
     // Only a service with backups of its own can wait for a source that this restore leaves as it is.
     const provided = isRestoredService || backupMethodOf(candidate) === null ? replaced : filled;
-    const otherSources = sourcesOf(candidate).filter((source) => !provided.includes(source));
+    const otherSources = ownSourcesOf(candidate).filter((source) => !provided.includes(source));
     const leavesData = otherSources.length > 0 && location !== null && !locations.includes(target);
     if (leavesData && !isAwaiting && reachableNode(location, situation))
       return fail(
@@ -85,4 +84,31 @@ export function servicesToStop(
     stopped[candidate.name] = { replicas, home: pinnedNode, next: lacksData ? AWAITING_RESTORE : target };
   }
   return ok(stopped);
+}
+
+/**
+ * The services that must stop too, because the node has found that they use shared storage among the sources. Any update
+ * makes Docker run a job again, so the swap waits for jobs instead.
+ */
+export function sharersToStop(
+  names: readonly string[],
+  stopped: Readonly<Record<string, StoppedService>>,
+  swarm: SwarmView,
+): Readonly<Record<string, StoppedService>> {
+  const sharers = swarm.services.filter(
+    (service) =>
+      names.includes(service.name) && !(service.name in stopped) && !isJob(service) && !isAwaitingRestore(service),
+  );
+  return Object.fromEntries(sharers.map((service) => [service.name, stoppedInPlace(service, swarm)]));
+}
+
+const locationsOf = (service: ServiceView, swarm: SwarmView): readonly string[] =>
+  [pinOf(service) ?? [], runningOn(service, swarm)].flat();
+
+/** For a service that does not follow the data. It returns to where it was. */
+function stoppedInPlace(service: ServiceView, swarm: SwarmView): StoppedService {
+  const [location = null, ...others] = new Set(locationsOf(service, swarm));
+  const needsPin = service.mode !== 'global' && others.length === 0 && sourcesOf(service).length > 0;
+  const pin = pinOf(service) ?? (needsPin ? location : null);
+  return { replicas: service.mode === 'replicated' ? service.replicas : null, home: pin, next: pin };
 }

@@ -1,12 +1,12 @@
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
-import { replacedSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
+import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
-import { servicesToStop } from './restore-group.ts';
+import { servicesToStop, sharersToStop } from './restore-group.ts';
 import {
   BACKUPS_REMOVED,
   hasStopped,
@@ -73,7 +73,8 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   const service = serviceNamed(operation.service, situation.swarm);
   if (!service) return fail(operation, `${operation.service} was removed`, input);
   const current = [replacedSourcesOf(service, situation.swarm.services), sourcesOf(service)];
-  if (!current.some((sources) => sources.join() === operation.sources.join()))
+  const excluded = (operation.stage?.kind === 'stage' && operation.stage.exclude) || [];
+  if (!current.some((sources) => without(sources, excluded).join() === operation.sources.join()))
     return fail(operation, `the volumes of ${service.name} changed during the restore`, input);
   // skep 0.6 restored databases by renaming them in the running server, and its restores are undone the same way.
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
@@ -116,9 +117,13 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
     return situation.now < retryAt ? { steps } : { next: resumed, work: operation.swap, steps };
   if (result === null) return { steps };
   if (result.problem === null) {
-    const next = { ...enter(operation, 'start', input), data: 'new' } as const;
+    const caveat = [operation.caveat, result.caveat].filter(Boolean).join(' ');
+    const next = { ...enter(operation, 'start', input), data: 'new', ...(caveat && { caveat }) } as const;
     return { next, work: null, entry: afterSwap(entry, operation, result, situation.now) };
   }
+  const sharers = sharersToStop(result.sharedWith ?? [], operation.stopped, situation.swarm);
+  if (Object.keys(sharers).length > 0)
+    return { next: { ...enter(operation, 'stop', input), stopped: { ...operation.stopped, ...sharers } }, work: null };
   // The scripts of skep 0.6 roll back a failure themselves, unless they are interrupted.
   const isUnchanged = result.isUnchanged || (operation.swap.kind !== 'swap' && !result.isCut && !result.isInUse);
   if (isUnchanged && !result.isInUse) return fail({ ...operation, data: 'old' }, result.problem, input);

@@ -41,6 +41,9 @@ export function warningsOf(
     NotRestored:
       entry.notRestored !== undefined &&
       `${name} started without being restored, and the repository has a backup of ${formatUtcTime(entry.notRestored.at)} of its earlier data. To restore that backup, run ${SKEP.restore(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
+    AnonymousVolume:
+      entry.volatileDirectory &&
+      `${name} loses its data whenever its task is replaced, because ${entry.volatileDirectory} is on no named volume or bind mount. Run ${SKEP.backUp(cluster, name)}, mount a new named volume at exactly that path, and run ${SKEP.restore(cluster, name)}`,
     IntervalAdjusted: describeInterval(service, entry),
   };
   return Object.entries(messages).flatMap(([reason, message]) =>

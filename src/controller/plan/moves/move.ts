@@ -141,6 +141,13 @@ function retryOrCancel(move: Move, problem: string, now: number): Move {
     : cancelMove(move, now, problem);
 }
 
+/** Ends a move whose volumes have failed the admission check on either node. Nothing has been written to the destination. */
+function refuse(move: Move, reason: string | null, now: number): ServiceMovePlan {
+  const node = move.phase === 'copy' ? move.from : move.to;
+  const why = `on ${node}, ${reason}. skep moves only ordinary local volumes. If both nodes mount the same data, use a placement constraint instead, such as node.hostname==${move.to}`;
+  return { next: enterPhase(move, 'over', now, { why }), placement: move.wasUnpinned ? { home: null } : null };
+}
+
 function planPhase(
   move: Move,
   observation: MoveObservation,
@@ -151,7 +158,9 @@ function planPhase(
   // Otherwise the previous snapshot would be mistaken for this one.
   const isSnapshotIdMissing =
     (phase === 'copy' || phase === 'last-copy') && observation.result?.problem === null && !observation.result.copied;
-  const result = isSnapshotIdMissing ? { problem: 'restic did not report the ID of its snapshot' } : observation.result;
+  const result: DataResult | null = isSnapshotIdMissing
+    ? { problem: 'restic did not report the ID of its snapshot' }
+    : observation.result;
   const unchanged: ServiceMovePlan = { next: move, placement: null };
   const isStarted = tasks.length > 0 || Object.keys(placementsToStop(move, observation)).length > 0;
   const transitionTo = (nextPhase: Move['phase'], overrides: Partial<Move> = {}): ServiceMovePlan => ({
@@ -162,6 +171,7 @@ function planPhase(
     case 'copy':
     case 'bring': {
       if (result === null) return unchanged;
+      if (result.isRefused && move.rounds === 0) return refuse(move, result.problem, now);
       if (result.problem !== null) return { next: retryOrCancel(move, result.problem, now), placement: null };
       if (phase === 'copy') return transitionTo('bring', result.copied && { copied: result.copied });
       const rounds = move.rounds + 1;

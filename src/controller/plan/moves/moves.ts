@@ -45,7 +45,7 @@ export function planMoves(situation: LiveSituation): MovesPlan | null {
     return updatedMove === move ? advanceMove(move, situation) : recordPhase(updatedMove, situation);
   }
   // A move has containers on both nodes.
-  if (move && work?.isOver && work.service === move.service && work.act.kind === 'aside') {
+  if (move && work?.isOver && work.service === move.service && (work.act.kind === 'aside' || 'isOfMove' in work.act)) {
     const steps = [move.from, move.to].flatMap((hostname) =>
       cleanupWorkSteps({ ...work, machine: machineOf(hostname, situation) }, situation),
     );
@@ -79,7 +79,14 @@ function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Inte
   const dataSources = nodes.find(({ member }) => member?.hostname === to)?.machine.things;
   const isFresh =
     dataSources?.every(({ kind, name }) => kind === 'free' || !movable.value.sources.includes(name)) === true;
-  return { ...movable.value, ...common, phase: 'copy', ...(isFresh && { isFresh }) };
+  const wasUnpinned = swarm.services.some((view) => view.name === service && pinnedNodeFromConstraints(view) === null);
+  return {
+    ...movable.value,
+    ...common,
+    phase: 'copy',
+    ...(isFresh && { isFresh }),
+    ...(wasUnpinned && { wasUnpinned }),
+  };
 }
 
 /** Why the next deployment of the stack would be held after the move. Null: the compose file allows the destination. */
@@ -181,7 +188,10 @@ function operationForPhase(move: Move): { readonly hostname: string; readonly ac
   const restore = { kind: 'restore', way: 'files', backup, bytes, sources, mark: suffix, isOfMove: true } as const;
   switch (phase) {
     case 'copy':
-      return { hostname: from, act: { kind: 'copy', sources, round: rounds === 0 ? 'first' : 'again' } };
+      return {
+        hostname: from,
+        act: { kind: 'copy', sources, round: rounds === 0 ? 'first' : 'again', isOfMove: true },
+      };
     case 'last-copy':
       return { hostname: from, act: { kind: 'copy', sources, round: 'last' } };
     case 'bring':

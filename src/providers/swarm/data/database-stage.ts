@@ -1,4 +1,5 @@
 import { shellQuote } from '../../../base/shell-quote.ts';
+import { isSystemPath } from '../../../model/data/admission.ts';
 import type { DataAction, Stage } from '../../../model/data/data-work.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { holdsDatabase } from '../database-directory.ts';
@@ -95,7 +96,9 @@ async function stagingSpace(
   );
   const partial = staged.find(({ VolumeOptions }) => VolumeOptions?.Subpath);
   if (partial) throw new Error(`cannot restore into ${partial.Source}: a mount with a volume subpath is not supported`);
-  const sources = [...new Set(staged.flatMap(({ Source }) => Source ?? []))];
+  const sources = [...new Set(staged.flatMap(({ Source }) => Source ?? []))].filter(
+    (source) => !action.exclude?.includes(source),
+  );
   const staging = await createStaging(context, { sources, mark: action.mark });
   const existing = staging.areas.filter(({ exists }) => exists).map(({ source }) => source);
   return {
@@ -118,8 +121,8 @@ async function scratchSpace(
   context: JobContext,
 ): Promise<StagingLayout> {
   const live = task?.mounts ?? [];
-  const sources = [...new Set(serviceMounts.flatMap(({ Source }) => Source ?? []))].filter((source) =>
-    live.some(({ Source }) => Source === source),
+  const sources = [...new Set(serviceMounts.flatMap(({ Source }) => Source ?? []))].filter(
+    (source) => live.some(({ Source }) => Source === source) && !isSystemPath(source),
   );
   const binds = live.filter(({ Type }) => Type === 'bind');
   const variables = { SKEP_PATHS: asLines(binds.map(({ Target }) => Target)) };

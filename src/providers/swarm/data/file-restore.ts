@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { isSystemPath } from '../../../model/data/admission.ts';
 import type { Stage } from '../../../model/data/data-work.ts';
 import { asLines, type Job, type JobContext, type MountPoint } from './job.ts';
 import { jsonLines, matching } from './result.ts';
@@ -30,18 +31,24 @@ interface SnapshotContents extends MountSet<MountPoint & { readonly isFile: bool
 export async function stageFilesJob(action: Stage, context: JobContext): Promise<Job> {
   const declared = await readDataMounts(context);
   if (!declared) throw new Error(`the service ${context.service} does not exist`);
+  const isExcluded = (source: string): boolean => action.exclude?.includes(source) === true;
   // Network volumes may be in use on other nodes, so they are restored only if the service has no other data.
   const local = declared.filter(({ Source }) => action.sources.includes(Source));
-  const target = sideOf(context.service, local.length > 0 ? local : declared.filter(({ ReadOnly }) => !ReadOnly));
+  const restorable = local.length > 0 ? local : declared.filter(({ ReadOnly }) => !ReadOnly);
+  // Mounts that stay as they are still take their part of the snapshot, so that no other mount gets it.
+  const skipped = declared.filter(({ Source }) => isExcluded(Source) || isSystemPath(Source));
+  const target = sideOf(context.service, [...new Set([...restorable, ...skipped])]);
   const contents = await inspectSnapshot(action.backup, target, context);
-  const { pairs, caveat } = mapSources(contents, target);
+  const mapping = mapSources(contents, target);
+  const pairs = mapping.pairs.filter(({ to }) => !isExcluded(to));
+  if (pairs.length === 0) throw new Error('the backup contains only the excluded mounts');
   const staging = await createStaging(context, {
     mark: action.mark,
     sources: pairs.map(({ to }) => to),
     files: pairs.filter(({ from }) => from.isFile).map(({ to }) => to),
   });
-  const parts = staging.areas.map(({ mount, fileName }, index) => {
-    const { dir, base } = posix.parse(pathOf(pairs[index]?.from.source ?? ''));
+  const parts = staging.areas.map(({ source, mount, fileName }, index) => {
+    const { dir, base } = posix.parse(pathOf(pairs.find(({ to }) => to === source)?.from.source ?? ''));
     const entry = [dir, `/${base.replace(/[[\]*?\\]/g, '\\$&')}`];
     if (fileName !== null) return { fields: [...entry, `${STAGED}/${index}`, base, fileName], mounts: [] };
     // Mounted a second time under its name in the snapshot, so that restic also restores its owner and mode.
@@ -55,7 +62,7 @@ export async function stageFilesJob(action: Stage, context: JobContext): Promise
       SKEP_SNAPSHOT: action.backup,
       SKEP_BYTES: String(action.bytes),
       SKEP_PARTS: asLines(parts.map(({ fields }) => fields.join('\t'))),
-      SKEP_CAVEAT: caveat,
+      SKEP_CAVEAT: [mapping.caveat, staging.caveat].filter(Boolean).join(' '),
     },
   };
 }
@@ -85,9 +92,9 @@ const sideOf = (service: string, mounts: readonly ServiceMount[]): MountSet => (
   mounts: outermost(mounts.map(({ Source, Target }) => ({ source: Source, target: Target }))),
 });
 
-/** A bind mount inside another one is restored with it. */
+/** A bind mount inside another one is restored with it, unless that one is never restored. */
 const outermost = <T extends MountPoint>(mounts: readonly T[]): readonly T[] =>
-  mounts.filter(({ source }) => !mounts.some((other) => isInside(source, other.source)));
+  mounts.filter(({ source }) => !mounts.some((other) => isInside(source, other.source) && !isSystemPath(other.source)));
 
 async function inspectSnapshot(id: string, target: MountSet, context: JobContext): Promise<SnapshotContents> {
   const binds = target.mounts.map(({ source }) => source).filter(isBind);

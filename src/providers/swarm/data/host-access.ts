@@ -1,34 +1,120 @@
 import { posix } from 'node:path';
-import type { Job } from './job.ts';
+import { isWithin } from '../../../model/data/admission.ts';
+import { asLines, type Job, type Mount, type NodeContext } from './job.ts';
+import { runScript } from './script-container.ts';
+
+/**
+ * How a script reaches the node's file system. The container enforces each limit, so that a bug in a script cannot erase
+ * a node: a script either reads the node, or renames within the paths of its operation. deletion.ts deletes.
+ */
 
 /** Where scripts see the node's directories, each at its own path. */
 export const HOST = '/host';
+/** Where scripts see volumes that have no path on the node. */
+export const VOLUMES = '/volumes';
+
+type Variables = Readonly<Record<string, string>>;
+
+/** What a script may change. */
+export interface Scope {
+  /** Files and directories on the node. Each can be renamed within its `containingDirectory`. */
+  readonly paths: readonly string[];
+  /** Volumes that are mounted by name. */
+  readonly volumes?: readonly string[];
+}
+
+/** Makes `unlink` fail. `unlinkat` with a flag is `rmdir`, which removes only empty directories. */
+const NO_UNLINK = {
+  defaultAction: 'SCMP_ACT_ALLOW',
+  syscalls: [
+    { names: ['unlink'], action: 'SCMP_ACT_ERRNO' },
+    { names: ['unlinkat'], action: 'SCMP_ACT_ERRNO', args: [{ index: 2, value: 0, op: 'SCMP_CMP_EQ' }] },
+  ],
+};
+/** Docker's own masks, which a list of masked paths replaces. */
+const KERNEL_MASKS = [
+  ...['acpi', 'asound', 'kcore', 'keys', 'latency_stats', 'sched_debug', 'scsi', 'timer_list', 'timer_stats'].map(
+    (name) => `/proc/${name}`,
+  ),
+  ...['/sys/devices/virtual/powercap', '/sys/firmware'],
+];
+/** Each mask is a mount. More of them would add seconds to the downtime of a swap. */
+const MAX_MASKS = 2_000;
+
+/** A job without network or credentials that sees the whole node, read-only. */
+export const readingJob = (script: string, variables: Variables): Job => ({
+  script,
+  isOffline: true,
+  variables: { SKEP_HOST: HOST, SKEP_VOLUMES: VOLUMES, ...variables },
+  mounts: [{ Type: 'bind', Source: '/', Target: HOST, ReadOnly: true }],
+  hostConfig: { UsernsMode: 'host' },
+});
 
 /**
- * What a script may do on the node's file system. A script that deletes or moves data gets a list of directories, so
- * that a bug in it cannot reach anything else. `read`: the whole node, read-only. `create`: the whole node, for the
- * script that resolves symbolic links and creates staging directories.
+ * A job that can rename and copy within its scope, and cannot delete a file. A rename works only within one mount, so the
+ * container mounts the directories that contain the paths, and everything else in those directories is masked.
  */
-export type HostAccess = 'read' | 'create' | { readonly directories: readonly string[] };
-
-/** The directory in which entries of `path` can be renamed to and from its staged and replaced counterparts. */
-export const containingDirectory = (path: string): string => posix.dirname(path.replace(/\/_data$/, ''));
-
-export function hostMounts(access: HostAccess): Required<Pick<Job, 'mounts' | 'hostConfig'>> {
-  if (typeof access === 'string')
-    return { mounts: [{ Type: 'bind', Source: '/', Target: HOST, ReadOnly: access === 'read' }], hostConfig: {} };
-  const invalid = access.directories.find((path) => !path.startsWith('/') || posix.normalize(path) !== path);
-  if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid)} is not a valid directory on the node`);
-  // A rename works only within one mount, so a directory inside another one gets no mount of its own.
-  const directories = [...new Set(access.directories)];
-  const outermost = directories.filter((path) => !directories.some((other) => other !== path && isBelow(path, other)));
+export async function renamingJob(
+  context: NodeContext,
+  script: string,
+  { paths, volumes = [] }: Scope,
+  variables: Variables,
+): Promise<Job> {
+  const roots = rootsOf(paths);
+  const directories = directoriesLeadingTo(paths, roots);
+  const listing = readingJob('list-entries.sh', { SKEP_PATHS: asLines(directories) });
+  const entries = directories.length > 0 ? (await runScript(context, listing)).split('\n') : [];
+  const masks = entries.filter(
+    (entry) =>
+      directories.includes(posix.dirname(entry)) &&
+      entry.startsWith('/') &&
+      !paths.some((path) => isWithin(path, entry)),
+  );
   const targetOf = (path: string): string => (path === '/' ? HOST : HOST + path);
   // Docker creates a missing directory only for `Binds`, whose syntax cannot express a colon.
   const hasColon = (path: string): boolean => path.includes(':');
+  const mounts: readonly Mount[] = [
+    ...roots.filter(hasColon).map((Source) => ({ Type: 'bind', Source, Target: targetOf(Source) })),
+    ...[...new Set(volumes)].map((name) => ({ Type: 'volume', Source: name, Target: `${VOLUMES}/${name}` })),
+  ];
   return {
-    mounts: outermost.filter(hasColon).map((Source) => ({ Type: 'bind', Source, Target: targetOf(Source) })),
-    hostConfig: { Binds: outermost.filter((path) => !hasColon(path)).map((path) => `${path}:${targetOf(path)}`) },
+    script,
+    variables: { SKEP_HOST: HOST, SKEP_VOLUMES: VOLUMES, ...variables },
+    mounts,
+    hostConfig: {
+      Binds: roots.filter((path) => !hasColon(path)).map((path) => `${path}:${targetOf(path)}`),
+      MaskedPaths: [...KERNEL_MASKS, ...masks.slice(0, MAX_MASKS).map(targetOf)],
+      UsernsMode: 'host',
+      ...(await withoutDeletion(context)),
+    },
   };
 }
 
-const isBelow = (path: string, parent: string): boolean => parent === '/' || path.startsWith(`${parent}/`);
+/** The part of a HostConfig that keeps a container from deleting files. Empty if the engine has no seccomp. */
+export async function withoutDeletion({ engine, signal }: NodeContext): Promise<Readonly<Record<string, unknown>>> {
+  const info = await engine.call<{ SecurityOptions?: readonly string[] | null }>(
+    { method: 'GET', path: '/info' },
+    signal,
+  );
+  const hasSeccomp = info.SecurityOptions?.some((option) => option.startsWith('name=seccomp'));
+  return hasSeccomp ? { SecurityOpt: ['label=disable', `seccomp=${JSON.stringify(NO_UNLINK)}`] } : {};
+}
+
+/** The directory in which entries of `path` can be renamed to and from its staged and replaced counterparts. */
+const containingDirectory = (path: string): string => posix.dirname(path.replace(/\/_data$/, ''));
+
+/** A directory inside another one gets no mount of its own, so that renames between them work. */
+function rootsOf(paths: readonly string[]): readonly string[] {
+  const invalid = paths.find((path) => !/^\/.*[^/]$/.test(path) || posix.normalize(path) !== path);
+  if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid)} is not a valid path on the node`);
+  const directories = [...new Set(paths.map(containingDirectory))];
+  return directories.filter((path) => !directories.some((other) => other !== path && isWithin(path, other)));
+}
+
+/** The mounted directories that have entries outside the scope. */
+function directoriesLeadingTo(paths: readonly string[], roots: readonly string[]): readonly string[] {
+  const ancestorsOf = (path: string): readonly string[] =>
+    path === '/' ? [] : [posix.dirname(path), ...ancestorsOf(posix.dirname(path))];
+  const isInAny = (parents: readonly string[], path: string) => parents.some((parent) => isWithin(path, parent));
+  return [...new Set(paths.flatMap(ancestorsOf))].filter((path) => isInAny(roots, path) && !isInAny(paths, path));
+}

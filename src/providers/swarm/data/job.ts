@@ -10,6 +10,7 @@ export interface Mount {
   readonly Source?: string;
   readonly Target: string;
   readonly ReadOnly?: boolean;
+  readonly BindOptions?: Readonly<Record<string, unknown>>;
   readonly VolumeOptions?: Readonly<Record<string, unknown>>;
 }
 
@@ -58,7 +59,7 @@ export interface JobContext extends NodeContext {
 
 /** A failure to start a job that the planner can tell apart from others. */
 export class JobError extends Error {
-  readonly flags: Pick<DataResult, 'isInUse' | 'isUnchanged'>;
+  readonly flags: Pick<DataResult, 'isInUse' | 'isUnchanged' | 'isRefused' | 'sharedWith'>;
   constructor(message: string, flags: JobError['flags']) {
     super(message);
     this.flags = flags;

@@ -1,11 +1,8 @@
 import { z } from 'zod';
 import { ignoreStatus } from '../../../docker/containers.ts';
 import { type Engine, segment } from '../../../docker/engine.ts';
-import { isStatus } from '../../../docker/problems.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { containingDirectory, HOST, type HostAccess, hostMounts } from './host-access.ts';
-import { asLines, type Job } from './job.ts';
-import { jsonLines, matching } from './result.ts';
+import { asLines } from './job.ts';
 
 /**
  * Each restore has a journal on its node: a small volume whose label holds the plan, and whose files hold the progress
@@ -14,8 +11,6 @@ import { jsonLines, matching } from './result.ts';
 
 /** Values of the label `skep.kind`. */
 export const VOLUME_KIND = { journal: 'restore-journal', staged: 'staged', replaced: 'replaced' } as const;
-/** Where scripts see volumes that have no path on the node. */
-const VOLUMES = '/volumes';
 const WRITE_LIMIT_MS = 30_000;
 
 const directorySchema = z.object({
@@ -26,6 +21,7 @@ const directorySchema = z.object({
   /** The directory is next to a bind mount. A volume of it only refers to it. */
   isSibling: z.boolean(),
 });
+/** One volume or bind mount of a restore, with the directories of its staged and its replaced data. */
 const areaSchema = z.object({
   source: z.string(),
   type: z.enum(['directory', 'file']),
@@ -33,11 +29,14 @@ const areaSchema = z.object({
   live: z.string().nullable(),
   /** The volume did not exist when the data was staged. */
   isNew: z.boolean(),
+  /** The names by which services on other nodes can mount the same data. Empty: it is not shared. */
+  sharedAs: z.array(z.string()).readonly().exactOptional(),
   staged: directorySchema,
   replaced: directorySchema.extend({ volume: z.string() }),
 });
 const planSchema = z.object({
   service: z.string(),
+  /** Identifies the restore among those of its service: `_before_20261223_021005`. */
   mark: z.string(),
   undoes: z.string().exactOptional(),
   areas: z.array(areaSchema).readonly(),
@@ -109,60 +108,23 @@ export function replacedDirectory(
 }
 
 /** The path that a volume of Docker's local driver has or will have, given the path of another one. */
-export const localVolumePath = (otherPath: string, name: string): string =>
+const localVolumePath = (otherPath: string, name: string): string =>
   otherPath.replace(/[^/]+\/_data$/, () => `${name}/_data`);
 
-/** Write access to the journals and their areas, and to nothing else on the node. */
-export function accessTo(journals: readonly Journal[]): HostAccess {
-  const paths = journals.flatMap(({ path, areas }) => [
+/** The node's paths of the journals and their areas. */
+export const pathsOf = (journals: readonly Journal[]): readonly string[] =>
+  journals.flatMap(({ path, areas }) => [
     path,
     ...areas.flatMap(({ live, staged, replaced }) => [...(live === null ? [] : [live]), staged.path, replaced.path]),
   ]);
-  return { directories: paths.map(containingDirectory) };
-}
 
-/** A job without network or credentials that works on the node's file system and the areas of these journals. */
-export function hostJob(
-  script: string,
-  access: HostAccess,
-  journals: readonly Journal[],
-  variables: Readonly<Record<string, string>>,
-  namedVolumes: readonly string[] = [],
-): Job {
-  const rows = journals.flatMap(({ path, areas }) =>
-    areas.map(({ type, source, live, staged, replaced }, index) =>
-      [
-        path,
-        index,
-        type,
-        source,
-        live ?? source,
-        staged.path,
-        replaced.path,
-        staged.volume ?? '-',
-        replaced.volume,
-      ].join('\t'),
+/** The variable SKEP_AREAS: see programs/data/areas.sh. */
+export const areaTable = (journals: readonly Journal[]): string =>
+  asLines(
+    journals.flatMap(({ path, areas }) =>
+      areas.map(({ type, source, live, staged, replaced }, index) => {
+        const directories = [live ?? source, staged.path, replaced.path];
+        return [path, index, type, source, ...directories, staged.volume ?? '-', replaced.volume].join('\t');
+      }),
     ),
   );
-  const { mounts, hostConfig } = hostMounts(access);
-  return {
-    script,
-    isOffline: true,
-    variables: { SKEP_HOST: HOST, SKEP_VOLUMES: VOLUMES, SKEP_AREAS: asLines(rows), ...variables },
-    mounts: [
-      ...mounts,
-      ...[...new Set(namedVolumes)].map((name) => ({ Type: 'volume', Source: name, Target: `${VOLUMES}/${name}` })),
-    ],
-    hostConfig: { ...hostConfig, UsernsMode: 'host' },
-  };
-}
-
-/** Removes the volumes that a script has emptied and named with `remove_volume`. Skips those that a container uses. */
-export async function removeReleasedVolumes(engine: Engine, output: string, signal: AbortSignal): Promise<void> {
-  for (const { removeVolume } of matching(jsonLines(output), z.object({ removeVolume: z.string() })))
-    await engine
-      .call({ method: 'DELETE', path: `/volumes/${segment(removeVolume)}`, limitMs: WRITE_LIMIT_MS }, signal)
-      .catch((error) => {
-        if (!isStatus(error, 404, 409)) throw error;
-      });
-}

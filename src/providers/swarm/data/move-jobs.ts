@@ -1,16 +1,16 @@
-import { posix } from 'node:path';
 import type { DataAction, FilesRestore } from '../../../model/data/data-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { asLines, type Job, type JobContext } from './job.ts';
+import { deleteRequested } from './deletion.ts';
+import { renamingJob, withoutDeletion } from './host-access.ts';
+import { type InspectedSource, inspectSources } from './inspect-sources.ts';
+import { asLines, type Job, type JobContext, JobError } from './job.ts';
 import { createVolume, replacedDirectory, VOLUME_KIND } from './journal.ts';
+import { runScript } from './script-container.ts';
 import { mountsFor, pathOf } from './sources.ts';
 
 /** The jobs of moves, and of the restores of files that skep 0.6 started. */
 
 type MoveAction = Extract<DataAction, { kind: 'copy' | 'aside' } | { kind: 'restore' | 'undo'; way: 'files' }>;
-
-/** Where finish-move.sh sees Docker's directory of volumes. */
-const VOLUMES = '/volumes';
 
 /** Either half of the copy that a move makes while its service is stopped. */
 export const isFinalCopy = (action: DataAction): boolean =>
@@ -22,10 +22,12 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
   const paths = { SKEP_SOURCES: asLines(sources.map(pathOf)) };
   switch (action.kind) {
     case 'copy': {
+      if (action.isOfMove && action.round === 'first') await admitToMove(context, sources);
       const final = isFinalCopy(action) && { exclusive: { sources }, release: '' };
       return { script: 'copy.sh', variables: { ...paths, SKEP_ROUND: action.round }, mounts, ...final };
     }
     case 'restore':
+      if (action.isOfMove && action.isAhead) await clearDestination(action, context);
       return {
         script: 'receive.sh',
         variables: { ...paths, ...receiveVariables(action) },
@@ -35,10 +37,11 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
       };
     case 'undo': {
       const variables = { ...paths, SKEP_BEFORE: action.before, SKEP_MARK: action.mark };
-      return { script: 'undo-files.sh', variables, mounts, exclusive: { sources }, isOffline: true };
+      const hostConfig = await withoutDeletion(context);
+      return { script: 'undo-files.sh', variables, mounts, hostConfig, exclusive: { sources }, isOffline: true };
     }
     case 'aside':
-      return finishJob(action, context);
+      return retireJob(context, await inspectSources(context, sources), action.mark, true);
   }
 }
 
@@ -50,27 +53,47 @@ const receiveVariables = ({ backup, bytes, mark, isAhead, isOfMove }: FilesResto
   SKEP_IS_MOVE: isOfMove ? '1' : '',
 });
 
-/** Creates the volumes for the replaced data. The script releases those that stay empty. */
-async function finishJob(
-  { sources, mark }: Extract<DataAction, { kind: 'aside' }>,
-  { engine, service, signal }: JobContext,
+/** Rejects with `isRefused` unless each volume is the service's own data, on this node only. */
+async function admitToMove(context: JobContext, sources: readonly string[]): Promise<readonly InspectedSource[]> {
+  const inspected = await inspectSources(context, sources);
+  for (const { admission } of inspected)
+    if (admission.kind !== 'own') throw new JobError(admission.reason, { isRefused: true });
+  return inspected;
+}
+
+/** The download deletes files, so its container gets volumes that hold nothing else. */
+async function clearDestination({ sources, mark }: FilesRestore, context: JobContext): Promise<void> {
+  const inspected = await admitToMove(context, sources);
+  if (inspected.every(({ isMissing }) => isMissing)) return;
+  await deleteRequested(context, await runScript(context, await retireJob(context, inspected, mark, false)));
+}
+
+/**
+ * Moves the contents of the service's own volumes to volumes of replaced data. Shared storage stays as it is, because the
+ * service may be using it on another node.
+ * @param isOver the move has ended
+ */
+async function retireJob(
+  context: JobContext,
+  inspected: readonly InspectedSource[],
+  mark: string,
+  isOver: boolean,
 ): Promise<Job> {
+  const { engine, service, signal } = context;
   // The other node has a newer version of moved data, so that data does not block the removal of this node.
   const outdated = mark.startsWith('_moved_') && { [LABEL.data]: 'discard' };
-  const pairs: string[] = [];
-  let directory = '';
-  for (const [index, source] of sources.entries()) {
-    const Name = replacedDirectory({ service, mark }, index, { path: '', isSibling: false }).volume;
+  const pairs: (readonly string[])[] = [];
+  const sources: string[] = [];
+  for (const [index, { source, location, isMissing, admission }] of inspected.entries()) {
+    if (isMissing || !location || admission.kind !== 'own') continue;
+    const replaced = replacedDirectory({ service, mark }, index, { path: location.path, isSibling: false });
     const restore = JSON.stringify({ service, mark, source });
     const Labels = { [LABEL.kind]: VOLUME_KIND.replaced, [LABEL.restore]: restore, ...outdated };
-    const { Mountpoint } = await createVolume(engine, { Name, Labels }, signal);
-    directory = posix.join(Mountpoint, '../..');
-    pairs.push(`${source} ${Name}`);
+    await createVolume(engine, { Name: replaced.volume, Labels }, signal);
+    pairs.push([location.path, replaced.path]);
+    sources.push(source);
   }
-  return {
-    script: 'finish-move.sh',
-    variables: { SKEP_PAIRS: asLines(pairs), SKEP_VOLUMES: VOLUMES },
-    mounts: [...mountsFor(sources), { Type: 'bind', Source: directory, Target: VOLUMES }],
-    exclusive: { sources },
-  };
+  const variables = { SKEP_PAIRS: asLines(pairs.map((pair) => pair.join('\t'))), SKEP_IS_OVER: isOver ? '1' : '' };
+  const job = await renamingJob(context, 'retire-volumes.sh', { paths: pairs.flat() }, variables);
+  return { ...job, exclusive: { sources }, ...(!isOver && { isOffline: true }) };
 }

@@ -1,10 +1,12 @@
 import { z } from 'zod';
-import { listVolumes, removeVolume } from '../../../docker/label-volume.ts';
+import { listVolumes } from '../../../docker/label-volume.ts';
+import { boundDirectoryOf } from '../../../model/data/admission.ts';
 import type { ReplacedData } from '../../../model/data/replaced-data.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { containingDirectory } from './host-access.ts';
+import { deleteRequested, deleteVolume } from './deletion.ts';
+import { readingJob, renamingJob } from './host-access.ts';
 import { asLines, type NodeContext } from './job.ts';
-import { hostJob, type Journal, listJournals, VOLUME_KIND, type Volume } from './journal.ts';
+import { type Journal, listJournals, VOLUME_KIND, type Volume } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
 import { runScript } from './script-container.ts';
 
@@ -36,11 +38,14 @@ export async function removeReplaced(context: NodeContext, binds: readonly strin
   const entry = (await findReplaced(context, binds)).find(({ item }) => item.key === key);
   if (!entry) return;
   if (entry.item.origin === 'interrupted') throw new Error('an unfinished restore or move still needs this data');
-  const variables = { SKEP_PATHS: asLines(entry.paths), SKEP_JOURNAL: entry.journal ?? '' };
+  // Docker deletes the contents of its own volumes.
+  const paths = entry.paths.filter((path) => !entry.volumes.some((volume) => path.endsWith(`/${volume}/_data`)));
+  const scope = { paths: [...paths, ...(entry.journal ? [entry.journal] : [])] };
+  const variables = { SKEP_PATHS: asLines(paths), SKEP_JOURNAL: entry.journal ?? '' };
+  const job = await renamingJob(context, 'remove-replaced.sh', scope, variables);
   const exclusive = { sources: [...entry.volumes, ...entry.paths] };
-  const directories = [...entry.paths, ...(entry.journal ? [entry.journal] : [])].map(containingDirectory);
-  await runScript(context, { ...hostJob('remove-replaced.sh', { directories }, [], variables), exclusive });
-  for (const volume of entry.volumes) await removeVolume(context.engine, volume, context.signal);
+  await deleteRequested(context, await runScript(context, { ...job, isOffline: true, exclusive }));
+  for (const volume of entry.volumes) await deleteVolume(context, volume);
 }
 
 async function findReplaced(context: NodeContext, binds: readonly string[]): Promise<readonly ReplacedEntry[]> {
@@ -64,7 +69,7 @@ async function findReplaced(context: NodeContext, binds: readonly string[]): Pro
     SKEP_PATHS: asLines([...replaced.map(directoryOf), ...staged]),
     SKEP_ROOTS: asLines([...roots.keys()]),
   };
-  const messages = jsonLines(await runScript(context, hostJob('find-replaced.sh', 'read', [], variables)));
+  const messages = jsonLines(await runScript(context, readingJob('find-replaced.sh', variables)));
   const states = new Map(matching(messages, stateSchema).map(({ journal, state }) => [journal, state]));
   const sizes = new Map(matching(messages, sizeSchema).map(({ path, kilobytes }) => [path, kilobytes * 1024]));
   const labelled = replaced.map((volume) => ({
@@ -107,7 +112,11 @@ function folderIn(
   source: string,
   { root, folder, kilobytes, isInterrupted }: z.output<typeof folderSchema>,
 ): ReplacedEntry {
-  const origin = folder.startsWith('.skep_before_') ? 'restore' : folder === '.skep_coming' ? 'staged' : 'move';
+  const origin = folder.startsWith('.skep_before_')
+    ? 'restore'
+    : /^\.skep_(coming|trash)/.test(folder)
+      ? 'staged'
+      : 'move';
   const item: ReplacedData = {
     key: `${source}/${folder}`,
     origin: isInterrupted ? 'interrupted' : origin,
@@ -121,12 +130,11 @@ function folderIn(
 
 /** @param state of the restore's journal. Undefined: the journal has been removed */
 function originOf(state: string | undefined): ReplacedData['origin'] {
-  if (state === undefined || state === 'done') return 'restore';
+  if (state === undefined || state === 'done' || state === 'unreadable') return 'restore';
   return state === '' || state === 'staged' ? 'staged' : 'interrupted';
 }
 
-const directoryOf = ({ Mountpoint, Options }: Volume): string =>
-  Options?.device && Options.o?.split(',').includes('bind') ? Options.device : Mountpoint;
+const directoryOf = ({ Mountpoint, Options }: Volume): string => boundDirectoryOf(Options) ?? Mountpoint;
 
 /** Marks contain their time in UTC: `_before_20261223_021005`. */
 function timeIn(mark: string): number | null {

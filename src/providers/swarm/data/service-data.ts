@@ -8,15 +8,16 @@ import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { BackupRepository, DataRef, ServiceData } from '../../provider.ts';
+import { deletionStep } from './deletion.ts';
+import { createFinisher } from './finishing.ts';
 import { type Job, type JobContext, JobError, type NodeContext } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
-import { removeReleasedVolumes } from './journal.ts';
 import { listSnapshots } from './list.ts';
 import { isFinalCopy } from './move-jobs.ts';
 import { listReplaced, removeReplaced } from './replaced.ts';
 import { resultOf, runningStateOf } from './result.ts';
 import { readLog, startScript, stopAndRemove } from './script-container.ts';
-import { createSqliteCheck } from './sqlite-check.ts';
+import { sqliteCheck } from './sqlite-check.ts';
 import { createStandbys, STANDBY_CONTAINER, type Standbys } from './standbys.ts';
 
 /** Container names are unique on an engine, so a node runs one operation at a time, even with two controllers. */
@@ -34,6 +35,8 @@ export interface ServiceDataOptions {
 }
 
 interface ContainerInspect {
+  /** The image ID. */
+  readonly Image: string;
   readonly State: { readonly Status: string; readonly ExitCode: number };
   readonly Config: { readonly Labels: Readonly<Record<string, string>> | null };
 }
@@ -53,7 +56,7 @@ interface StartedWork {
 export function createServiceData({ engineOf, closed }: ServiceDataOptions): ServiceData {
   const started = new Map<string, StartedWork>();
   const standbys = createStandbys();
-  const checkSqlite = createSqliteCheck(closed);
+  const finish = createFinisher();
   const keyOf = (cluster: ClusterName, machine: MachineId): string => `${cluster}/${machine}`;
   const contextOf = (
     { cluster, manager, swarm }: DataRef,
@@ -100,10 +103,11 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
           return { id, ...runningStateOf(err) };
         }
         const { out, err } = await readLog(engine, DATA_CONTAINER, {}, signal);
-        await removeReleasedVolumes(engine, out, signal);
         const result = resultOf(container.State.ExitCode, out, err);
-        const finished = { engine, container: DATA_CONTAINER, workId: id, stdout: out, result };
-        return { id, ...checkSqlite(keyOf(cluster, machine), finished) };
+        const step =
+          deletionStep(offlineContext(cluster, machine, container.Image, closed), out, result) ??
+          sqliteCheck({ engine, container: DATA_CONTAINER, stdout: out, result }, closed);
+        return { id, ...(step ? await finish(keyOf(cluster, machine), id, step) : { result }) };
       }),
     begin: (ref, machine, work, repository, signal) =>
       tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async () => {

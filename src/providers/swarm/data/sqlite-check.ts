@@ -11,7 +11,8 @@ import { z } from 'zod';
 import type { Engine } from '../../../docker/engine.ts';
 import { oneLine } from '../../../docker/problems.ts';
 import { firstFileOf } from '../../../docker/tar.ts';
-import type { DataHelper, DataResult } from '../../../model/data/data-work.ts';
+import type { DataResult } from '../../../model/data/data-work.ts';
+import { type FinishingStep, withCaveat } from './finishing.ts';
 import { jsonLines, matching } from './result.ts';
 
 /**
@@ -41,28 +42,17 @@ type Verdict = z.output<typeof verdictSchema>;
 export interface FinishedContainer {
   readonly engine: Engine;
   readonly container: string;
-  readonly workId: string;
   readonly stdout: string;
   readonly result: DataResult;
 }
 
-/** Returns a function that completes a result. The check runs in the background, once per node and work ID. */
-export function createSqliteCheck(
-  closed: AbortSignal,
-): (node: string, finished: FinishedContainer) => Omit<DataHelper, 'id'> {
-  const checks = new Map<string, { readonly workId: string; result: DataResult | null }>();
-  return (node, finished) => {
-    const files = matching(jsonLines(finished.stdout), sqliteFileSchema);
-    if (finished.result.problem !== null || files.length === 0) return { result: finished.result };
-    if (checks.get(node)?.workId !== finished.workId) {
-      const check = { workId: finished.workId, result: null as DataResult | null };
-      checks.set(node, check);
-      void checkAll(finished, files, AbortSignal.any([closed, AbortSignal.timeout(TIMEOUT_MS)])).then((result) => {
-        check.result = result;
-      });
-    }
-    const result = checks.get(node)?.result ?? null;
-    return result ? { result } : { result, progress: 'checking the integrity of SQLite files' };
+/** Null if the container has left no SQLite files to check. */
+export function sqliteCheck(finished: FinishedContainer, closed: AbortSignal): FinishingStep | null {
+  const files = matching(jsonLines(finished.stdout), sqliteFileSchema);
+  if (finished.result.problem !== null || files.length === 0) return null;
+  return {
+    activity: 'checking the integrity of SQLite files',
+    run: () => checkAll(finished, files, AbortSignal.any([closed, AbortSignal.timeout(TIMEOUT_MS)])),
   };
 }
 
@@ -88,7 +78,7 @@ async function checkAll(
   if (unchecked.length === 0) return finished.result;
   const others = unchecked.length > 1 ? `, nor were ${unchecked.length - 1} more` : '';
   const caveat = `The integrity of the SQLite database ${unchecked[0]}${others}. To check it, use "restic restore" and "PRAGMA integrity_check".`;
-  return { ...finished.result, caveat: [finished.result.caveat, caveat].filter(Boolean).join(' ') };
+  return withCaveat(finished.result, caveat);
 }
 
 async function check(
@@ -96,7 +86,10 @@ async function check(
   file: SqliteFile,
   signal: AbortSignal,
 ): Promise<Verdict> {
-  const directory = await mkdtemp(join(tmpdir(), 'skep-sqlite-'));
+  // /tmp may be in memory.
+  const directory = await mkdtemp(join(process.env.TMPDIR ?? '/var/tmp', 'skep-sqlite-')).catch(() =>
+    mkdtemp(join(tmpdir(), 'skep-sqlite-')),
+  );
   try {
     const copy = join(directory, 'database');
     for (const suffix of file.suffixes) {

@@ -1,24 +1,25 @@
 import { posix } from 'node:path';
-import { z } from 'zod';
+import { isStatus } from '../../../docker/problems.ts';
+import { isPlainVolume } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { deleteRequested } from './deletion.ts';
+import { renamingJob } from './host-access.ts';
+import { type InspectedSource, inspectSources, volumesDirectoryOf } from './inspect-sources.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
 import {
   type Area,
-  accessTo,
+  areaTable,
   createJournal,
   createVolume,
-  hostJob,
-  inspectVolume,
   type Journal,
   listJournals,
-  localVolumePath,
-  removeReleasedVolumes,
+  pathsOf,
   replacedDirectory,
   VOLUME_KIND,
 } from './journal.ts';
-import { jsonLines, matching } from './result.ts';
 import { runScript } from './script-container.ts';
 import { readDataMounts, volumeSpecOf } from './service-mounts.ts';
+import { sharedNamesOf } from './shared-storage.ts';
 import { isBind } from './sources.ts';
 
 /** Staging space: where a restore builds the new data of each source, without touching the live data. */
@@ -39,6 +40,8 @@ interface StagingArea {
 
 export interface Staging {
   readonly areas: readonly StagingArea[];
+  /** The requested sources that the admission check has left out, as sentences. */
+  readonly caveat: string;
   /** For the job that fills the areas: see programs/data/staging.sh. */
   readonly mounts: readonly Mount[];
   readonly variables: Readonly<Record<string, string>>;
@@ -52,69 +55,40 @@ export interface StagingRequest {
   readonly files?: readonly string[];
 }
 
-const examinedSchema = z.object({
-  source: z.string(),
-  path: z.string(),
-  type: z.enum(['directory', 'file', 'missing']),
-  hasSibling: z.boolean(),
-});
-
-/** Creates empty staging space. Removes what earlier restores of the service have staged and not swapped in. */
-export async function createStaging(context: JobContext, { sources, mark, files }: StagingRequest): Promise<Staging> {
+/**
+ * Creates empty staging space for the sources that a restore may replace. Removes what earlier restores of the service
+ * have staged and not swapped in.
+ */
+export async function createStaging(context: JobContext, request: StagingRequest): Promise<Staging> {
   const { engine, service, signal } = context;
-  expectSupported(sources);
+  const { mark } = request;
+  const template = request.sources.find((source) => source.includes('{{'));
+  if (template)
+    throw new Error(
+      `cannot restore into ${template}: volume names with templates are not supported. Use "restic restore"`,
+    );
   await discardEarlier(context, mark);
-  const volumes = await describeVolumes(context, sources);
-  const siblingPrefix = `.skep_staged_${service}${mark}.`;
-  const paths = sources.flatMap((source) => {
-    const path = isBind(source) ? source : volumes.get(source)?.path;
-    return path ? [`${source}\t${path}`] : [];
-  });
-  const variables = { SKEP_PATHS: asLines(paths), SKEP_SIBLING: siblingPrefix, SKEP_FILES: asLines(files ?? []) };
-  const output =
-    paths.length > 0 ? await runScript(context, hostJob('create-staging.sh', 'create', [], variables)) : '';
-  const examined = new Map(matching(jsonLines(output), examinedSchema).map((entry) => [entry.source, entry]));
-  const { DockerRootDir } = await engine.call<{ DockerRootDir: string }>({ method: 'GET', path: '/info' }, signal);
-  const areas = sources.map((source, index): Area => {
-    const [pathInfo, volume] = [examined.get(source), volumes.get(source)];
-    const isFile = files?.includes(source) ?? pathInfo?.type === 'file';
-    if (pathInfo && pathInfo.type !== 'missing' && isFile !== (pathInfo.type === 'file'))
-      throw new Error(
-        `${source} is a ${pathInfo.type} on the node, but a ${isFile ? 'file' : 'directory'} in the backup`,
-      );
-    const name = `skep-staged-${service}${mark}-${index}`;
-    const path = `${DockerRootDir}/volumes/${name}/_data`;
-    const staged = pathInfo?.hasSibling
-      ? {
-          path: posix.join(pathInfo.path, '..', siblingPrefix + posix.basename(pathInfo.path)),
-          volume: null,
-          isSibling: true,
-        }
-      : { path, volume: name, isSibling: false };
-    return {
-      source,
-      type: isFile ? 'file' : 'directory',
-      live: pathInfo?.path ?? (volume?.isPlain ? localVolumePath(path, source) : null),
-      isNew: volume?.exists === false,
-      staged,
-      replaced: replacedDirectory({ service, mark }, index, {
-        path: pathInfo?.hasSibling ? pathInfo.path : path,
-        isSibling: staged.isSibling,
-      }),
-    };
-  });
+  const inspected = await inspectSources(context, request.sources);
+  const refusals = inspected.flatMap(({ admission }) => (admission.kind === 'system' ? [admission.reason] : []));
+  const admitted = inspected.filter(({ admission }) => admission.kind !== 'system');
+  if (admitted.length === 0 && refusals.length > 0)
+    throw new Error(`${refusals[0]}, so skep does not replace it. Use "restic restore" for single files`);
+  for (const source of admitted) expectReplaceable(source, admitted, request.files);
+  const areas: Area[] = [];
+  for (const [index, source] of admitted.entries()) areas.push(await createArea(context, source, index, request));
   const journal = await createJournal(engine, { service, mark, areas }, signal);
   const Labels = { [LABEL.kind]: VOLUME_KIND.staged, [LABEL.data]: 'discard' };
   for (const { staged } of areas)
     if (staged.volume) await createVolume(engine, { Name: staged.volume, Labels }, signal);
-  const staging = areas.map(({ source, type, live, isNew, staged }) => ({
+  const staging = areas.map(({ source, type, live, isNew, staged }, index) => ({
     source,
     mount: staged.volume ? { Type: 'volume', Source: staged.volume } : { Type: 'bind', Source: staged.path },
     fileName: type === 'file' ? posix.basename(live ?? source) : null,
-    exists: !isNew && examined.get(source)?.type !== 'missing',
+    exists: !isNew && (live === null || admitted[index]?.location?.type !== 'missing'),
   }));
   return {
     areas: staging,
+    caveat: refusals.map((reason) => `${reason}, so it is not restored.`).join(' '),
     mounts: [
       { Type: 'volume', Source: journal.volume, Target: JOURNAL },
       ...staging.map(({ mount }, index) => ({ ...mount, Target: `${STAGED}/${index}` })),
@@ -123,75 +97,122 @@ export async function createStaging(context: JobContext, { sources, mark, files 
   };
 }
 
+function expectReplaceable(
+  { source, location }: InspectedSource,
+  all: readonly InspectedSource[],
+  files: StagingRequest['files'],
+): void {
+  const parent = all.find((other) => isInside(source, other.source));
+  if (parent) throw new Error(`cannot restore into ${source}, because it is inside the bind mount ${parent.source}`);
+  if (!location || location.type === 'missing') return;
+  if (location.type === 'other') throw new Error(`${source} is neither a directory nor a regular file`);
+  if (location.hasMountsBelow)
+    throw new Error(
+      `another file system is mounted inside ${source}, so its contents cannot be replaced. Unmount that file system, and mount it into the service separately`,
+    );
+  const expected = files && (files.includes(source) ? 'file' : 'directory');
+  if (expected && expected !== location.type)
+    throw new Error(`${source} is a ${location.type} on the node, but a ${expected} in the backup`);
+}
+
+/** Chooses where the source's data is staged and kept. Creates a staging directory, but no staging volume yet. */
+async function createArea(
+  context: JobContext,
+  inspected: InspectedSource,
+  index: number,
+  { mark, files }: StagingRequest,
+): Promise<Area> {
+  const { service } = context;
+  const { source, volume, location, isMissing } = inspected;
+  const isPlain = volume !== undefined && isPlainVolume(volume);
+  if (isMissing) {
+    const mount = (await readDataMounts(context))?.find(({ Source }) => Source === source);
+    if (!mount) throw new Error(`the service ${service} does not mount the volume ${source}`);
+    // A network volume has its data even on a node that has never mounted it, and the restore must examine that data.
+    if (!isPlain) await createVolume(context.engine, volumeSpecOf(mount), context.signal);
+  }
+  const live = location && (isPlain || !volume) ? location.path : null;
+  const isFile = files?.includes(source) ?? location?.type === 'file';
+  const sibling =
+    location && !volume && !isFile && !location.isMountPoint
+      ? await createSibling(context, location, `.skep_staged_${service}${mark}.`)
+      : null;
+  const name = `skep-staged-${service}${mark}-${index}`;
+  const path = `${await volumesDirectoryOf(context)}/${name}/_data`;
+  const isSibling = sibling !== null;
+  return {
+    source,
+    type: isFile ? 'file' : 'directory',
+    live,
+    isNew: isMissing && isPlain,
+    sharedAs: sharedNamesOf(inspected),
+    staged: { path: sibling ?? path, volume: isSibling ? null : name, isSibling },
+    replaced: replacedDirectory({ service, mark }, index, { path: (isSibling && live) || path, isSibling }),
+  };
+}
+
+/**
+ * Has Docker create a directory next to a bind mount, from which the swap can rename. Returns its path. Null: Docker
+ * could not, as in a read-only parent, and the swap will copy from a volume.
+ */
+async function createSibling(
+  context: JobContext,
+  { path, owner = '', mode = '' }: NonNullable<InspectedSource['location']>,
+  prefix: string,
+): Promise<string | null> {
+  const Source = posix.join(path, '..', prefix + posix.basename(path));
+  const Target = '/directory';
+  // The syntax of `Binds` cannot express a colon, and `CreateMountpoint` requires Docker 23.
+  const needsMount = Source.includes(':');
+  const job: Job = {
+    script: 'set-owner.sh',
+    isOffline: true,
+    variables: { SKEP_OWNER: owner, SKEP_MODE: mode },
+    mounts: needsMount ? [{ Type: 'bind', Source, Target, BindOptions: { CreateMountpoint: true } }] : [],
+    hostConfig: { UsernsMode: 'host', Binds: needsMount ? [] : [`${Source}:${Target}`] },
+  };
+  return runScript(context, job).then(
+    () => Source,
+    (error) => {
+      if (isStatus(error, 400, 403, 500)) return null;
+      throw error;
+    },
+  );
+}
+
 /** The job for the `discard` action. */
 export async function discardJob({ mark }: { readonly mark: string }, context: JobContext): Promise<Job> {
   const journals = (await journalsOf(context)).filter((journal) => journal.mark === mark);
-  return discardScript(journals, mark);
+  return discardScript(context, journals, mark);
 }
 
 const journalsOf = async ({ engine, service, signal }: JobContext): Promise<readonly Journal[]> =>
   (await listJournals(engine, signal)).filter((journal) => journal.service === service);
 
-function discardScript(journals: readonly Journal[], mark: string): Job {
+async function discardScript(context: JobContext, journals: readonly Journal[], mark: string): Promise<Job> {
   const created = journals.flatMap(({ areas }) => areas.filter(({ isNew }) => isNew));
-  return hostJob('discard.sh', accessTo(journals), journals, {
-    SKEP_JOURNALS: asLines(journals.map(({ path }) => path)),
-    SKEP_STRICT: journals.find((journal) => journal.mark === mark)?.path ?? '',
-    SKEP_UNDOS: asLines(journals.filter(({ undoes }) => undoes).map(({ path }) => path)),
-    SKEP_CREATED: asLines(created.map(({ source }) => source)),
-  });
+  const job = await renamingJob(
+    context,
+    'discard.sh',
+    { paths: pathsOf(journals) },
+    {
+      SKEP_AREAS: areaTable(journals),
+      SKEP_JOURNALS: asLines(journals.map(({ path }) => path)),
+      SKEP_STRICT: journals.find((journal) => journal.mark === mark)?.path ?? '',
+      SKEP_UNDOS: asLines(journals.filter(({ undoes }) => undoes).map(({ path }) => path)),
+      SKEP_CREATED: asLines(created.map(({ source }) => source)),
+    },
+  );
+  return { ...job, isOffline: true };
 }
 
 async function discardEarlier(context: JobContext, mark: string): Promise<void> {
   const journals = await journalsOf(context);
   if (journals.length === 0) return;
-  await removeReleasedVolumes(context.engine, await runScript(context, discardScript(journals, mark)), context.signal);
+  await deleteRequested(context, await runScript(context, await discardScript(context, journals, mark)));
   if ((await journalsOf(context)).some((journal) => journal.mark === mark))
     throw new Error('this restore has already been swapped in, or a container still uses its staged data');
 }
 
-function expectSupported(sources: readonly string[]): void {
-  for (const source of sources) {
-    if (source.includes('{{'))
-      throw new Error(
-        `cannot restore into ${source}: volume names with templates are not supported. Use "restic restore"`,
-      );
-    if (/[\p{Cc}]/u.test(source) || /^\/+$/.test(source))
-      throw new Error(`cannot restore into ${JSON.stringify(source)}`);
-    const parent = sources.find((other) => isInside(source, other));
-    if (parent) throw new Error(`cannot restore into ${source}, because it is inside the bind mount ${parent}`);
-  }
-}
-
 export const isInside = (source: string, parent: string): boolean =>
   source !== parent && isBind(parent) && source.startsWith(parent.replace(/\/*$/, '/'));
-
-interface VolumeFacts {
-  readonly exists: boolean;
-  /** It uses Docker's local driver without options, so it is an ordinary directory. */
-  readonly isPlain: boolean;
-  /** Set for a plain volume that exists. */
-  readonly path?: string;
-}
-
-async function describeVolumes(context: JobContext, sources: readonly string[]): Promise<Map<string, VolumeFacts>> {
-  const isPlain = (driver: string, options: object | null | undefined): boolean =>
-    driver === 'local' && Object.keys(options ?? {}).length === 0;
-  const facts = new Map<string, VolumeFacts>();
-  for (const source of sources.filter((candidate) => !isBind(candidate))) {
-    const volume = await inspectVolume(context.engine, source, context.signal);
-    if (volume) {
-      const plain = isPlain(volume.Driver, volume.Options);
-      facts.set(source, { exists: true, isPlain: plain, ...(plain && { path: volume.Mountpoint }) });
-      continue;
-    }
-    const mount = (await readDataMounts(context))?.find(({ Source }) => Source === source);
-    if (!mount) throw new Error(`the service ${context.service} does not mount the volume ${source}`);
-    const spec = volumeSpecOf(mount);
-    const plain = isPlain(spec.Driver, spec.DriverOpts);
-    // A network volume has its data even on a node that has never mounted it, and the restore must examine that data.
-    if (!plain) await createVolume(context.engine, spec, context.signal);
-    facts.set(source, { exists: !plain, isPlain: plain });
-  }
-  return facts;
-}

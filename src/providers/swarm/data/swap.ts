@@ -1,54 +1,102 @@
 import { z } from 'zod';
 import type { Swap } from '../../../model/data/data-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { asLines, type Job, type JobContext, JobError } from './job.ts';
+import { readingJob, renamingJob } from './host-access.ts';
+import { asLines, type Job, type JobContext, JobError, type Mount } from './job.ts';
 import {
-  accessTo,
+  areaTable,
   createJournal,
   createVolume,
-  hostJob,
   inspectVolume,
   type Journal,
   listJournals,
+  pathsOf,
   replacedDirectory,
   VOLUME_KIND,
 } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
 import { runScript } from './script-container.ts';
 import { readDataMounts, volumeSpecOf } from './service-mounts.ts';
+import { expectSharedUnused } from './shared-storage.ts';
+import { isBind } from './sources.ts';
+
+/**
+ * Prepares programs/data/swap.sh, which exchanges a service's live data for staged data.
+ *
+ * A restore is identified by its service and its mark, and has a journal on the node with one area for each volume or
+ * bind mount (journal.ts). An undo is a swap too: its staged data is what an earlier swap replaced.
+ */
 
 const NOT_STAGED = 'no staged data was found on the node. Run the restore again';
 const NOT_RESTORED = 'the data that the restore replaced is not on this node, so the restore cannot be undone';
 
-/** Creates the volumes that programs/data/swap.sh needs. */
-export async function swapJob(action: Swap, context: JobContext): Promise<Job> {
-  const { engine, service, signal } = context;
-  const journals = await listJournals(engine, signal);
-  const find = (mark?: string) => journals.find((journal) => journal.service === service && journal.mark === mark);
-  const undone = find(action.undoes);
-  const current = find(action.mark) ?? (undone && (await createUndoJournal(undone, action.mark, context)));
-  const sources = [...new Set([...action.sources, ...(current?.areas.map(({ source }) => source) ?? [])])];
-  const earlier = journals.filter(
-    (journal) => journal !== current && journal.areas.some(({ source }) => sources.includes(source)),
-  );
-  if (current) {
-    await createLiveVolumes(current, context);
-    await createReplacedVolumes(current, context);
-  }
-  const involved = current ? [...earlier, current] : earlier;
-  const named: string[] = [];
-  for (const { source, live } of involved.flatMap(({ areas }) => areas))
-    if (live === null && (await inspectVolume(engine, source, signal))) named.push(source);
-  const variables = {
-    SKEP_JOURNAL: current?.path ?? '',
-    SKEP_MISSING: action.undoes ? NOT_RESTORED : NOT_STAGED,
-    SKEP_EARLIER: asLines(earlier.map(({ path }) => path)),
-    SKEP_UNDOES: undone?.path ?? '',
-  };
-  return { ...hostJob('swap.sh', accessTo(involved), involved, variables, named), exclusive: { sources } };
+/** For the node's GNU cp: see programs/data/copy-files.sh. */
+const NODE_PROGRAMS: Mount = {
+  Type: 'bind',
+  Source: '/usr',
+  Target: '/node-usr',
+  ReadOnly: true,
+  BindOptions: { NonRecursive: true },
+};
+
+/** The journals that one swap works with. */
+interface SwapJournals {
+  /** Undefined: the node has nothing to swap in. The script reports that after it has completed `interrupted`. */
+  readonly own: Journal | undefined;
+  /** In an undo: the restore that is undone. */
+  readonly undone: Journal | undefined;
+  /** Other restores of the same sources whose swap was interrupted. They are completed first. */
+  readonly interrupted: readonly Journal[];
 }
 
-/** An undo is a swap whose staged data is the replaced data of an earlier one. */
+export async function swapJob(action: Swap, context: JobContext): Promise<Job> {
+  const { own, undone, interrupted } = await findJournals(action, context);
+  const swapped = own ? [...interrupted, own] : interrupted;
+  const areas = swapped.flatMap((journal) => journal.areas);
+  // skep 0.7 did not record which areas are shared.
+  const sharedNames = areas.flatMap(({ sharedAs, live, source }) => sharedAs ?? (live === null ? [source] : []));
+  await expectSharedUnused(context, sharedNames);
+  if (own) {
+    await createMissingLiveVolumes(own, context);
+    await createReplacedVolumes(own, context);
+  }
+  const scope = {
+    paths: [...pathsOf(swapped), ...(undone ? [undone.path] : [])],
+    volumes: await existingVolumes(context, ...areas.filter(({ live }) => live === null).map(({ source }) => source)),
+  };
+  const job = await renamingJob(context, 'swap.sh', scope, {
+    SKEP_AREAS: areaTable(swapped),
+    SKEP_JOURNAL: own?.path ?? '',
+    SKEP_MISSING: action.undoes ? NOT_RESTORED : NOT_STAGED,
+    SKEP_EARLIER: asLines(interrupted.map(({ path }) => path)),
+    SKEP_UNDOES: undone?.path ?? '',
+    SKEP_NODE_USR: NODE_PROGRAMS.Target,
+  });
+  const exclusive = { sources: sourcesOf(action, own) };
+  return { ...job, mounts: [...(job.mounts ?? []), NODE_PROGRAMS], isOffline: true, exclusive };
+}
+
+/** A database's restore may have staged more sources than the action names. */
+const sourcesOf = (action: Swap, own: Journal | undefined): readonly string[] => [
+  ...new Set([...action.sources, ...(own?.areas.map(({ source }) => source) ?? [])]),
+];
+
+/** Creates the journal of an undo on its first attempt. */
+async function findJournals(action: Swap, context: JobContext): Promise<SwapJournals> {
+  const all = await listJournals(context.engine, context.signal);
+  const journalMarked = (mark: string | undefined) =>
+    all.find((journal) => journal.service === context.service && journal.mark === mark);
+  const undone = journalMarked(action.undoes);
+  const own = journalMarked(action.mark) ?? (undone && (await createUndoJournal(undone, action.mark, context)));
+  const sources = sourcesOf(action, own);
+  const others = all.filter(
+    (journal) => journal !== own && journal.areas.some(({ source }) => sources.includes(source)),
+  );
+  const progress = await readProgress(others, context);
+  const interrupted = others.filter((journal) => ['saving', 'placing', 'placed'].includes(progress(journal).state));
+  return { own, undone, interrupted };
+}
+
 function createUndoJournal(undone: Journal, mark: string, { engine, service, signal }: JobContext): Promise<Journal> {
   const areas = undone.areas.map((area, index) => {
     const { isSibling, path } = area.replaced;
@@ -63,25 +111,50 @@ function createUndoJournal(undone: Journal, mark: string, { engine, service, sig
   return createJournal(engine, { service, mark, undoes: undone.mark, areas }, signal);
 }
 
-/** Creates missing volumes as Docker would for the service, but only once there is complete data to put into them. */
-async function createLiveVolumes(journal: Journal, context: JobContext): Promise<void> {
-  const { engine, signal } = context;
-  const missing: string[] = [];
-  for (const { source } of journal.areas)
-    if (!source.startsWith('/') && !(await inspectVolume(engine, source, signal))) missing.push(source);
+interface Progress {
+  /** See programs/data/areas.sh. Empty: staging has not finished. */
+  readonly state: string;
+  /** The sources in which the swap exchanges anything. */
+  readonly changedSources: readonly string[];
+}
+
+async function readProgress(journals: readonly Journal[], context: JobContext): Promise<(of: Journal) => Progress> {
+  const variables = { SKEP_AREAS: areaTable(journals), SKEP_JOURNALS: asLines(journals.map(({ path }) => path)) };
+  const output = journals.length > 0 ? await runScript(context, readingJob('journal-state.sh', variables)) : '';
+  const states = matching(jsonLines(output), z.object({ journal: z.string(), state: z.string() }));
+  const changes = matching(jsonLines(output), z.object({ journal: z.string(), source: z.string() }));
+  return ({ path }) => ({
+    state: states.find(({ journal }) => journal === path)?.state ?? 'unreadable',
+    changedSources: changes.filter(({ journal }) => journal === path).map(({ source }) => source),
+  });
+}
+
+async function existingVolumes({ engine, signal }: JobContext, ...names: string[]): Promise<readonly string[]> {
+  const existing: string[] = [];
+  for (const name of names) if (await inspectVolume(engine, name, signal)) existing.push(name);
+  return existing;
+}
+
+/** Creates volumes as Docker would for the service, but only once there is complete data to put into them. */
+async function createMissingLiveVolumes(journal: Journal, context: JobContext): Promise<void> {
+  const volumes = journal.areas.map(({ source }) => source).filter((source) => !isBind(source));
+  const existing = await existingVolumes(context, ...volumes);
+  const missing = volumes.filter((name) => !existing.includes(name));
   if (missing.length === 0) return;
-  const job = hostJob('journal-state.sh', 'read', [journal], { SKEP_JOURNAL: journal.path });
-  const messages = jsonLines(await runScript(context, job));
-  const state = matching(messages, z.object({ state: z.string() }))[0]?.state;
-  if (state === 'done' || (!state && !journal.undoes)) return;
-  const changed = matching(messages, z.object({ source: z.string() })).map(({ source }) => source);
+  const { state, changedSources } = (await readProgress([journal], context))(journal);
+  // An undo has no state until its swap starts.
+  const hasDataToPlace = state === '' ? journal.undoes !== undefined : state !== 'done' && state !== 'unreadable';
+  if (!hasDataToPlace) return;
+  const hasStarted = state !== '' && state !== 'staged';
   const mounts = await readDataMounts(context);
-  for (const source of missing.filter((name) => changed.includes(name))) {
-    const mount = mounts?.find(({ Source }) => Source === source);
-    await createVolume(engine, mount ? volumeSpecOf(mount) : { Name: source }, signal).catch((error: Error) => {
-      const isUnchanged = state === 'staged' || !state;
-      throw new JobError(`could not create the volume ${source}: ${error.message}`, isUnchanged ? { isUnchanged } : {});
-    });
+  for (const name of missing.filter((source) => changedSources.includes(source))) {
+    const mount = mounts?.find(({ Source }) => Source === name);
+    await createVolume(context.engine, mount ? volumeSpecOf(mount) : { Name: name }, context.signal).catch(
+      (error: Error) => {
+        const flags = hasStarted ? {} : ({ isUnchanged: true } as const);
+        throw new JobError(`could not create the volume ${name}: ${error.message}`, flags);
+      },
+    );
   }
 }
 

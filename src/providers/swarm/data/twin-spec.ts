@@ -1,3 +1,4 @@
+import { isSystemPath } from '../../../model/data/admission.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
@@ -90,13 +91,14 @@ export function isolatedServerSpec(template: TaskTemplate, plan: TwinPlan) {
 
 /**
  * Replaces a mount that has no staging space. Returns no mount for sockets and devices, which work even when they are
- * mounted read-only, and an anonymous volume for other writable mounts.
+ * mounted read-only, a read-only mount for the node's own files, and an anonymous volume for other writable mounts.
  */
 export function isolatedMount(mount: Mount): readonly Mount[] {
   const { Type, Source = '', Target, ReadOnly } = mount;
   if (Type === 'tmpfs') return [mount];
   if (Type === 'bind' && !isLocalFolder(Source))
     return /^\/etc\/(localtime|timezone)$/.test(Source) ? [{ ...mount, ReadOnly: true }] : [];
+  if (Type === 'bind' && isSystemPath(Source)) return [{ ...mount, ReadOnly: true }];
   return [ReadOnly ? mount : { Type: 'volume', Target, VolumeOptions: { Labels: TWIN_LABELS } }];
 }
 

@@ -164,6 +164,18 @@ describe('a requested backup', () => {
   });
 });
 
+describe('a database whose data directory is on an anonymous volume', () => {
+  it('has a warning until a backup finds the directory on a named one', () => {
+    const world = aBackupWorld();
+    world.settle({ backup: { volatileDirectory: '/var/lib/postgresql/data' } });
+    expect(world.state()?.warnings).toEqual([
+      { reason: 'AnonymousVolume', message: expect.stringContaining('/var/lib/postgresql/data is on no named volume') },
+    ]);
+    world.repeat(1);
+    expect(world.state()?.warnings).toEqual([]);
+  });
+});
+
 describe('backups of files', () => {
   const RESTARTED = [{ replicas: 0, home: HOME }, { replicas: 1 }];
 

@@ -63,6 +63,33 @@ describe('a restore', () => {
     expect(world.placed).toHaveLength(2);
   });
 
+  it('stops a service on another node once the swap finds that it uses the same shared storage', () => {
+    const worker = aService('shop_worker', { localData: ['pictures'], ...pinToNode(OTHER) });
+    const world = aBackedUpWorld([FILES, worker]);
+    world.restore();
+    world.settle({ swap: null });
+    world.end({ swap: { problem: 'in use', isInUse: true, sharedWith: ['shop_worker'] } });
+    world.settle();
+    expect(world.placed).toEqual([STOP, STOP, { home: HOME, replicas: 1 }, { home: OTHER, replicas: 1 }]);
+    expect([world.kinds(), world.result()?.hasSucceeded]).toEqual([['stage', 'swap', 'swap'], true]);
+  });
+
+  it("leaves out excluded mounts and the node's own directories, and does not stop their other users", () => {
+    const localData = ['pictures', 'cache', '/lib/modules'];
+    const world = aBackedUpWorld([{ ...FILES, localData }, aService('vpn', { localData: localData.slice(1) })]);
+    world.restore({ exclude: ['cache'] });
+    world.settle();
+    expect(world.begun).toMatchObject([{ sources: ['pictures'], exclude: ['cache'] }, { sources: ['pictures'] }]);
+    expect([world.placed.length, world.result()?.hasSucceeded]).toEqual([2, true]);
+  });
+
+  it('is refused when every mount is excluded', () => {
+    const world = aBackedUpWorld([FILES]);
+    world.restore({ exclude: ['pictures'] });
+    world.settle();
+    expect([world.begun, world.result()]).toMatchObject([[], failure('is excluded')]);
+  });
+
   it('moves the service to another node only after the data is there', () => {
     const world = aBackedUpWorld([{ ...DB, constraints: [`node.hostname==${HOME}`] }]);
     world.lose(HOME);

@@ -257,6 +257,26 @@ describe('a service that is manually rescheduled to the destination node', () =>
   });
 });
 
+describe('a move whose volume fails the admission check', () => {
+  const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
+  const move: Move = { ...common, phase: 'copy', since: 0, roundAt: 0, rounds: 0, failures: 0 };
+  const result = { problem: 'the volume pg mounts :/export (nfs)', isRefused: true } as const;
+  const sight = { now: 1, service: { version: 2, home: 'w1', replicas: 1 }, others: {}, tasks: [], result, obstacle: null };
+
+  it.each([
+    ['copy', 'w1'],
+    ['bring', 'w2'],
+  ] as const)('ends in the phase %s, without a retry or a cleanup', (phase, node) =>
+    expect(planMove({ ...move, phase }, sight)).toMatchObject({
+      next: { phase: 'over', why: expect.stringContaining(`on ${node}, ${result.problem}`) },
+      placement: null,
+    }),
+  );
+
+  it('removes the pin that it has added', () =>
+    expect(planMove({ ...move, wasUnpinned: true }, sight).placement).toEqual({ home: null }));
+});
+
 describe('a final copy that succeeds without reporting its snapshot', () => {
   it('is repeated, because the previous copy lacks the latest rows', () => {
     const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
