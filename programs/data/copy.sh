@@ -1,6 +1,7 @@
 # Creates an intermediate snapshot of volumes, for a move or for the first pass of a backup. It is not a backup.
 #
 # SKEP_SOURCES  the mount paths, one per line
+# SKEP_WRITABLE those that get a marker: see below. The others are the node's own directories
 # SKEP_ROUND    first: read everything. again: read what has changed. last: the same, after the service has stopped
 #
 # restic skips a file whose size and timestamps are unchanged. That misses a second write within one clock tick, and writes
@@ -52,7 +53,7 @@ final_copy() {
   trap 'mv "$TMPDIR/no-exclusions" "$TMPDIR/gate" 5<>"$TMPDIR/gate"; exit 143' TERM
   await_release
   trap - TERM
-  for_each "$SKEP_SOURCES" invalidate
+  for_each "$SKEP_WRITABLE" invalidate
   # In the background, because restic may have failed. If it reads the file again, it finds a regular one.
   # shellcheck disable=SC2094
   mv "$TMPDIR/no-exclusions" "$TMPDIR/gate" >"$TMPDIR/gate" &
@@ -63,7 +64,7 @@ open_repository create
 printf '%s\n' "$SKEP_SOURCES" >"$TMPDIR/paths"
 progress 'copying the files'
 case $SKEP_ROUND in
-  first) for_each "$SKEP_SOURCES" advance_marker && copy --force ;;
-  again) for_each "$SKEP_SOURCES" advance_marker && copy ;;
+  first) for_each "$SKEP_WRITABLE" advance_marker && copy --force ;;
+  again) for_each "$SKEP_WRITABLE" advance_marker && copy ;;
   last) final_copy ;;
 esac

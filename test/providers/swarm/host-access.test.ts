@@ -153,6 +153,15 @@ describe('the container of every job', async () => {
   });
 });
 
+describe('a backup of a stopped service', () => {
+  it.each<DataAction>([
+    { kind: 'copy', sources: ['pg', '/home'], round: 'first' },
+    { kind: 'backup', way: 'files', sources: ['pg', '/home'] },
+  ])("gets the node's own directories read-only: $kind", async (action) =>
+    expect(writableIn({ Mounts: (await prepareJob(action, aNode().context)).mounts ?? [] })).toEqual(['pg']),
+  );
+});
+
 describe('a job that renames', () => {
   const jobFor = (...paths: string[]) => renamingJob(aNode().context, 'swap.sh', { paths }, {});
 

@@ -24,7 +24,9 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
     case 'copy': {
       if (action.isOfMove && action.round === 'first') await admitToMove(context, sources);
       const final = isFinalCopy(action) && { exclusive: { sources }, release: '' };
-      return { script: 'copy.sh', variables: { ...paths, SKEP_ROUND: action.round }, mounts, ...final };
+      const writable = asLines(mounts.filter(({ ReadOnly }) => !ReadOnly).map(({ Target }) => Target));
+      const variables = { ...paths, SKEP_WRITABLE: writable, SKEP_ROUND: action.round };
+      return { script: 'copy.sh', variables, mounts, ...final };
     }
     case 'restore':
       if (action.isOfMove && action.isAhead) await clearDestination(action, context);
@@ -38,7 +40,10 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
     case 'undo': {
       const variables = { ...paths, SKEP_BEFORE: action.before, SKEP_MARK: action.mark };
       const hostConfig = await withoutDeletion(context);
-      return { script: 'undo-files.sh', variables, mounts, hostConfig, exclusive: { sources }, isOffline: true };
+      // skep 0.6 may have replaced the node's own files, and this puts them back.
+      const writable = mounts.map((mount) => ({ ...mount, ReadOnly: false }));
+      const job = { script: 'undo-files.sh', variables, mounts: writable, hostConfig };
+      return { ...job, exclusive: { sources }, isOffline: true };
     }
     case 'aside':
       return retireJob(context, await inspectSources(context, sources), action.mark, true);

@@ -1,4 +1,5 @@
 import type { Engine } from '../../../docker/engine.ts';
+import { isSystemPath } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { JobError, type Mount } from './job.ts';
 import { SERVICE_NAME_LABEL } from './task-container.ts';
@@ -11,12 +12,13 @@ export const isAnonymousVolume = (source: string): boolean => /^[0-9a-f]{64}$/.t
 /** The path of a source in the data container, and so in snapshots. It is the same on every node. */
 export const pathOf = (source: string): string => (isBind(source) ? `/data${source}` : `/data/${source}`);
 
+/** The node's own directories are read-only. */
 export const mountsFor = (sources: readonly string[]): readonly Mount[] =>
   sources.map((source) => ({
     Type: isBind(source) ? 'bind' : 'volume',
     Source: source,
     Target: pathOf(source),
-    ReadOnly: false,
+    ReadOnly: isSystemPath(source),
   }));
 
 interface ListedContainer {
