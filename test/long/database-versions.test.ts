@@ -120,6 +120,17 @@ describe('a data directory on an anonymous volume', () => {
   });
 });
 
+describe('an entrypoint that waits forever', () => {
+  it('fails the restore test within minutes, with its last message', async () => {
+    await use('postgres-17');
+    const args = ['sh', '-c', 'echo waiting for the server; exec sleep 9999'];
+    await createDatabase(bench, 'postgres-17', 'stuck', { replicas: 0, args });
+    const { id } = await bench.store('stuck', "echo 'SELECT 1;'");
+    const { problem } = await bench.work('stuck', { kind: 'prove', way: 'postgres', backup: id });
+    expect(problem).toMatch(/made no progress .*: waiting for the server/);
+  });
+});
+
 describe('a major upgrade', () => {
   it('loads the dump of PostgreSQL 15 into 18 at its new path, and can be undone', async () => {
     const db = await start('postgres-15', 'upgraded', `${GRANTED_BY_MANAGER} ALTER SYSTEM SET work_mem = '7MB';`);
