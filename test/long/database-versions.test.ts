@@ -110,7 +110,10 @@ describe('a data directory on an anonymous volume', () => {
     expect(await bench.stage(db, made)).toEqual({ problem });
 
     // What the warning advises.
-    const mounts = ['--mount-rm=/var/lib/postgresql', '--mount-add=source=anonymous_new,target=/var/lib/postgresql/data'];
+    const mounts = [
+      '--mount-rm=/var/lib/postgresql',
+      '--mount-add=source=anonymous_new,target=/var/lib/postgresql/data',
+    ];
     await db.scale(0);
     await bench.docker('service', 'update', '-d', ...mounts, 'anonymous');
     await db.scale(1);

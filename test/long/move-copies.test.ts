@@ -17,8 +17,6 @@ with open(sys.argv[1], 'r+b') as file, mmap.mmap(file.fileno(), 0) as page:
         page[:8] = b'%08d' % count
 print('%08d' % count, end='')`;
 
-const DOCKER_ROOT = '{{range .Mounts}}{{if eq .Destination "/var/lib/docker"}}{{.Source}}{{end}}{{end}}';
-
 /** One engine is both nodes: the copy arrives in the volume that it came from, and replaces the original. */
 describe('the copies of a move', () => {
   let bench: BackupBench;
@@ -48,7 +46,7 @@ describe('the copies of a move', () => {
 
   it('include writes through mmap that change no timestamp, when standby containers make the final copy', async () => {
     await bench.docker('volume', 'create', 'db');
-    const file = join(await bench.outer.docker('inspect', '-f', DOCKER_ROOT, 'node'), 'volumes/db/_data/counter');
+    const file = join(await bench.volumeDirectory('db'), 'counter');
     await writeFile(file, '00000000');
     const writer = spawn('python3', ['-c', MMAP_WRITER, file]);
     onTestFinished(() => void writer.kill());

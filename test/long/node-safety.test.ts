@@ -1,22 +1,30 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ServiceMount } from '../../src/providers/swarm/data/service-mounts.ts';
 import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
 import { bind, type FileBench, fileBench, succeeded, volume } from '../support/engine/file-bench.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
-/** What restores and moves may touch on a node. Every path here is inside the node container. */
+/** What restores and moves may touch on a node. The system directories here are those of the node container. */
 
 let bench: FileBench;
 const VOLUMES = '/var/lib/docker/volumes';
+/** A directory that the test can read too. */
+const disk = mkdtempSync(join(tmpdir(), 'skep-disk-'));
 
 beforeAll(async () => {
-  bench = await fileBench('node-safety');
+  bench = await fileBench('node-safety', { binds: [disk] });
   // The engine must see the container's root directory, and not that of this machine.
   await bench.onNode('echo node >/etc/in-container');
   expect(await bench.sh('cat /node/in-container', bind('/etc', '/node'))).toBe('node');
 });
-afterAll(() => bench?.down());
+afterAll(async () => {
+  await bench?.down();
+  await removeFolder(disk);
+});
 
 /** Backs up the mounts, runs `change` on the node, and stages the backup. */
 async function staged(service: string, mounts: readonly ServiceMount[], change: string, more = {}) {
@@ -33,7 +41,8 @@ describe('a restore', () => {
   it("replaces the service's own directories, and none of the node's", async () => {
     const system = ['/lib/modules/6.1/overlay.ko', '/home/me/.ssh/authorized_keys', '/etc/fstab', '/root/notes'];
     const own = ['/etc/nginx/nginx.conf', '/home/me/app/upload', '/etc/app.conf'];
-    const write = (text: string) => `for f in ${[...system, ...own, '/srv/cache/a'].join(' ')}; do mkdir -p \${f%/*}; echo ${text} >$f; done`;
+    const write = (text: string) =>
+      `for f in ${[...system, ...own, '/srv/cache/a'].join(' ')}; do mkdir -p \${f%/*}; echo ${text} >$f; done`;
     await bench.onNode(`${write('old')}; ln -s /root /srv/link`);
     const paths = ['/lib/modules', '/home', '/etc/fstab', '/srv/link', '/etc/nginx', '/home/me/app', '/etc/app.conf'];
     const mounts = [...paths, '/srv/cache'].map((path, index) => bind(path, `/mnt/${index}`));
@@ -68,31 +77,35 @@ describe('a restore', () => {
 
   it('keeps ACLs, extended attributes and holes when it copies between file systems', async () => {
     // The node image has BusyBox, and servers have GNU's cp.
-    const libraries = execFileSync('ldd', ['/bin/cp'], { encoding: 'utf8' }).match(/\/\S+lib(acl|attr|selinux|pcre)\S+/g);
+    const libraries = execFileSync('ldd', ['/bin/cp'], { encoding: 'utf8' }).match(
+      /\/\S+lib(acl|attr|selinux|pcre)\S+/g,
+    );
     for (const file of ['/bin/cp', ...(libraries ?? [])]) {
       const install = '[ -e $0 ] || { cat >$0; busybox chmod 755 $0; }; cat >/dev/null';
       const exec = ['exec', '-i', 'node', 'sh', '-ec', install, file];
       execFileSync('docker', ['-H', bench.outer.dockerHost, ...exec], { input: readFileSync(file) });
     }
-    await bench.onNode('mkdir -p /disks/a');
-    const options = ['-o', 'type=none', '-o', 'o=bind', '-o', 'device=/disks/a'];
+    const options = ['-o', 'type=none', '-o', 'o=bind', '-o', `device=${disk}`];
     await bench.docker('volume', 'create', ...options, 'disk');
     await bench.sh('truncate -s 200M /srv/sparse; echo a >/srv/a', volume('disk'));
-    const pid = await bench.outer.docker('inspect', '-f', '{{.State.Pid}}', 'node');
     const python = (code: string, path: string) =>
-      execFileSync('python3', ['-c', `import os, sys; f = sys.argv[1]; ${code}`, `/proc/${pid}/root${path}`], {
-        encoding: 'utf8',
-      });
+      execFileSync('python3', ['-c', `import os, sys; f = sys.argv[1]; ${code}`, path], { encoding: 'utf8' });
     // user::rw- user:7:r-- group::r-- mask::r-- other::r--
     const acl = '0200000001000600ffffffff020004000700000004000400ffffffff10000400ffffffff20000400ffffffff';
-    python(`os.setxattr(f, 'user.tag', b'x'); os.setxattr(f, 'system.posix_acl_access', bytes.fromhex('${acl}'))`, '/disks/a/a');
+    python(
+      `os.setxattr(f, 'user.tag', b'x'); os.setxattr(f, 'system.posix_acl_access', bytes.fromhex('${acl}'))`,
+      `${disk}/a`,
+    );
     const describeFiles = (directory: string) =>
       python("print(sorted(os.listxattr(f + '/a')), os.stat(f + '/sparse').st_blocks < 2048)", directory);
     const expected = "['system.posix_acl_access', 'user.tag'] True\n";
 
     const { replaced, caveat } = succeeded(await (await staged('disk', [volume('disk')], ':')).swap());
-    expect([describeFiles('/disks/a'), describeFiles(`${VOLUMES}/${replaced?.[0]}/_data`)]).toEqual([expected, expected]);
-    expect([caveat, await bench.onNode('ls -A /disks/a')]).toEqual([undefined, 'a\nsparse']);
+    expect([describeFiles(disk), describeFiles(await bench.volumeDirectory(replaced?.[0] ?? ''))]).toEqual([
+      expected,
+      expected,
+    ]);
+    expect([caveat, await bench.onNode(`ls -A ${disk}`)]).toEqual([undefined, 'a\nsparse']);
   });
 });
 
@@ -128,10 +141,20 @@ describe('a move', () => {
     const sources = ['notes'];
     await bench.sh('echo own >/srv/a', volume('notes'));
     const { copied } = succeeded(await bench.work('notes', { ...copy, sources }));
-    const download = { backup: copied?.id ?? '', bytes: 1, sources, mark: '_before_1', isOfMove: true, isAhead: true } as const;
+    const download = {
+      backup: copied?.id ?? '',
+      bytes: 1,
+      sources,
+      mark: '_before_1',
+      isOfMove: true,
+      isAhead: true,
+    } as const;
     succeeded(await bench.work('notes', { kind: 'restore', way: 'files', ...download }));
     const list = (name: string) => bench.docker('run', '--rm', '-v', `${name}:/v`, RESTIC_IMAGE, 'ls', '-A', '/v');
-    expect([await list('notes'), await list('skep-replaced-notes_before_1-0')]).toEqual(['.skep_coming', '.skep_copying\na']);
+    expect([await list('notes'), await list('skep-replaced-notes_before_1-0')]).toEqual([
+      '.skep_coming',
+      '.skep_copying\na',
+    ]);
     succeeded(await bench.work('notes', { kind: 'aside', sources, mark: '_before_1' }));
     expect(await list('notes')).toBe('');
   });

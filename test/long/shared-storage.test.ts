@@ -24,7 +24,16 @@ describe('a volume that is one directory for two nodes', () => {
   const taskOf = (service: string) => cluster.swarm('service', 'ps', '-q', '-f', 'desired-state=running', service);
   async function deploy(service: string, ...flags: string[]): Promise<void> {
     const command = ['--stop-grace-period=1s', '--entrypoint=/bin/sh', SERVICE_IMAGE, '-c', 'exec busybox sleep 9999'];
-    await cluster.swarm('service', 'create', '-d', '--name', service, '--mount=src=site,dst=/data', ...flags, ...command);
+    await cluster.swarm(
+      'service',
+      'create',
+      '-d',
+      '--name',
+      service,
+      '--mount=src=site,dst=/data',
+      ...flags,
+      ...command,
+    );
     await eventually(`${service} runs`, 120_000, async () =>
       (await cluster.swarm('service', 'ps', '--format', '{{.CurrentState}}', service)).startsWith('Running'),
     );
@@ -40,7 +49,10 @@ describe('a volume that is one directory for two nodes', () => {
     for (const node of [w1, w2]) await cluster.engine.inNode(node, 'volume', 'create', ...options, 'site');
     await deploy('web', '--constraint=node.role==worker', '--label=skep.backup=files');
     if ((await cluster.nodeOf('web')) !== w1) [w1, w2] = [w2, w1];
-    await cluster.until('it knows web', ({ status }) => status.backups?.some(({ service }) => service === 'web') === true);
+    await cluster.until(
+      'it knows web',
+      ({ status }) => status.backups?.some(({ service }) => service === 'web') === true,
+    );
   });
   afterAll(async () => {
     await cluster?.down();

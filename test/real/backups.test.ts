@@ -34,7 +34,15 @@ describe('a backup on a real engine', () => {
   afterAll(() => bench?.down());
 
   it("runs on an engine whose containers cannot write to the test machine's system directories", async () => {
-    const mounts = await bench.outer.docker('run', '--rm', '-v', '/:/host', '--entrypoint=cat', NODE_IMAGES.newest, '/proc/mounts');
+    const mounts = await bench.outer.docker(
+      'run',
+      '--rm',
+      '-v',
+      '/:/host',
+      '--entrypoint=cat',
+      NODE_IMAGES.newest,
+      '/proc/mounts',
+    );
     for (const point of ['/host', '/host/dev', '/host/usr']) expect(mounts).toMatch(new RegExp(` ${point} \\S+ ro,`));
   });
 

@@ -18,6 +18,7 @@ import type { RealEngine } from './real-engine.ts';
 /** Has restic, and rclone as its store. */
 export const RESTIC_IMAGE = 'skep-test-restic:1';
 export const PASSWORD = "it's a secret";
+const DOCKER_ROOT = '{{range .Mounts}}{{if eq .Destination "/var/lib/docker"}}{{.Source}}{{end}}{{end}}';
 
 /** One node container with a store. A container with the label of a task stands for a task. */
 export interface BackupBench {
@@ -25,6 +26,8 @@ export interface BackupBench {
   readonly dockerHost: string;
   /** The test engine that runs the node container. */
   readonly outer: RealEngine;
+  /** The directory on this machine that has the files of one of the node's volumes. */
+  volumeDirectory(name: string): Promise<string>;
   /** Runs a shell command on the node itself. */
   onNode(command: string): Promise<string>;
   /** The provider, and the arguments that address this engine. */
@@ -60,7 +63,12 @@ export async function backupBench(name: string, options: NodeOptions = {}): Prom
     (await promisify(execFile)('docker', ['-H', dockerHost, ...args], { maxBuffer: 64 << 20 })).stdout.trim();
   const closing = new AbortController();
   const { signal } = closing;
-  const engine = createEngine({ clock: systemClock, poolSize: 2, limitMs: 60_000, connect: async () => connect(socket) });
+  const engine = createEngine({
+    clock: systemClock,
+    poolSize: 2,
+    limitMs: 60_000,
+    connect: async () => connect(socket),
+  });
   const specs = new Map<string, readonly ServiceMount[]>();
   const manager = {
     async call({ path }: EngineCall) {
@@ -89,6 +97,8 @@ export async function backupBench(name: string, options: NodeOptions = {}): Prom
     docker,
     dockerHost,
     outer,
+    volumeDirectory: async (volume) =>
+      `${await outer.docker('inspect', '-f', DOCKER_ROOT, 'node')}/volumes/${volume}/_data`,
     onNode: (command) => outer.docker('exec', 'node', 'sh', '-ec', command),
     image,
     async begin(service, act, changes) {

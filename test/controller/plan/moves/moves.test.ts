@@ -261,7 +261,14 @@ describe('a move whose volume fails the admission check', () => {
   const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
   const move: Move = { ...common, phase: 'copy', since: 0, roundAt: 0, rounds: 0, failures: 0 };
   const result = { problem: 'the volume pg mounts :/export (nfs)', isRefused: true } as const;
-  const sight = { now: 1, service: { version: 2, home: 'w1', replicas: 1 }, others: {}, tasks: [], result, obstacle: null };
+  const sight = {
+    now: 1,
+    service: { version: 2, home: 'w1', replicas: 1 },
+    others: {},
+    tasks: [],
+    result,
+    obstacle: null,
+  };
 
   it.each([
     ['copy', 'w1'],
