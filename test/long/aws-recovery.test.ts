@@ -66,14 +66,13 @@ describe('a cluster on AWS, operated from another computer', { timeout: LIMIT_MS
   });
 
   it('refuses a swarm backup before the prompt', async () => {
-    await writeFile(join(laptop.specs, '../key'), 'a passphrase that is long enough for a key\n', { mode: 0o600 });
+    await writeFile(join(laptop.specs, '../key'), 'a'.repeat(64), { mode: 0o600 });
     const { code, output } = await skep('backup', NAME, '--key-file', join(laptop.specs, '../key'));
     expect([code, output]).toEqual([1, expect.stringContaining('swarm backups are not supported on AWS')]);
   });
 
   it("runs the self-test's probes on a manager and a worker", async () => {
     const { output } = await skep('doctor', NAME, '-o', 'json');
-    console.log(output);
     const findings: { assumption?: { id: string; outcome: string } }[] = JSON.parse(output).findings;
     const outcomes = (id: string) =>
       findings.flatMap(({ assumption }) => (assumption?.id === id ? assumption.outcome : []));
@@ -86,11 +85,14 @@ describe('a cluster on AWS, operated from another computer', { timeout: LIMIT_MS
     const [manager = ''] = await instancesIn('managers');
     await account.aws('ec2', 'terminate-instances', '--instance-ids', manager);
     const doctor = await skep('doctor', NAME);
-    console.log(doctor.output);
     expect([doctor.code, doctor.output]).toEqual([1, expect.stringContaining('no manager is reporting')]);
-    await server.until(NAME, 'holding', ({ status }) => status.holds.length > 0, LIMIT_MS);
+    await server.until(
+      NAME,
+      'holding',
+      ({ status }) => status.holds.some(({ release }) => release.includes('--start-over')),
+      LIMIT_MS,
+    );
     const recover = await skep('recover', NAME, '--start-over', '--yes-i-know', NAME);
-    console.log(recover.output);
     expect(recover.code, recover.output).toBe(0);
     await server.untilPhase(NAME, 'Ready', LIMIT_MS);
     expect(await instancesIn('managers')).not.toContain(manager);

@@ -9,7 +9,13 @@ import type { CliContext } from '../context.ts';
 import { ownerOf } from '../files/owner.ts';
 
 const LEVEL = { passed: 'ok', failed: 'trouble', 'not-checked': 'warning' } as const;
-const PREFIX = { passed: '', failed: 'failed: ', 'not-checked': 'not checked: ' } as const;
+
+function describe({ id, outcome, detail }: CheckResult): string {
+  if (outcome === 'passed') return `${ASSUMPTIONS[id]}${detail && ` (${detail})`}`;
+  return outcome === 'failed'
+    ? `expected that ${ASSUMPTIONS[id]}. Found: ${detail}`
+    : `not checked whether ${ASSUMPTIONS[id]}: ${detail}`;
+}
 
 /** Checks skep's assumptions about AWS on a cluster. Changes nothing. */
 export async function runSelfTest(
@@ -40,11 +46,11 @@ export async function runSelfTest(
   }
 }
 
-const findingOf = ({ id, outcome, detail, instance }: CheckResult, cluster: string): Finding => ({
+const findingOf = ({ instance, ...result }: CheckResult, cluster: string): Finding => ({
   check: 'aws',
-  level: LEVEL[outcome],
+  level: LEVEL[result.outcome],
   cluster,
-  saw: `${id}${instance ? ` on ${instance}` : ''}: ${PREFIX[outcome]}${ASSUMPTIONS[id]}${detail && ` (${detail})`}`,
-  cure: outcome === 'failed' ? `see ${id} in docs/reference/aws-reference.md#self-test` : null,
-  assumption: { id, outcome },
+  saw: `${result.id}${instance ? ` on ${instance}` : ''}: ${describe(result)}`,
+  cure: result.outcome === 'failed' ? `see ${result.id} in docs/reference/aws-reference.md#self-test` : null,
+  assumption: { id: result.id, outcome: result.outcome },
 });

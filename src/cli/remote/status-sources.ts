@@ -11,7 +11,7 @@ import type { CliContext, SharedState } from '../context.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 
 /** The status directory of a controller that runs elsewhere. */
-export interface RemoteStatuses {
+interface RemoteStatuses {
   /** The files' text, by name. */
   readonly files: Readonly<Record<string, string>>;
   /** The heartbeat, on this computer's clock where the difference is known. */

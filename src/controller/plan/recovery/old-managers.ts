@@ -2,7 +2,7 @@ import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { type Hold, isSwarmWideHold } from '../../../model/hold.ts';
 import { MANAGERS, type MachineId } from '../../../model/ids.ts';
-import type { InfrastructureView, Machine } from '../../../model/observed.ts';
+import type { InfrastructureView } from '../../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import { isRecoveryStarted } from '../../../model/recovery.ts';
@@ -44,13 +44,6 @@ export function splitBrainRisks(
     ];
   });
 }
-
-/**
- * Whether a manager can only be terminated. Auto Scaling keeps listing an instance that EC2 has lost, and skep can neither
- * stop nor start it.
- */
-export const canOnlyBeTerminated = ({ engine, unhealthy, leaving }: Machine, spec: ClusterSpec): boolean =>
-  !traitsOf(spec).hasDiskAccess && engine === null && (unhealthy === true || leaving?.cause === 'terminating');
 
 /**
  * Until the swarm responds without them, machines approved for removal are only stopped, and retain their disks. Where

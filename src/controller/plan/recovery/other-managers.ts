@@ -5,8 +5,8 @@ import type { MachineId } from '../../../model/ids.ts';
 import type { ClusterView, Machine } from '../../../model/observed.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { isExpired, nodesOf } from '../nodes.ts';
-import { canOnlyBeTerminated, oldManagers, splitBrainRisks } from './old-managers.ts';
-import { unreachableManagerAdvice } from './unreachable-swarm.ts';
+import { oldManagers, splitBrainRisks } from './old-managers.ts';
+import { canOnlyBeTerminated, unreachableManagerAdvice } from './unreachable-swarm.ts';
 
 export interface RecoveryRefusal {
   readonly refusal: string;

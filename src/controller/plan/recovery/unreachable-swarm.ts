@@ -12,7 +12,7 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { EngineView, Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { isTimeout } from '../../../model/problem.ts';
-import { usesExistingMachines } from '../../../model/provider-traits.ts';
+import { traitsOf, usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import { isOverdue, restartWait } from '../healing/symptoms.ts';
 import { describeUnreachableEngine, isExpired, type Node } from '../nodes.ts';
@@ -152,6 +152,8 @@ export function planUnreachableSwarm(
         release,
       });
     }
+    const lostHold = lostInstancesHold(situation, machines);
+    if (lostHold) return heldPlan(lostHold);
     const reason = `${count} are running but unreachable: ${machines.map(describeUnreachableEngine).join('; ')}`;
     const release = machines.every(({ isPaused }) => isPaused)
       ? REMEDIATION_COMMANDS.unpause(machines.map(({ id }) => id).join(' '))
@@ -265,9 +267,31 @@ export function planUnreachableManagers(situation: Situation): UnreachablePlan {
     const { why: reason, release } = unreachableServersAdvice(record, unreachable);
     return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: `${reason}; ${detail}`, release });
   }
+  const lostHold = lostInstancesHold(situation, unreachable);
+  if (lostHold) return heldPlan(lostHold);
   const reason = `the engine of ${machines.map(({ id }) => id).join(', ')} is unreachable, and ${detail}`;
   const release = `their engines respond: ${unreachableManagerAdvice(false)}; if they are permanently lost: ${recoverCommand(record)}`;
   return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, release });
+}
+
+/**
+ * Whether a manager can only be terminated. Auto Scaling keeps listing an instance that EC2 has lost, and skep can neither
+ * stop nor start it.
+ */
+export const canOnlyBeTerminated = ({ engine, unhealthy, leaving }: Machine, spec: ClusterSpec): boolean =>
+  !traitsOf(spec).hasDiskAccess && engine === null && (unhealthy === true || leaving?.cause === 'terminating');
+
+/** The hold for managers that Auto Scaling reports as lost. Null unless all of `unreachable` are. */
+function lostInstancesHold({ record, nodes }: Situation, unreachable: readonly Machine[]): Hold | null {
+  if (!unreachable.every((machine) => canOnlyBeTerminated(machine, record.spec))) return null;
+  const hasSurvivor = nodes.some(({ machine }) => machine.engine?.isManager);
+  const command = hasSurvivor ? recoverCommand(record) : SKEP.recover(record.cluster, { startOver: true });
+  return {
+    reason: 'SwarmUnreachable',
+    what: BLOCKED_ACTION,
+    why: `no report from the manager ${unreachable.map(({ id }) => id).join(', ')}, which Auto Scaling lists as unhealthy or terminating`,
+    release: `start any instance that is only stopped, in the EC2 console; if the managers are permanently lost: ${command}`,
+  };
 }
 
 function quorumLossRemedy(record: ClusterRecord, [survivor]: readonly MachineId[], managers: readonly Node[]): string {

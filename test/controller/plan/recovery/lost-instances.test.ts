@@ -33,6 +33,14 @@ describe('a manager that Auto Scaling still lists, and whose agent does not repo
     },
   );
 
+  it('is held with the command that recovers the cluster, if it is unhealthy', () => {
+    const { at } = propose({ unhealthy: true });
+    expect(planCluster(at.declared, seen(at, silent), FACTS).holds[0]).toMatchObject({
+      reason: 'SwarmUnreachable',
+      release: expect.stringContaining('skep recover demo --start-over'),
+    });
+  });
+
   it('prevents the recovery while it is healthy, because its engine may still run the old swarm', () => {
     expect(propose({}).proposal).toMatchObject({ refusal: expect.stringContaining('split brain') });
   });
