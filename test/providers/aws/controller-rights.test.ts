@@ -99,8 +99,11 @@ const REFUSED: readonly Request[] = [
   passing('skep/one', 'cloudformation.amazonaws.com'),
 ];
 
-/** Rights to the table have tests of their own; the termination hook is kept by nodes. */
-const ELSEWHERE = /^(table\/|termination-hook\.ts$)/;
+/**
+ * Rights to the table have tests of their own, and nodes call the termination hook. The launcher and the self-test run with
+ * the operator's credentials, or with what the controller's own stack grants.
+ */
+const ELSEWHERE = /^((table|launcher|self-test)\/|termination-hook\.ts$)/;
 
 describe("the controller's policy", () => {
   it('is checked against every AWS command in the code', () => {
