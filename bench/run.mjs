@@ -19,6 +19,7 @@ const NAMES = [
   'plan',
   'queue',
   'rebuild',
+  'releases',
   'stacks',
   'upgrade',
   'web',

@@ -11,6 +11,9 @@ export const STACK_LABEL = 'com.docker.stack.namespace';
 /** The label in which `docker stack deploy` stores a service's image as written in the file. */
 export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
 
+/** The value of `skep.kind` on the Docker config that holds a saved release. */
+export const RELEASE_KIND = 'release';
+
 /**
  * The result of reading a stack's files. `isEnvMissing`: it failed because the `env` file does not exist on this host.
  * That file is often not in git.

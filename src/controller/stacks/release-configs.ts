@@ -1,6 +1,6 @@
 import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { STACK_LABEL } from '../../model/stack.ts';
+import { RELEASE_KIND, STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { listStackResources } from './clean.ts';
 import { decodeRelease, releaseNameOf } from './saved-release.ts';
@@ -11,7 +11,7 @@ import { namesIn } from './stack-file.ts';
 export async function saveRelease(engine: Engine, stack: string, hash: string, data: string, signal: AbortSignal) {
   const body = {
     Name: releaseNameOf(stack, hash),
-    Labels: { [STACK_LABEL]: stack, [LABEL.kind]: 'release' },
+    Labels: { [STACK_LABEL]: stack, [LABEL.kind]: RELEASE_KIND },
     Data: data,
   };
   await engine.call({ method: 'POST', path: '/configs/create', body }, signal).catch(ignoreStatus(409));

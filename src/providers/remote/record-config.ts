@@ -1,5 +1,7 @@
+import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine, EngineCall } from '../../docker/engine.ts';
 import type { Survey } from '../../model/hosts/survey.ts';
+import { RELEASE_KIND } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
 /** The name of the swarm config. Config names are unique, so the skep that creates it first manages the swarm. */
@@ -31,6 +33,14 @@ export async function readRecordConfig(engine: Engine, signal: AbortSignal): Pro
   const query = { filters: { name: [RECORD_CONFIG_NAME] } };
   const configs = await engine.call<readonly Config[]>({ method: 'GET', path: '/configs', query }, signal);
   return configs.find(({ Spec }) => Spec.Name === RECORD_CONFIG_NAME) ?? null;
+}
+
+/** Removes the copies of deployments that skep keeps for rollbacks. Only the record refers to them. */
+export async function removeSavedReleases(engine: Engine, signal: AbortSignal): Promise<void> {
+  const query = { filters: { label: [`${LABEL.kind}=${RELEASE_KIND}`] } };
+  const configs = await engine.call<readonly Config[]>({ method: 'GET', path: '/configs', query }, signal);
+  for (const { ID } of configs.filter((config) => labelsOf(config)[LABEL.kind] === RELEASE_KIND))
+    await engine.call({ method: 'DELETE', path: `/configs/${ID}` }, signal).catch(ignoreStatus(404));
 }
 
 export const labelsOf = (config: Config | null): Readonly<Record<string, string>> => config?.Spec.Labels ?? {};

@@ -24,7 +24,7 @@ import { ForeignRecordError, type RecordCopy } from './copies.ts';
 import type { EnsureEngine } from './engine/ensure-engine.ts';
 import type { HostStore } from './host-store.ts';
 import type { Inventory } from './inventory.ts';
-import { type Config, labelsOf, readRecordConfig, writeLabelsCall } from './record-config.ts';
+import { type Config, labelsOf, readRecordConfig, removeSavedReleases, writeLabelsCall } from './record-config.ts';
 import { createRecordCopies } from './record-copies.ts';
 import { NoEngine } from './ssh/open-tunnel.ts';
 
@@ -260,6 +260,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     await send(failpoint, kind, engine, writeLabelsCall(config, Labels), signal);
     if (next !== null || config === null) return;
     // A delete has no version check, so the update above arbitrated between writers.
+    await removeSavedReleases(engine, signal);
     await engine.call({ method: 'DELETE', path: `/configs/${config.ID}` }, signal).catch(ignoreStatus(404));
   }
 

@@ -1,0 +1,64 @@
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { fail, ok } from '../../../src/base/result.ts';
+import { pullImages } from '../../../src/controller/stacks/pull-images.ts';
+import type { Logins } from '../../../src/controller/stacks/registry/registry-logins.ts';
+import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
+
+const IMAGE = 'registry.test/web:2';
+const LOGINS = { 'registry.test': { auth: Buffer.from('ci:pass:word').toString('base64') } };
+
+interface Node {
+  readonly hasImage?: boolean;
+  readonly architecture?: string;
+  readonly isDown?: boolean;
+  readonly stalls?: boolean;
+}
+
+/** Checks the image on one node, whose registry needs a login. */
+async function check({ hasImage = false, architecture = 'amd64', isDown, stalls }: Node, logins: Logins) {
+  let isPresent = hasImage;
+  const engine = createServer(({ url = '', headers }, response) => {
+    const json = (status: number, body: object) =>
+      response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
+    const image = { Architecture: architecture, Config: { Env: ['PG_MAJOR=18', 'TOKEN=secret'] } };
+    if (url.endsWith('/_ping')) return void response.end('OK');
+    if (url.endsWith('/json')) return void (isPresent ? json(200, image) : json(404, { message: 'No such image' }));
+    const login = JSON.parse(Buffer.from(String(headers['x-registry-auth'] ?? 'e30'), 'base64url').toString());
+    if (login.username !== 'ci' || login.password !== 'pass:word') return void json(500, { message: 'unauthorized' });
+    response.write('{"status":"Downloading"}\n');
+    isPresent ||= !stalls;
+    if (!stalls) response.end();
+  });
+  await new Promise<void>((resolve) => engine.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void engine.close().closeAllConnections());
+  const reach = async () =>
+    isDown
+      ? fail({ kind: 'unreachable', what: 'w1', detail: 'no route' } as const)
+      : ok(connect((engine.address() as AddressInfo).port, '127.0.0.1'));
+  const nodes = [{ machine: 'w1' as MachineId, hostname: 'w1', arch: 'amd64' }];
+  const options = { cluster: 'demo' as ClusterName, provider: { reach }, logins, limitMs: stalls ? 200 : 60_000 };
+  return pullImages([{ service: 'shop_web', image: IMAGE, nodes }], options, new AbortController().signal);
+}
+
+it('a node pulls with the given login, and reports only the version variables of the image', async () => {
+  expect(await check({}, LOGINS)).toEqual({ failures: [], env: { shop_web: { pulled: { PG_MAJOR: '18' } } } });
+});
+
+it('a node that has the image needs no registry', async () => {
+  expect((await check({ hasImage: true }, {})).failures).toEqual([]);
+});
+
+it.each<[string, Node, Logins, RegExp]>([
+  ['without a login', {}, {}, /^unauthorized$/],
+  ['of another architecture', { architecture: 'arm64' }, LOGINS, /built for arm64, but the node is amd64/],
+  ['whose pull stalls', { stalls: true }, LOGINS, /timed out/],
+])('a node cannot run an image %s', async (_, node, logins, problem) => {
+  const { failures } = await check(node, logins);
+  expect(failures).toEqual([{ service: 'shop_web', hostname: 'w1', problem: expect.stringMatching(problem) }]);
+});
+
+it('the result for an unreachable node is unknown', async () => {
+  expect((await check({ isDown: true }, LOGINS)).failures).toMatchObject([{ isUnknown: true }]);
+});
