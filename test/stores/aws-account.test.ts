@@ -7,7 +7,7 @@ import type { StandIn } from '../support/aws/stand-ins.ts';
 
 /** The stack of an account, with the commands of the docs. */
 
-const pages = ['guides/aws', 'reference/aws-reference'].map((name) =>
+const pages = ['guides/aws-manual', 'reference/aws-reference'].map((name) =>
   readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8').replaceAll('\\\n', ''),
 );
 /** The first command of the docs that contains this. */
@@ -40,5 +40,5 @@ it('the account stack is recreated with the table that an earlier one retained, 
   const query = "'Stacks[0].Parameters[].[ParameterKey,ParameterValue]' --output text";
   const parameters = await type(`aws cloudformation describe-stacks --stack-name skep-account --query ${query}`);
   expect(parameters).toMatch(/HasTable\ttrue/);
-  expect(parameters).toMatch(/NodeActions\tecr:/);
+  expect(parameters).toMatch(/NodeActions\tssm:/);
 });
