@@ -255,9 +255,10 @@ Resources:
             call() {
               service=$1
               shift
+              url=$(printenv AWS_ENDPOINT_URL || echo "https://$service.${AWS::Region}.${AWS::URLSuffix}")
               metadata "iam/security-credentials/$(metadata iam/security-credentials/)" |
                 python3 -c 'import json, sys; print("user = \"%(AccessKeyId)s:%(SecretAccessKey)s\"\nheader = \"x-amz-security-token: %(Token)s\"" % json.load(sys.stdin))' |
-                curl -fsS --retry 3 -K - --aws-sigv4 "aws:amz:${AWS::Region}:$service" "$@" "${!AWS_ENDPOINT_URL:-https://$service.${AWS::Region}.${AWS::URLSuffix}}/"
+                curl -fsS --retry 3 -K - --aws-sigv4 "aws:amz:${AWS::Region}:$service" "$@" "$url/"
             }
             finish() {
               [ $? != 0 ] || return 0

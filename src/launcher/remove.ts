@@ -62,7 +62,10 @@ export async function planRemoval(located: LocatedSpec | null, launcher: Launche
       `The deletionPolicy of ${cluster} is Retain, so nothing was deleted. To allow the deletion, deploy this change first: ${SKEP.update(cluster, 'spec.deletionPolicy', 'Confirm')}`,
     );
   await ownObjectsIn(account.bucket(outputs.Bucket), outputs);
-  return { ...removal, status: (await readControllerState(table, cluster, clock.now())).status };
+  const { status } = await readControllerState(table, cluster, clock.now());
+  if (status?.status.phase === 'Paused')
+    throw new CliError(`${cluster} is paused, so its controller would not delete it: ${status.status.because}`);
+  return { ...removal, status };
 }
 
 /** Rejects if the bucket also has objects that skep did not create, such as a backup repository. */

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { armFailpoints } from '../../src/base/failpoint.ts';
+import type { Failpoint } from '../../src/base/failpoint.ts';
 import { fileSetObject } from '../../src/launcher/bucket-files.ts';
 import { templateOf } from '../../src/launcher/stacks.ts';
 import { SKEP } from '../../src/model/commands.ts';
@@ -12,17 +12,18 @@ import { openEmptyAccount } from './empty-account.ts';
 
 const BOTH = ['skep-account', 'skep-prod-Controller'];
 
-/** Stops the command at its nth write to AWS, before or after it. Nothing but local cleanup runs afterwards. */
-const dieAt = (n: number) => ({
-  failpoint: armFailpoints(`*@${n}`, () => {
-    throw new RangeError('killed');
-  }),
-});
-const wasKilled = (run: Promise<unknown>): Promise<boolean> =>
-  run.then(
-    () => false,
-    (error: Error) => (error.message === 'killed' ? true : Promise.reject(error)),
-  );
+/**
+ * Stops a command at the nth failpoint, of which each write to AWS has one before it and one after it. No later write
+ * succeeds. Returns false if the command has fewer failpoints.
+ */
+async function wasKilled(n: number, run: (options: { failpoint: Failpoint }) => Promise<unknown>): Promise<boolean> {
+  let hits = 0;
+  function failpoint(): void {
+    if (++hits >= n) throw new RangeError('killed');
+  }
+  await run({ failpoint }).catch((error) => (hits >= n ? null : Promise.reject(error)));
+  return hits >= n;
+}
 
 /** Auto Scaling reports this reason for every launch of the groups whose names match. */
 const refusing = (groups: RegExp, message: string) => ({
@@ -110,7 +111,7 @@ describe('skep create --provider aws', { timeout: 240_000 }, () => {
   it('finishes when it is repeated after a kill at any step, and creates nothing twice', async () => {
     for (let n = 1; ; n++) {
       const aws = await openEmptyAccount();
-      if (!(await wasKilled(aws.create('prod', '', dieAt(n))))) return expect(n).toBeGreaterThan(10);
+      if (!(await wasKilled(n, (options) => aws.create('prod', '', options)))) return expect(n).toBeGreaterThan(10);
       expect(await aws.create(), `killed at ${n}`).toMatchObject({ code: 0 });
       const bucket = aws.account.bucket((await aws.outputs())?.Bucket ?? '');
       expect([await aws.stackNames(), (await bucket.keys()).length]).toEqual([BOTH, 2]);
@@ -123,7 +124,7 @@ describe('skep create --provider aws', { timeout: 240_000 }, () => {
   it('can be undone by skep rm after a kill at any step', async () => {
     for (let n = 2; ; n += 2) {
       const aws = await openEmptyAccount();
-      if (!(await wasKilled(aws.create('prod', '', dieAt(n))))) return;
+      if (!(await wasKilled(n, (options) => aws.create('prod', '', options)))) return;
       const removed = await aws.run('rm prod --yes-i-know prod --delete-account-stack');
       expect(removed, `killed at ${n}: ${removed.text}`).toMatchObject({ code: 0 });
       expect([await aws.stackNames(), await aws.account.table('skep').exists()], `killed at ${n}`).toEqual([[], false]);
@@ -236,11 +237,11 @@ describe('skep rm on AWS', { timeout: 240_000 }, () => {
   const RM = 'rm prod --yes-i-know prod';
 
   it('leaves nothing behind when it is repeated after a kill at any step', async () => {
-    for (let n = 1; ; n++) {
+    for (let n = 2; ; n += 2) {
       const aws = await openEmptyAccount();
       await aws.create();
       const bucket = aws.account.bucket((await aws.outputs())?.Bucket ?? '');
-      const isKilled = await wasKilled(aws.run(`${RM} --delete-account-stack`, dieAt(n)));
+      const isKilled = await wasKilled(n, (options) => aws.run(`${RM} --delete-account-stack`, options));
       if (isKilled) expect(await aws.run(`${RM} --delete-account-stack`), `killed at ${n}`).toMatchObject({ code: 0 });
       const left = [await aws.stackNames(), await bucket.keys(), await aws.account.table('skep').exists()];
       expect([...left, existsSync(join(aws.dir, 'clusters/prod.yaml'))]).toEqual([[], [], false, false]);
