@@ -31,7 +31,7 @@ import { describePortConflict } from './shared-ports.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { fileToDeploy, namesIn, type StackFile, withFiles } from './stack-file.ts';
 
-export type StackStepExecutor = (
+type StackStepExecutor = (
   ref: ClusterRef,
   provider: Pick<Provider, 'dial' | 'reach'>,
   step: StackStep,

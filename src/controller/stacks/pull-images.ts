@@ -29,7 +29,7 @@ interface ApiImage {
   readonly Config?: { readonly Env?: readonly string[] | null } | null;
 }
 
-export interface PullOptions {
+interface PullOptions {
   readonly cluster: ClusterRef['cluster'];
   readonly provider: Pick<Provider, 'reach'>;
   /** The credentials that the services will have. */

@@ -6,7 +6,6 @@ import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
 import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { JobFacts, RunFacts, StackFacts } from '../../model/swarm/swarm-view.ts';
-import { isGlobal, isJob } from './scheduler.ts';
 import { MONITOR_MS } from './times.ts';
 import { matchesServiceSpec, NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
@@ -22,7 +21,7 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
     service.paused === true ||
     service.stack?.rolledBack !== undefined;
   const isOfCurrentSpec = service.broken === true;
-  const completed = job || isJob(service) ? 0 : tasks.filter(({ state }) => state === 'complete').length;
+  const completed = job || service.mode.endsWith('job') ? 0 : tasks.filter(({ state }) => state === 'complete').length;
   const isAbandoned = (slot: readonly WorldTask[]): boolean =>
     !slot.some((task) => task.desired !== 'shutdown' || task.state === 'complete') && slot.at(-1)?.state === 'failed';
   const abandoned = [...groupedBy(tasks, ({ slot }) => slot).values()].filter(isAbandoned).length;
@@ -47,11 +46,11 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
 }
 
 function jobFactsOf(service: WorldService, tasks: readonly WorldTask[]): JobFacts {
-  const kind = isJob(service) ? {} : ({ isService: true } as const);
+  const kind = service.mode.endsWith('job') ? {} : ({ isService: true } as const);
   const current = tasks.filter((task) => matchesServiceSpec(task, service));
   const newest = [...new Map(current.map((task) => [task.slot, task])).values()];
   const unfinished = newest.filter(({ state }) => state !== 'complete');
-  const required = isGlobal(service) ? Math.max(1, newest.length) : (service.replicas ?? 1);
+  const required = service.mode.startsWith('global') ? Math.max(1, newest.length) : (service.replicas ?? 1);
   if (newest.length - unfinished.length >= required) return { state: 'complete', ...kind };
   // A task with a broken spec stays `starting`, and stands for all of Docker's attempts.
   const hasCrashed = ({ broken, state, changesAt }: WorldTask): boolean =>
