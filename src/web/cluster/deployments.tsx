@@ -28,7 +28,7 @@ interface RollbackLinkProps {
 export const RollbackLink = ({ cluster, stack, isMain = false }: RollbackLinkProps) =>
   canRollBack(stack) ? (
     <a class={isMain ? 'button main' : undefined} href={actionPath(cluster, 'rollback', rollbackRequestOf(stack))}>
-      Roll back<span class={isMain ? undefined : 'hidden'}> {stack.name}</span>…
+      Roll back{isMain ? ` ${stack.name}` : <span class="hidden"> {stack.name}</span>}…
     </a>
   ) : null;
 

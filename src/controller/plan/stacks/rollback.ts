@@ -39,7 +39,7 @@ export function evaluateRollback(
   const keep = releases.map(({ hash }) => hash);
   const steps = (plan.steps ?? []).map((step) => {
     if (step.kind === 'clean-deployment') return { ...step, release: release.hash, keep };
-    return step.kind === 'deploy' ? { ...step, release: release.hash, why: `rollback (${step.why})` } : step;
+    return step.kind === 'deploy' ? { ...step, release: release.hash, why: `rollback; ${step.why}` } : step;
   });
   const { images: _, ...note } = plan.note ?? record;
   return {

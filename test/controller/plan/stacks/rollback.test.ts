@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
+import { isActionApplicable } from '../../../../src/web/actions.ts';
 import { aReleaseCluster, migration } from './release-cluster.ts';
 
 type Cluster = Awaited<ReturnType<typeof aReleaseCluster>>;
@@ -68,8 +69,11 @@ describe('a rollback', () => {
     await cluster.deploy({ web: web('1') });
     await cluster.deploy({ web: web('2') });
     cluster.ask('rollback', { change: rollbackRequestOf(cluster.stack() ?? { name: '', hash: '' }) });
+    const request = cluster.sim.intents[0]?.change;
+    expect(isActionApplicable('rollback', cluster.status(), request)).toBe(true);
     await cluster.deploy({ web: web('3') });
     expect(await cluster.images()).toEqual(['web:3']);
+    expect(isActionApplicable('rollback', cluster.status(), request), 'the web UI refuses it too').toBe(false);
   });
 
   it('needs a confirmation to change the image of a service with local data, and a retry cancels it', async () => {
