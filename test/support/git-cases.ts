@@ -48,11 +48,13 @@ export function gitCases(place: GitPlace): void {
 
   it('holds a broken commit, and names the one that still runs', async () => {
     await inClone(`echo '  unknown: 1' >>clusters/prod.yaml && ${COMMIT} && git push --quiet origin main`);
+    // Commands find the controller through the local spec.
+    await inClone('git reset --quiet --hard HEAD~1');
     expect(await statusWith(`prod still runs ${good}`)).toMatch(/prod.yaml:\d+/);
   });
 
   it('deploys a force-push that tracks the file which was ignored', async () => {
-    await inClone('git reset --quiet --hard HEAD~1 && rm clusters/.gitignore && echo PW=tracked >clusters/pw.env');
+    await inClone('rm clusters/.gitignore && echo PW=tracked >clusters/pw.env');
     await inClone(`${COMMIT} && git push --quiet --force origin main`);
     await deployed('tracked');
     good = await head();

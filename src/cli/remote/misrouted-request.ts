@@ -4,30 +4,56 @@ import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
+import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { mentionsRunsOn } from './installed-clusters.ts';
 
 /** Stores the ID of the installed controller whose status was last copied to the local status directory. */
 export const mirroredFromFile = (cluster: string, { state }: Paths): string => join(state, 'mirrored', cluster);
 
+/** The files with errors that seem to declare a cluster whose controller runs elsewhere: this one, or any. */
+async function brokenRemoteSpecs(cluster: string | undefined, { specs }: Paths): Promise<readonly string[]> {
+  if (!(await mentionsRunsOn(specs))) return [];
+  const { readSpecDirectory, specsNamed, validationErrorsIn } = await import('../../spec-files/spec-files.ts');
+  const files = await readSpecDirectory(specs);
+  const named = cluster === undefined ? [] : specsNamed(files, cluster);
+  if (named.some(({ document }) => document.spec)) return [];
+  // After a syntax error, the file's documents have no names.
+  const candidates =
+    named.length > 0 ? named.map(({ file }) => file) : files.filter(({ text }) => text.includes(cluster ?? ''));
+  return candidates.flatMap((file) =>
+    file.text.includes('runsOn') && validationErrorsIn(file).length > 0 ? file.path : [],
+  );
+}
+
+/**
+ * Call before a command reports a current status. A spec with errors does not lead to its controller, and the local
+ * status is then an old copy. Refuses if the command names that cluster, and warns if it covers all.
+ */
+export async function checkStatusIsCurrent(
+  cluster: string | undefined,
+  paths: Paths,
+  context: CliContext,
+): Promise<void> {
+  // On a controller's own server, the status directory is the original.
+  if (isAlive(await readController(paths.status), context.clock.now())) return;
+  for (const file of await brokenRemoteSpecs(cluster, paths)) {
+    const message = `A spec has errors, so skep cannot find its controller or fetch its current status. To list the errors: ${SKEP.validate(file)}`;
+    if (cluster !== undefined) throw badInput(message);
+    printStderr(context, message);
+  }
+}
+
 /**
  * Call before a request is queued on this computer. Refuses if the cluster seems to be managed from its managers,
  * although the local spec does not say so: the request would wait here, and run when a local controller next starts.
  */
 export async function assertNotMisrouted(cluster: string, paths: Paths, { clock }: CliContext): Promise<void> {
-  if (await mentionsRunsOn(paths.specs)) {
-    const { readSpecDirectory, specsNamed, validationErrorsIn } = await import('../../spec-files/spec-files.ts');
-    const files = await readSpecDirectory(paths.specs);
-    const named = specsNamed(files, cluster);
-    // After a syntax error, the file's documents have no names.
-    const candidates =
-      named.length > 0 ? named.map(({ file }) => file) : files.filter(({ text }) => text.includes(cluster));
-    const broken = candidates.find((file) => file.text.includes('runsOn') && validationErrorsIn(file).length > 0);
-    if (broken && !named.some(({ document }) => document.spec))
-      throw badInput(
-        `The spec of ${cluster} has errors, so skep cannot find its controller. Nothing was sent. To list the errors: ${SKEP.validate(broken.path)}`,
-      );
-  }
+  const [broken] = await brokenRemoteSpecs(cluster, paths);
+  if (broken)
+    throw badInput(
+      `The spec of ${cluster} has errors, so skep cannot find its controller. Nothing was sent. To list the errors: ${SKEP.validate(broken)}`,
+    );
   const mirroredFrom = await readFile(mirroredFromFile(cluster, paths), 'utf8').catch(() => null);
   if (mirroredFrom === null || mirroredFrom !== (await readStatus(paths.status, cluster))?.status.controller?.id)
     return;

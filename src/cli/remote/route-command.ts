@@ -7,7 +7,7 @@ import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
 import { type InstalledCluster, installedClusters } from './installed-clusters.ts';
-import { assertNotMisrouted } from './misrouted-request.ts';
+import { assertNotMisrouted, checkStatusIsCurrent } from './misrouted-request.ts';
 import { instanceTablesOf, pathsOnInstance } from './table-route.ts';
 
 /**
@@ -84,6 +84,8 @@ export async function routeCommand(
   const [first] = command.processedArgs as readonly unknown[];
   if (!isLocal && typeof first === 'string' && installed.every((each) => each.name !== first))
     await assertNotMisrouted(first, paths, context);
+  if (NEEDS_CURRENT_STATUS.includes(name))
+    await checkStatusIsCurrent(typeof first === 'string' ? first : undefined, paths, context);
   const isCurrent = !isLocal || NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true;
   const runOn = (directory: string): Promise<number> => {
     command.setOptionValue('status', directory);

@@ -11,7 +11,7 @@ const POLL_MS = 30_000;
 const IDLE_MS = 5_000;
 
 /** One poll of a repository, for the place from which a controller reads its files. */
-export interface GitPoll {
+interface GitPoll {
   readonly clone: GitClone;
   /** The commit that is in effect. Null if there is none. */
   readonly current: string | null;

@@ -74,7 +74,7 @@ describe('a request for a cluster whose skep is installed', () => {
     const { run, dir, output } = await installedBench();
     await put(dir, 'clusters/prod.yaml', text);
     expect(await run('pause', 'prod')).toBe(2);
-    expect(output()).toContain('cannot find the controller');
+    expect(output()).toContain('cannot find its controller');
   });
 
   it('is queued locally without spec.controller only once a local controller runs', async () => {
@@ -140,6 +140,15 @@ describe('the status of a cluster whose skep is installed', () => {
     managers.down = MANAGERS;
     expect(await run(command, 'prod')).toBe(1);
     expect(output()).toContain('m1: no route to host');
+  });
+
+  it('is not taken from an earlier copy while the local spec has errors', async () => {
+    const { run, dir, stderr } = await installedBench();
+    await putStatus(dir, CURRENT);
+    await put(dir, 'clusters/prod.yaml', specOf('prod', `${RUNS_ON}  unknown: 1\n`));
+    expect(await run('status')).toBe(0);
+    expect(stderr.text()).toContain('cannot find its controller');
+    expect([await run('status', 'prod'), await run('wait', 'prod')]).toEqual([2, 2]);
   });
 
   it('is listed next to local clusters, and fails the command if it is unknown', async () => {
