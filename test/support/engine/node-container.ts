@@ -8,7 +8,7 @@ import { IMAGES, NODE_FLAGS, NODE_IMAGES, type RealEngine, startEngine } from '.
  * A Docker engine in a container with its own root file system. The data scripts run as root and mount directories of
  * their node, so tests run them only here: the root directory of a test engine is that of the machine.
  */
-export interface NodeContainer {
+interface NodeContainer {
   /** The test engine, on which the container is named `node`. */
   readonly outer: RealEngine;
   /** The socket of the engine inside. */

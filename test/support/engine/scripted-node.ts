@@ -14,7 +14,7 @@ export interface HostConfig {
   readonly SecurityOpt?: readonly string[];
 }
 
-export interface ScriptedNodeOptions {
+interface ScriptedNodeOptions {
   /** The files and directories on the node, besides its volumes. */
   readonly paths?: readonly string[];
   /** The volumes on the node, with their driver options. */

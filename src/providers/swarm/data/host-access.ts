@@ -16,7 +16,7 @@ export const VOLUMES = '/volumes';
 type Variables = Readonly<Record<string, string>>;
 
 /** What a script may change. */
-export interface Scope {
+interface Scope {
   /** Files and directories on the node. Each can be renamed within its `containingDirectory`. */
   readonly paths: readonly string[];
   /** Volumes that are mounted by name. */
