@@ -7,6 +7,7 @@ import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
+import type { Member } from '../../model/swarm/swarm-view.ts';
 import { listingSteps } from './backups/awaiting.ts';
 import { planBackups } from './backups/backups.ts';
 import { planMissingData } from './backups/missing-data.ts';
@@ -241,12 +242,13 @@ export function progressOf(situation: Situation): readonly Wait[] {
       isManagedMember(member, situation.record.spec) &&
       (member.state !== 'down' || holdLabelOf(member) === null),
   );
-  const detachedHint =
-    situation.desired.namedBy === 'provider'
+  // skep drains a node before it removes the machine, so one that is still active was taken away by someone else.
+  const detachedHint = ({ state, availability }: Member): string =>
+    situation.desired.namedBy === 'provider' && state === 'ready' && availability === 'active'
       ? '. If its instance was detached from its group, attach or terminate it'
       : '';
-  const removalWaits = orphanedMembers.map(({ hostname, state }) => ({
-    what: `${hostname} is removed from the node list: ${memberRemovalReason(situation.record.spec)}, but the swarm still reports it as ${state}${detachedHint}`,
+  const removalWaits = orphanedMembers.map((member) => ({
+    what: `${member.hostname} is removed from the node list: ${memberRemovalReason(situation.record.spec)}, but the swarm still reports it as ${member.state}${detachedHint(member)}`,
     recheckMs: SLOW_RECHECK_MS,
   }));
   return [...waits, ...removalWaits];
