@@ -33,6 +33,7 @@ export function drawAwsStory(seed: number): Scenario {
     const ms = Math.round(between(5_000, 4 * MINUTE));
     happen(between(STANDS_MS, quietAt), { kind: 'console', how, roll: roll(), decrements: chance(0.5), ms });
   }
+  if (chance(0.15)) happen(between(STANDS_MS, quietAt), { kind: 'delete-file', undoMs: null });
   const others = [loseInstance, ...CONTROLLER_FAILURES, ...FAULTS];
   for (let n = pick([0, 0, 1, 2]); n > 0; n -= 1) happen(between(STANDS_MS, quietAt), pick(others)(dice));
   return {
