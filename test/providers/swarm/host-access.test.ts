@@ -23,7 +23,7 @@ const lines = (...messages: readonly object[]): string => messages.map((message)
 /** A node on which the service `app` runs next to other data. */
 const aNode = () =>
   aScriptedNode({
-    paths: [...FOREIGN, '/data', '/srv', '/srv/app', '/srv/app/up', '/var', '/var/lib'],
+    paths: [...FOREIGN, '/data', '/srv', '/srv/app', '/srv/app/up', TRASH, '/var', '/var/lib'],
     volumes: { pg: {}, other: {}, nfs: { type: 'nfs', device: ':/export' } },
     responses: {
       '/services/app': { Spec: { TaskTemplate: { ContainerSpec: { Image: 'postgres', Mounts: MOUNTS } } } },
@@ -174,6 +174,9 @@ describe('a job that renames', () => {
     ]);
   });
 
+  it('sees trash that an earlier run could not delete', async () =>
+    expect((await jobFor('/srv/app/up')).hostConfig?.MaskedPaths).not.toContain(`/host${TRASH}`));
+
   it('supports a colon in a path', async () =>
     expect((await jobFor('/srv/a:b/c')).mounts).toEqual([
       { Type: 'bind', Source: '/srv/a:b', Target: '/host/srv/a:b' },
@@ -193,6 +196,17 @@ describe("a script's request for a deletion", () => {
       expect(containers).toEqual([]);
     },
   );
+
+  it('that fails leaves the journal for the next attempt, and no staged volume', async () => {
+    const names = ['skep-staged-app_before_1-0', 'skep-restore-app_before_1'];
+    const { context, deleted } = aScriptedNode({ volumes: Object.fromEntries(names.map((name) => [name, {}])) });
+    const requests = lines(
+      { deleteDirectory: '/host/etc', inode: '7' },
+      ...names.map((name) => ({ removeVolume: name })),
+    );
+    await expect(deleteRequested(context, requests)).rejects.toThrow('refusing');
+    expect(deleted).toEqual(names.slice(0, 1));
+  });
 
   it('is ignored for a volume that skep did not create', async () => {
     const { context, deleted } = aScriptedNode({ volumes: { pg: {}, 'skep-staged-app_before_1-0': {} } });

@@ -6,7 +6,7 @@ import { segment } from '../../../docker/engine.ts';
 import { isStatus, oneLine } from '../../../docker/problems.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import { type FinishingStep, withCaveat } from './finishing.ts';
-import { HOST, renamingJob, VOLUMES } from './host-access.ts';
+import { HOST, renamingJob, TRASH, VOLUMES } from './host-access.ts';
 import { asLines, type Job, type NodeContext } from './job.ts';
 import { inspectVolume, listJournals } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
@@ -21,7 +21,6 @@ const directorySchema = z.object({ deleteDirectory: z.string(), inode: z.string(
 const volumeSchema = z.object({ removeVolume: z.string() });
 type DirectoryRequest = z.output<typeof directorySchema>;
 
-const TRASH = /^\.skep_trash_[0-9a-f]{12}_\d+$/;
 const OWN_VOLUME = /^skep-(staged|replaced|restore)-/;
 /** Docker responds when it has deleted every file of the volume. */
 const VOLUME_REMOVAL_LIMIT_MS = 60 * 60_000;
@@ -40,17 +39,21 @@ export function deletionStep(context: NodeContext, output: string, result: DataR
   };
 }
 
-/** Can be repeated. Skips volumes that a container uses. Journals are volumes, so they outlast a failed deletion. */
+/** Can be repeated. Skips volumes that a container uses. If a directory remains, the journals do too, for the next attempt. */
 export async function deleteRequested(context: NodeContext, output: string): Promise<void> {
   const messages = jsonLines(output);
   const directories = new Map(matching(messages, directorySchema).map((request) => [request.deleteDirectory, request]));
-  for (const request of directories.values()) await deleteDirectory(context, request);
+  const failures: unknown[] = [];
+  for (const request of directories.values())
+    await deleteDirectory(context, request).catch((error) => failures.push(error));
   for (const { removeVolume: name } of matching(messages, volumeSchema)) {
+    if (failures.length > 0 && name.startsWith('skep-restore-')) continue;
     if (!OWN_VOLUME.test(name) && !(await wasCreatedByRestore(context, name))) continue;
     await deleteVolume(context, name).catch((error) => {
       if (!isStatus(error, 409)) throw error;
     });
   }
+  if (failures.length > 0) throw failures[0];
 }
 
 /** Succeeds if the volume does not exist. */

@@ -13,6 +13,9 @@ export const HOST = '/host';
 /** Where scripts see volumes that have no path on the node. */
 export const VOLUMES = '/volumes';
 
+/** The name of a directory that a script has given up for deletion: see programs/data/trash.sh. */
+export const TRASH = /^\.skep_trash_[0-9a-f]{12}_\d+$/;
+
 type Variables = Readonly<Record<string, string>>;
 
 /** What a script may change. */
@@ -68,6 +71,8 @@ export async function renamingJob(
     (entry) =>
       directories.includes(posix.dirname(entry)) &&
       entry.startsWith('/') &&
+      // The script requests again what an earlier run could not delete.
+      !TRASH.test(posix.basename(entry)) &&
       !paths.some((path) => isWithin(path, entry)),
   );
   const targetOf = (path: string): string => (path === '/' ? HOST : HOST + path);

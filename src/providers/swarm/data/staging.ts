@@ -209,7 +209,11 @@ async function discardScript(context: JobContext, journals: readonly Journal[], 
 async function discardEarlier(context: JobContext, mark: string): Promise<void> {
   const journals = await journalsOf(context);
   if (journals.length === 0) return;
-  await deleteRequested(context, await runScript(context, await discardScript(context, journals, mark)));
+  const requests = await runScript(context, await discardScript(context, journals, mark));
+  await deleteRequested(context, requests).catch((error) => {
+    // What other restores have left must not prevent this one.
+    if (journals.some((journal) => journal.mark === mark)) throw error;
+  });
   if ((await journalsOf(context)).some((journal) => journal.mark === mark))
     throw new Error('this restore has already been swapped in, or a container still uses its staged data');
 }
