@@ -326,7 +326,7 @@ export interface StackState {
   readonly recheckMs: number | null;
   /** The digest for `skep confirm NAME --change`. Omitted if nothing needs confirmation. */
   readonly change?: string;
-  /** The digest that confirms the other choice, if the hold offers two. */
+  /** The digest that confirms a choice which skep does not recommend, if the hold offers one. */
   readonly alternativeChange?: string;
   /** The dependency that delays the deployment. */
   readonly waitsFor?: 'Cluster' | 'Stacks';

@@ -76,7 +76,6 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
       const status = await until('in the next phase', (one) => isNew(phaseOf(one)) || hasEnded(one));
       const phase = phaseOf(status);
       if (hasEnded(status) || !isNew(phase)) {
-        console.log(`killed while: ${seen.join(' | ')}`);
         expect(status.stacks?.[0]).toMatchObject({ state: 'Healthy' });
         return seen.join();
       }
@@ -115,7 +114,6 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     const plan = site.skep('plan');
     await plan.ended;
     planned = plan.log();
-    console.log(planned);
   });
 
   it('goes to 18 with its new mount although the controller is killed in each phase', async () => {
@@ -128,7 +126,7 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
 
   it('is undone, and then held again', async () => {
     await sql('insert into orders values (18)');
-    console.log(await skep(0, 'restore', 'prod', 'shop_db', '--undo'));
+    await skep(0, 'restore', 'prod', 'shop_db', '--undo');
     await heldWith('from PostgreSQL 17 to PostgreSQL 18');
     expect([await version(), await sql('select count(*) from orders where id = 18')]).toEqual(['17', '0']);
   });
@@ -139,7 +137,7 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     await sql(`create table lines (id bigint references orders); set session_replication_role = replica;
       insert into lines values (-1)`);
     await follow(await heldWith('load a dump'));
-    console.log((await heldWith('violates foreign key'))?.because);
+    await heldWith('violates foreign key');
     expect(await version()).toBe('17');
     await expectNoLoss(lost);
     expect(await sql('select n from cache')).toBe('1');

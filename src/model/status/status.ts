@@ -114,7 +114,9 @@ const stack = z.strictObject({
   alternativeChange: z
     .string()
     .optional()
-    .describe('The value for skep confirm NAME --change that selects the second choice; if absent: there is only one'),
+    .describe(
+      'The value for skep confirm NAME --change that deploys a new major version of a database without an upgrade; if absent: none is held',
+    ),
   lastHealthy: z
     .strictObject({
       at: time('When it became healthy'),

@@ -22,7 +22,7 @@ export function describePhase(operation: Operation): string {
     dump: `dumping ${service} on ${node} while it is stopped`,
     abort: `removing the temporary database server on ${node}`,
     stage:
-      operation.kind === 'restore' && operation.upgrade
+      operation.kind === 'restore' && operation.upgrade?.dump
         ? `loading the dump of ${service} into the new version on ${node}${retry}`
         : `restoring the backup of ${service} next to the live data on ${node}${retry}`,
     stop: `stopping ${services}`,

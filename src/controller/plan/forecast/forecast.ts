@@ -210,11 +210,21 @@ export function makeForecast(
 
 function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed): readonly ForecastHold[] {
   const services = Object.keys((record.ok && record.value?.versionChanges) || {});
-  return stacks.flatMap(({ name, state, because, change }) => {
-    if (state !== 'Held' || change === undefined || !services.some((service) => service.startsWith(`${name}_`)))
+  return stacks.flatMap(({ name, state, because, change, alternativeChange }) => {
+    if (
+      state !== 'Held' ||
+      alternativeChange === undefined ||
+      !services.some((service) => service.startsWith(`${name}_`))
+    )
       return [];
-    const release = `commit the files, then run ${SKEP.confirm(cluster, change)}`;
-    return { reason: MAJOR_UPGRADE_HOLD, what: `deploy stack ${name}`, why: because, release, change };
+    const release = change ? `commit the files, then run ${SKEP.confirm(cluster, change)}` : 'remove the cause above';
+    return {
+      reason: MAJOR_UPGRADE_HOLD,
+      what: `deploy stack ${name}`,
+      why: because,
+      release,
+      ...(change && { change }),
+    };
   });
 }
 

@@ -41,11 +41,12 @@ function hold({ service, change, setup, obstacle, digests }: PendingChange, repl
       : 'it converts its files irreversibly';
   const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirm('NAME', digests.deploy)}`;
   if (obstacle !== null) {
+    // Without `change`, no command or page recommends the deployment that takes the database down.
     const undo = isDowngrade && replaced ? `; to undo the upgrade, run ${SKEP.undoRestore('NAME', name)}` : '';
     return {
       state: 'Held',
       because: `${cause}; skep cannot convert the data: ${obstacle}${undo}; ${asItIs}`,
-      change: digests.deploy,
+      alternativeChange: digests.deploy,
     };
   }
   const steps = setup ? `stop it, and load a dump of its data into ${to}` : 'back it up, and then deploy';
