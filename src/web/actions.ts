@@ -109,7 +109,7 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
       const commits = commitsDeployedSince(status, stack).map((commit) => commit.slice(0, 8));
       return [
         `skep returns ${stack.name} to ${describeLastHealthy(stack)}, and removes the services that were added since.`,
-        'Jobs do not run again, and no data is restored. Changing the image of a service with local data needs another confirmation.',
+        'Jobs do not run again, and no data is restored. Changing the image of a service with data needs another confirmation.',
         `The stack stays there until its files change. To make the rollback permanent, revert ${commits.join(', ') || 'the change'} in git.`,
         ...revertWarnings(stack),
       ];

@@ -210,8 +210,11 @@ export interface StackFacts {
 
 /** The result of the current version of a one-shot job. */
 export interface JobFacts {
-  /** `running` includes pending tasks, and failed ones that Docker will retry. */
-  readonly state: 'running' | 'complete' | 'failed';
+  /**
+   * `running` includes pending tasks, and failed ones that Docker will retry. `lost`: its node was removed, and Docker
+   * overwrote the task's state, which older versions do even for finished tasks.
+   */
+  readonly state: 'running' | 'complete' | 'failed' | 'lost';
   /** Why the last attempt failed. Omitted if none did, or the job has completed. */
   readonly why?: string;
   /** True: it is not a Docker job, so an update without changes does not run it again. */

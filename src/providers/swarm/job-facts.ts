@@ -30,13 +30,16 @@ export function jobFactsOf(service: ApiService, tasks: readonly ApiTask[]): JobF
     .sort((a, b) => Date.parse(a.CreatedAt) - Date.parse(b.CreatedAt));
   // A job's first replica has slot 0, which Docker omits.
   const newest = [...new Map(oldestFirst.map((task) => [isGlobal ? task.NodeID : (task.Slot ?? 0), task])).values()];
-  const current = newest.filter((task) => isOfCurrentRun(task, service));
+  const ofRun = newest.filter((task) => isOfCurrentRun(task, service));
+  // A global job does not need a node that was removed.
+  const current = isGlobal && !ofRun.every(isOrphaned) ? ofRun.filter((task) => !isOrphaned(task)) : ofRun;
   const unfinished = current.filter(({ Status }) => Status.State !== 'complete');
   const { TotalCompletions, MaxConcurrent } = Mode.ReplicatedJob ?? {};
   const required = isGlobal
     ? Math.max(1, current.length)
     : (TotalCompletions ?? MaxConcurrent ?? Mode.Replicated?.Replicas ?? 1);
   if (current.length - unfinished.length >= required) return { state: 'complete', ...kind };
+  if (unfinished.length > 0 && unfinished.every(isOrphaned)) return { state: 'lost', ...kind };
   const lastError = oldestFirst.findLast((task) => isOfCurrentRun(task, service) && hasFailed(task))?.Status.Err;
   const why = oneLine(redactTaskError(lastError ?? ''));
   // Docker creates the next attempt in the same transaction in which it gives up on a task.
@@ -44,6 +47,8 @@ export function jobFactsOf(service: ApiService, tasks: readonly ApiTask[]): JobF
     return { state: 'failed', why: why || 'its task was stopped', ...kind };
   return { state: 'running', ...(why && { why }), ...kind };
 }
+
+const isOrphaned = ({ Status }: ApiTask): boolean => Status.State === 'orphaned';
 
 const hasFailed = ({ Status }: ApiTask): boolean => Status.State === 'failed' || Status.State === 'rejected';
 

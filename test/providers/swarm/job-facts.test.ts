@@ -57,6 +57,13 @@ describe('the result of a Docker job', () => {
       [aTask(2, 'failed', 'shutdown'), aTask(2, 'complete', 'complete')],
       { state: 'complete' },
     ],
+    ['is lost with its node', job(), [aTask(2, 'orphaned', 'shutdown')], { state: 'lost' }],
+    [
+      'does not need a removed node',
+      globalJob,
+      [aTask(2, 'complete', 'complete'), aTask(2, 'orphaned', 'shutdown', { NodeID: 'n2' })],
+      { state: 'complete' },
+    ],
     ['needs every completion', job(2), [aTask(2, 'complete', 'complete')], { state: 'running' }],
     [
       'needs every node',

@@ -4,6 +4,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
 import type { Stage } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
+import { parseImageReference } from './comparison.ts';
 import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
 import { explainTaskError } from './health.ts';
 import {
@@ -94,6 +95,8 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
   return { plan: { ...refused(refusal), recheckMs: dueMs, note: withCheck({ refusal }) } };
 }
 
+const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;
+
 function evaluatePulls(
   pulls: readonly ImagePull[],
   failures: PulledImages['failures'],
@@ -101,8 +104,17 @@ function evaluatePulls(
 ): { readonly refusal?: string; readonly warnings: readonly string[] } {
   const warnings: string[] = [];
   const hostnames = (list: typeof failures): string => list.map(({ hostname }) => hostname).join(', ');
-  for (const { service, nodes } of pulls) {
-    const own = failures.filter((failure) => failure.service === service);
+  for (const { service, image, current, nodes } of pulls) {
+    // Docker keeps the login that a service was once deployed with, and skep cannot read it.
+    const mayHaveLogin =
+      !declared.registryAuth &&
+      current !== undefined &&
+      parseImageReference(current).repository === parseImageReference(image).repository;
+    const own = failures
+      .filter((failure) => failure.service === service)
+      .map((failure) =>
+        mayHaveLogin && NEEDS_LOGIN.test(failure.problem) ? { ...failure, isUnknown: true as const } : failure,
+      );
     const [failed, unknown] = [own.filter(({ isUnknown }) => !isUnknown), own.filter(({ isUnknown }) => isUnknown)];
     const cause = explainTaskError(failed[0]?.problem ?? '', declared);
     if (nodes.every((node) => failed.some(({ hostname }) => hostname === node.hostname)))

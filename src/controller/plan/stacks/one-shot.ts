@@ -1,11 +1,28 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../model/commands.ts';
+import type { StackRecord } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, occupiesNode } from '../drains/placement.ts';
 import { explainTaskError } from './health.ts';
 
 /** One-shot jobs, such as migrations, which must complete before their stack is deployed. */
+
+/**
+ * Gives a job whose result Docker has lost the result that the record implies: it completed if its stack has been healthy
+ * with this version. Earlier versions of skep recorded no releases, so a stack without any is not failed for this.
+ */
+export function withRecordedResult(service: ServiceView, record: StackRecord | undefined): ServiceView {
+  const { name, labels, deployment } = service;
+  if (deployment?.job?.state !== 'lost') return service;
+  const hasCompleted =
+    record?.isClean || (record?.releases?.some(({ services }) => services[name] === labels[LABEL.deployed]) ?? true);
+  const result = hasCompleted
+    ? ({ state: 'complete' } as const)
+    : ({ state: 'failed', why: 'its node was removed, so its result is unknown' } as const);
+  return { ...service, deployment: { ...deployment, job: { ...deployment.job, ...result } } };
+}
 
 export const hasJobFailed = ({ deployment }: ServiceView): boolean => deployment?.job?.state === 'failed';
 

@@ -42,8 +42,8 @@ const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (ser
 export const isMigration = (service: ServiceView, { jobs }: Release): boolean =>
   hasRunOnce(service) || jobs.includes(service.name);
 
-export const hasLocalData = ({ localData, labels }: ServiceView): boolean =>
-  localData.length > 0 && !isDiscarded(labels);
+export const hasData = ({ localData, pluginData = [], networkData = [], labels }: ServiceView): boolean =>
+  localData.length + pluginData.length + networkData.length > 0 && !isDiscarded(labels);
 
 /** The services that have another version than in the release, or are not part of it. */
 export const changedSince = (release: Release | undefined, services: readonly ServiceView[]): readonly ServiceView[] =>
@@ -53,11 +53,13 @@ export const changedSince = (release: Release | undefined, services: readonly Se
 export const watchEndOf = ({ at }: Release, { declared }: StackSituation): number =>
   at + durationMs(declared.watch ?? DEFAULT_WATCH);
 
-/** Describes how the services that the current deployment changed have crashed since, or returns null. */
-export function describeCrashes(stack: StackSituation, record: StackRecord, until: number): string | null {
+/** Describes how the services that the current deployment changed have crashed in the watch period, or returns null. */
+export function describeCrashes(stack: StackSituation, record: StackRecord, release: Release): string | null {
+  // Crashes before the stack was healthy do not count: an application may exit until its database is up.
+  const until = watchEndOf(release, stack);
   const crashing = changedSince(lastHealthyRelease(stack, record), stack.liveServices).flatMap(
     ({ name, deployment }) => {
-      const count = deployment?.crashedAt?.filter((at) => at > record.at && at <= until).length ?? 0;
+      const count = deployment?.crashedAt?.filter((at) => at > release.at && at <= until).length ?? 0;
       // Docker does not give such a task another chance to crash.
       return count === 0 ? [] : { name, count: deployment?.givenUp ? CRASHES_UNTIL_FAILED : count };
     },

@@ -2,7 +2,7 @@ import { SKEP } from '../../../model/commands.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack.ts';
 import { confirmation } from '../confirmation.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
-import { changedSince, describeRelease, hasLocalData, isMigration, rollbackStatus, withFailure } from './releases.ts';
+import { changedSince, describeRelease, hasData, isMigration, rollbackStatus, withFailure } from './releases.ts';
 import { REQUEUE_MS, retryRequestedAt, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /**
@@ -69,9 +69,7 @@ function withoutJobs(stack: StackSituation, release: Release): StackSituation {
 function start(stack: StackSituation, record: StackRecord, rollback: Rollback, release: Release): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
   const downgraded = servicePairsOf(stack).flatMap(([declared, service]) =>
-    hasLocalData(service) && imageDifference(declared, service, stack, release.verified[service.name])
-      ? service.name
-      : [],
+    hasData(service) && imageDifference(declared, service, stack, release.verified[service.name]) ? service.name : [],
   );
   const { change, isConfirmed } = confirmation(situation, `roll back ${observed.name} ${rollback.from} ${downgraded}`);
   if (downgraded.length > 0 && !isConfirmed) {
@@ -83,7 +81,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
         recheckMs: REQUEUE_MS,
         note: { ...record, askedAt },
       };
-    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose local data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; to cancel, run ${SKEP.retry('NAME')}`;
+    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; to cancel, run ${SKEP.retry('NAME')}`;
     return { state: 'Held', because, change };
   }
   // The tags of the release may have moved, so its services return to the digests that they had.

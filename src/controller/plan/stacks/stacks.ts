@@ -13,6 +13,7 @@ import { unverifiedServiceNotices } from './comparison.ts';
 import { evaluateDeployedStack, renewLogin } from './deployed.ts';
 import { changedServices, servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
+import { withRecordedResult } from './one-shot.ts';
 import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
 import { evaluateRemovedStack } from './removed.ts';
 import { evaluateRollback } from './rollback.ts';
@@ -124,7 +125,9 @@ function evaluateStack(
   const declared = situation.desired.spec.spec.stacks?.find(({ name }) => name === observed.name);
   if (!isLive(situation)) return { state: 'Waiting', because: 'the swarm is unreachable', isUnseen: true };
   if (!declared || observed.desired === null) return evaluateRemovedStack(observed, situation);
-  const liveServices = servicesOf(observed.name, situation.swarm);
+  const liveServices = servicesOf(observed.name, situation.swarm).map((service) =>
+    withRecordedResult(service, situation.record.deployments?.[observed.name]),
+  );
   if (!observed.desired.ok) {
     const { problem } = observed.desired;
     const suffix = liveServices.length > 0 ? '; until then its services run unchanged' : '';

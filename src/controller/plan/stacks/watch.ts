@@ -5,7 +5,7 @@ import {
   currentRelease,
   describeCrashes,
   describeRelease,
-  hasLocalData,
+  hasData,
   isMigration,
   lastHealthyRelease,
   lastHealthyStatus,
@@ -36,7 +36,7 @@ export function withWatch(stack: StackSituation, previous: StackRecord | undefin
   if (request) return startRollback(stack, previous, target, { by: request.by });
 
   const isAutomatic = declared.onFailure === 'Rollback';
-  const failure = current ? current.failure : earlyFailure(stack, note, plan);
+  const failure = current ? current.failure : earlyFailure(plan);
   if (failure === undefined) {
     const isWatched = isAutomatic && current && situation.now < watchEndOf(current, stack);
     return isWatched ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
@@ -46,7 +46,7 @@ export function withWatch(stack: StackSituation, previous: StackRecord | undefin
     return target.commit
       ? { ...described, because: `${watched.because}; the stack still has ${describeRelease(target)}` }
       : described;
-  const [migration, stateful] = [changed.find((service) => isMigration(service, target)), changed.find(hasLocalData)];
+  const [migration, stateful] = [changed.find((service) => isMigration(service, target)), changed.find(hasData)];
   const risk = migration ? `job ${migration.name} has run` : stateful && `${stateful.name} has data and was changed`;
   const hasStarted = note.hash === desired.hash || note.attempt?.hash === desired.hash;
   if (isAutomatic && hasStarted && !risk)
@@ -58,11 +58,9 @@ export function withWatch(stack: StackSituation, previous: StackRecord | undefin
 }
 
 /** Why files that have not been healthy yet have failed. */
-function earlyFailure(stack: StackSituation, record: StackRecord, { state, because }: StackPlan): string | undefined {
+function earlyFailure({ state, because }: StackPlan): string | undefined {
   // What follows the first clause is advice, which a rollback makes obsolete.
-  if (state === 'Failed' || state === 'RolledBack') return because.split('; ')[0];
-  const isStarting = record.hash === stack.desired.hash && !record.isClean;
-  return (isStarting && describeCrashes(stack, record, Number.POSITIVE_INFINITY)) || undefined;
+  return state === 'Failed' || state === 'RolledBack' ? because.split('; ')[0] : undefined;
 }
 
 function withLateFailure(stack: StackSituation, record: StackRecord): StackRecord {
@@ -70,15 +68,15 @@ function withLateFailure(stack: StackSituation, record: StackRecord): StackRecor
   if (!current || current.failure !== undefined || record.hash !== current.hash) return record;
   const until = watchEndOf(current, stack);
   const [rolledBack] = stack.situation.now <= until ? Object.keys(record.rolledBack ?? {}) : [];
-  const failure = describeCrashes(stack, record, until) ?? (rolledBack && `${rolledBack} was rolled back`);
+  const failure = describeCrashes(stack, record, current) ?? (rolledBack && `${rolledBack} was rolled back`);
   return failure ? withFailure(record, current.hash, failure) : record;
 }
 
 /** Between two crashes all tasks run. A failed release is not Healthy until its tasks have stopped crashing. */
 function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: StackPlan): StackPlan {
-  const failure = currentRelease(stack, record)?.failure;
+  const { failure, at: healthyAt = 0 } = currentRelease(stack, record) ?? {};
   if (failure === undefined || plan.state !== 'Healthy') return plan;
-  const isCrashing = stack.liveServices.some(({ deployment }) => deployment?.crashedAt?.some((at) => at > record.at));
+  const isCrashing = stack.liveServices.some(({ deployment }) => deployment?.crashedAt?.some((at) => at > healthyAt));
   return isCrashing ? { ...plan, state: 'Degraded', because: failure, recheckMs: STACK_RECHECK_MS } : plan;
 }
 

@@ -328,6 +328,24 @@ describe('a compose stack', () => {
     expect(because).toMatch(/^shop_api has 0 of 2 tasks running; the update of shop_web stopped: exit 1; a new commit/);
   });
 
+  it('only warns of a denied pull if the service may have a login from an earlier deployment', () => {
+    const stateWith = (image: string, problem: string, stack = {}) => {
+      const desired = ok({ hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3', image }] }) as never;
+      const failures = ['demo-managers-0001', 'demo-web-0001'].map((hostname) => ({
+        service: 'shop_web',
+        hostname,
+        problem,
+      }));
+      const look = { desired, pulled: { hash: 'h3', failures, env: {} } };
+      const services = [aStackService('shop_web', { image: 'r.test/web:1' })];
+      return plan({ look, services, stack, note: { ...NOTE, check: { hash: 'h3', at: START } } }).state;
+    };
+    expect(stateWith('r.test/web:2', 'unauthorized')).toBe('Deploying');
+    expect(stateWith('r.test/web:2', 'manifest unknown')).toBe('Failed');
+    expect(stateWith('r.test/other:2', 'unauthorized')).toBe('Failed');
+    expect(stateWith('r.test/web:2', 'unauthorized', { registryAuth: true })).toBe('Failed');
+  });
+
   describe('that crashes after it was healthy', () => {
     const release = (hash: string, web: string, at: number) => ({
       hash,
@@ -347,12 +365,17 @@ describe('a compose stack', () => {
       ]);
       expect(failed.because).toContain('the last healthy deployment (commit h1abcdef), run skep rollback NAME shop');
       expect(plan(crashing(START - 5_000)).state).toBe('Healthy');
+      expect(plan(crashing(START - 58_000, START - 55_000)).state, 'before it was healthy').toBe('Healthy');
       expect(plan({ ...crashing(START - 20_000, START - 5_000), stack: { watch: '10s' } }).state).toBe('Healthy');
     });
 
     it('is rolled back if the spec asks for that', () => {
       const { note: next } = plan({ ...crashing(START - 20_000, START - 5_000), stack: { onFailure: 'Rollback' } });
       expect(next?.rollback).toMatchObject({ from: 'h2', to: 'h1', by: null });
+      const services = [
+        aStackService('shop_web', { networkData: ['nfs'] }, { crashedAt: [START - 20_000, START - 5_000] }),
+      ];
+      expect(plan({ note, services, stack: { onFailure: 'Rollback' } }).because).toContain('shop_web has data');
     });
 
     it("keeps an operator's docker service rollback, unless the version had no failures", () => {
@@ -378,6 +401,16 @@ describe('a compose stack', () => {
         ...{ state: 'Deploying', because: 'waiting for job shop_web to complete', steps: [] },
       });
       expect(plan({ note, services: job({ state: 'complete' }), tasks: [] }).state).toBe('Healthy');
+    });
+
+    it('takes the result of a job whose node was removed from the record', () => {
+      const lost = { services: job({ state: 'lost' }), tasks: [] };
+      const releasesWith = (shop_web: string) => [
+        { hash: 'h1', at: 0, commit: null, services: { shop_web }, verified: {}, jobs: [] },
+      ];
+      expect(plan(lost).state).toBe('Healthy');
+      expect(plan({ ...lost, note: { ...note, releases: releasesWith('w2') } }).state).toBe('Healthy');
+      expect(plan({ ...lost, note: { ...note, releases: releasesWith('w1') } }).state).toBe('Failed');
     });
 
     it('fails once Docker stops retrying, and runs the job again only on request', () => {
