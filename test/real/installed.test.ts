@@ -1,6 +1,17 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
-import { footprintOf, leaderAmong, shopEnvOn, typeOnLaptop, UNIT, writeShop } from '../support/hosts/installed.ts';
+import { eventually } from '../support/engine/docker-oracle.ts';
+import {
+  footprintOf,
+  leaderAmong,
+  reportOn,
+  shopEnvOn,
+  typeOnLaptop,
+  UNIT,
+  writeShop,
+} from '../support/hosts/installed.ts';
 import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
@@ -14,6 +25,7 @@ describe("skep on the swarm's own managers", () => {
     spec: site.read('clusters/prod.yaml'),
     servers: await Promise.all(MANAGERS.map((name) => footprintOf(site, name))),
   });
+  const versions = () => Promise.all(MANAGERS.map(async (name) => (await reportOn(site, name))?.version));
 
   beforeAll(async () => {
     site = await startManagersSite('installed', MANAGERS);
@@ -38,6 +50,22 @@ describe("skep on the swarm's own managers", () => {
     await runAdvice(pushed.text, SKEP.waitUntilDeployed('prod'), typeOnLaptop(site, '--timeout', '2m'));
     expect(await shopEnvOn(site, leader)).toContain('VERSION=two');
     expect(await leaderAmong(site, MANAGERS)).not.toBe(leader);
+  });
+
+  it('is upgraded to a newer release, the leader last', async () => {
+    for (const name of MANAGERS) await site.hosts.on(name, 'systemctl', 'start', UNIT);
+    await eventually('every manager runs skep', 120_000, async () => (await versions()).every(Boolean));
+    const leader = await leaderAmong(site, MANAGERS);
+    const archive = await site.archive((release) => {
+      const manifest = join(release, 'package.json');
+      const { version, ...rest } = JSON.parse(readFileSync(manifest, 'utf8'));
+      writeFileSync(manifest, JSON.stringify({ ...rest, version: version.replace(/\d+$/, '99') }));
+    });
+    const type = typeOnLaptop(site, '--archive', archive, '--min-ready', '2s', '--yes-i-know', 'prod');
+    const { text } = await type('skep install prod');
+    expect([...text.matchAll(/Upgrading (\w+)/g)].at(-1)?.[1]).toBe(leader);
+    expect(await versions()).toEqual(MANAGERS.map(() => expect.stringMatching(/\.99$/)));
+    await leaderAmong(site, MANAGERS);
   });
 
   it('is uninstalled, and leaves the servers and the spec as they were', async () => {

@@ -6,6 +6,8 @@ import {
 import { describe } from 'vitest';
 import { IMAGE, onBoth, outcome, type World } from '../support/aws/moto-pair.ts';
 
+/** These cases test the emulator, not skep. */
+const LONG = process.env.SKEP_TEST_LONG === '1';
 const patch = onBoth();
 const Parameters = { Type: { Type: 'String' }, Most: { Type: 'Number', Default: '5' } };
 const Launch = {
@@ -21,7 +23,7 @@ const describeSet = ({ cloudformation }: World, which: Which) =>
   cloudformation.send(new DescribeChangeSetCommand(which));
 const execute = ({ cloudformation }: World, which: Which) => cloudformation.send(new ExecuteChangeSetCommand(which));
 
-describe('moto patches: change sets', () => {
+describe.runIf(LONG)('moto patches: change sets', () => {
   const replaced = [
     ['Launch', 'Modify', 'False', ['LaunchTemplateData']],
     ['Vpc', 'Modify', 'True', ['CidrBlock']],

@@ -29,9 +29,11 @@ const stateIn = async ({ ec2 }: World, id: string) => {
   return /<instanceState>[\s\S]*?<name>([a-z-]+)/.exec(text)?.[1];
 };
 
+/** These cases test the emulator, not skep. */
+const LONG = process.env.SKEP_TEST_LONG === '1';
 const patch = onBoth();
 
-describe('moto patches: group launches', () => {
+describe.runIf(LONG)('moto patches: group launches', () => {
   patch('launched_version', { patched: '2', moto: '1' }, async (world) => {
     const LaunchTemplateName = await world.launchTemplate('t3.small', 't3.large');
     const group = await world.group({ LaunchTemplate: { LaunchTemplateName, Version: '2' }, DesiredCapacity: 1 });
@@ -63,7 +65,7 @@ describe('moto patches: group launches', () => {
   });
 });
 
-describe('moto patches: instance termination', () => {
+describe.runIf(LONG)('moto patches: instance termination', () => {
   patch('terminating_hook_holds', { patched: ['Terminating:Wait'], moto: [] }, async (world) => {
     const group = await world.group({ DesiredCapacity: 1, NewInstancesProtectedFromScaleIn: true }, 300);
     await terminate(world, await idOf(world, group));
@@ -148,7 +150,7 @@ describe('moto patches: instance termination', () => {
   });
 });
 
-describe('moto patches: groups in stacks', () => {
+describe.runIf(LONG)('moto patches: groups in stacks', () => {
   const launch = { LaunchTemplateData: { ImageId: IMAGE, InstanceType: 't3.small' } };
   const Launch = { Type: 'AWS::EC2::LaunchTemplate', Properties: launch };
   const version = { 'Fn::GetAtt': ['Launch', 'LatestVersionNumber'] };

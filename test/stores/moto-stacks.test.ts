@@ -9,6 +9,8 @@ import {
 import { describe } from 'vitest';
 import { IMAGE, onBoth, outcome, type World } from '../support/aws/moto-pair.ts';
 
+/** These cases test the emulator, not skep. */
+const LONG = process.env.SKEP_TEST_LONG === '1';
 const patch = onBoth();
 const Vpc = { Type: 'AWS::EC2::VPC', Properties: { CidrBlock: '10.0.0.0/16' } };
 /** A template that says no more than an output. */
@@ -24,7 +26,7 @@ const latestOf = async ({ ec2 }: World, id: string) => {
   return /<latestVersionNumber>(\d+)/.exec(text)?.[1];
 };
 
-describe('moto patches: intrinsic functions', () => {
+describe.runIf(LONG)('moto patches: intrinsic functions', () => {
   patch('cidr_function', { patched: '10.0.0.0/24,10.0.1.0/24', moto: 'Fn::Cidr' }, async (world) =>
     said(world, saying({ 'Fn::Join': [',', { 'Fn::Cidr': ['10.0.0.0/16', 2, 8] }] })),
   );
@@ -52,7 +54,7 @@ describe('moto patches: intrinsic functions', () => {
   });
 });
 
-describe('moto patches: stack updates', () => {
+describe.runIf(LONG)('moto patches: stack updates', () => {
   const Parameters = { Type: { Type: 'String' } };
   const launch = (InstanceType: unknown) => ({
     Type: 'AWS::EC2::LaunchTemplate',
@@ -99,7 +101,7 @@ describe('moto patches: stack updates', () => {
   });
 });
 
-describe('moto patches: stacks', () => {
+describe.runIf(LONG)('moto patches: stacks', () => {
   patch('no_echo_is_hidden', { patched: '****', moto: 'hush' }, async (world) => {
     const template = { Parameters: { Secret: { Type: 'String', NoEcho: 'true' } }, Resources: { Vpc } };
     const { Parameters = [] } = await world.told(await world.stack(template, { Secret: 'hush' }));
@@ -170,7 +172,7 @@ async function told(world: World, Action: string, tag: string, more: Readonly<Re
   return [...(await answered.text()).matchAll(new RegExp(`<${tag}>([^<]*)<`, 'g'))].map((m) => m[1] ?? '');
 }
 
-describe('moto patches: load balancers in stacks', () => {
+describe.runIf(LONG)('moto patches: load balancers in stacks', () => {
   patch('balancer_of_its_type', { patched: 'network', moto: 'application' }, async (world) => {
     const name = await world.stack({ Resources: network, Outputs: { Arn: { Value: { Ref: 'Balancer' } } } });
     const arn = (await world.outputOf(name, 'Arn')) ?? '';
@@ -219,7 +221,7 @@ describe('moto patches: load balancers in stacks', () => {
   });
 });
 
-describe('moto patches: the server', () => {
+describe.runIf(LONG)('moto patches: the server', () => {
   patch('crash_is_not_retried', { patched: [400, true], moto: [500, false] }, async (world) => {
     const answered = await world.query('cloudformation', { Action: 'NoSuchAction', Version: '2010-05-15' });
     return [answered.status, (await answered.text()).includes('<Code>InvalidAction</Code>')];
