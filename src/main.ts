@@ -148,7 +148,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       return createHostPreflight({ find, clock: systemClock, random: systemRandom, onProgress });
     },
     async pluginTest(request) {
-      const { createTrial } = await import('./providers/cloud/trial/trial.ts');
+      const { createTrial } = await import('./providers/cloud/plugin-test/plugin-test.ts');
       return createTrial(request, { cwd: process.cwd(), env, clock: systemClock });
     },
     async openRegion(options) {
@@ -156,7 +156,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       return findRegion(options, deps, stop.signal);
     },
     async simulate(rehearsal, onDone, signal) {
-      const { rehearse } = await import('./simulation/rehearsal/rehearse.ts');
+      const { rehearse } = await import('./simulation/fault-tolerance/rehearse.ts');
       return rehearse(rehearsal, onDone, signal);
     },
   };

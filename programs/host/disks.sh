@@ -1,4 +1,4 @@
-# Shell functions that read the state of a server's disks, for src/providers/remote/care/conditions-script.ts. They
+# Shell functions that read the state of a server's disks, for src/providers/remote/maintenance/conditions-script.ts. They
 # change nothing, and are cheap enough to run every minute.
 # shellcheck shell=sh
 

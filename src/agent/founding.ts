@@ -2,7 +2,7 @@ import { fail, ok } from '../base/result.ts';
 import type { SwarmId } from '../model/ids.ts';
 import { type AsyncResult, refused } from '../model/problem.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
-import { type Founding, publish, readFounding } from '../providers/aws/table/founding.ts';
+import { type FounderClaim, publish, readFounding } from '../providers/aws/table/founding.ts';
 import { readJoinInfo, writeJoinInfo } from '../providers/aws/table/join.ts';
 import type { AgentOptions } from './agent-options.ts';
 
@@ -13,7 +13,7 @@ import type { AgentOptions } from './agent-options.ts';
  */
 export async function initializeSwarm(
   agent: AgentOptions,
-  founding: Founding,
+  founding: FounderClaim,
   signal: AbortSignal,
 ): AsyncResult<SwarmId> {
   const { cluster, table, node, failpoint } = agent;
@@ -38,7 +38,7 @@ export async function initializeSwarm(
 }
 
 /** Initializes a swarm, or reuses the one from an earlier attempt if it is still empty. */
-async function ensureOwnSwarm(agent: AgentOptions, { options }: Founding, signal: AbortSignal): AsyncResult {
+async function ensureOwnSwarm(agent: AgentOptions, { options }: FounderClaim, signal: AbortSignal): AsyncResult {
   const { node, failpoint } = agent;
   const engine = await node.engine(signal);
   if (!engine.ok) return engine;
@@ -61,7 +61,7 @@ async function ensureOwnSwarm(agent: AgentOptions, { options }: Founding, signal
  */
 export async function leaveUnpublishedSwarm(
   { node, failpoint }: AgentOptions,
-  founding: Founding,
+  founding: FounderClaim,
   signal: AbortSignal,
 ): Promise<'left' | 'kept' | 'unknown'> {
   const view = await node.observe(signal);

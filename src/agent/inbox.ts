@@ -2,7 +2,7 @@ import { ok, type Result } from '../base/result.ts';
 import type { ClusterName, MachineId } from '../model/ids.ts';
 import type { Problem } from '../model/problem.ts';
 import { callAws } from '../providers/aws/problems.ts';
-import { FOUNDING, type Founding } from '../providers/aws/table/founding.ts';
+import { FOUNDING, type FounderClaim } from '../providers/aws/table/founding.ts';
 import { decode, type ItemFormat } from '../providers/aws/table/item.ts';
 import { foundingKey, orderKey, pollKey, requestKey, viewKey, wakeupKey } from '../providers/aws/table/keys.ts';
 import { ORDER, type Order } from '../providers/aws/table/order.ts';
@@ -17,7 +17,7 @@ import { WAKEUP, type Wakeup } from '../providers/aws/table/wakeup.ts';
 export interface NodeInbox {
   readonly look: AgentPoll | null;
   readonly request: NodeRequest | null;
-  readonly founding: Founding | null;
+  readonly founding: FounderClaim | null;
 }
 
 /** The items that only managers may read. */

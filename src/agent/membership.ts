@@ -1,5 +1,5 @@
 import { describeProblem } from '../model/problem.ts';
-import type { Founding } from '../providers/aws/table/founding.ts';
+import type { FounderClaim } from '../providers/aws/table/founding.ts';
 import type { NodeRequest } from '../providers/aws/table/request.ts';
 import type { AgentOptions, AgentState } from './agent-options.ts';
 import { initializeSwarm, leaveUnpublishedSwarm } from './founding.ts';
@@ -28,7 +28,7 @@ export function createMembership(
    */
   let retainedKey = '';
 
-  async function initializeAsFounder(founding: Founding, signal: AbortSignal): Promise<void> {
+  async function initializeAsFounder(founding: FounderClaim, signal: AbortSignal): Promise<void> {
     const isRetry = lastFailure.nonce === founding.nonce;
     if (founding.term < state.term || founding.nonce === completedNonce) return;
     if (isRetry && clock.monotonic() < lastFailure.until) return;
@@ -47,7 +47,7 @@ export function createMembership(
   }
 
   /** An unpublished swarm can only have a single manager. */
-  async function leaveIfUnpublished(founding: Founding, signal: AbortSignal): Promise<void> {
+  async function leaveIfUnpublished(founding: FounderClaim, signal: AbortSignal): Promise<void> {
     const { isManager, peers, nodeId } = state.engine ?? {};
     const key = `${nodeId} ${founding.swarm} ${founding.nonce}`;
     if (!isManager || (peers?.length ?? 1) > 1 || key === retainedKey) return;
@@ -62,7 +62,11 @@ export function createMembership(
     onDone();
   }
 
-  async function handleRequest(request: NodeRequest, founding: Founding | null, signal: AbortSignal): Promise<void> {
+  async function handleRequest(
+    request: NodeRequest,
+    founding: FounderClaim | null,
+    signal: AbortSignal,
+  ): Promise<void> {
     failpoint('obey:before');
     const result = await runRequest(agent, state, request, { founding, before: requestIdAtStartup ?? null }, signal);
     failpoint('obey:after');

@@ -3,7 +3,7 @@ import type { NodeId, SwarmId } from '../model/ids.ts';
 import { describeProblem, type Problem, refused } from '../model/problem.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
 import { parseSwarmOperation, type SwarmOperation } from '../providers/aws/table/act.ts';
-import type { Founding } from '../providers/aws/table/founding.ts';
+import type { FounderClaim } from '../providers/aws/table/founding.ts';
 import { claimOrder, completeOrder, type Order, readOrder } from '../providers/aws/table/order.ts';
 import { type AgentOptions, type AgentState, msSinceFirstSeen } from './agent-options.ts';
 
@@ -14,7 +14,10 @@ import { type AgentOptions, type AgentState, msSinceFirstSeen } from './agent-op
 export function createOrders(
   agent: AgentOptions,
   state: AgentState,
-): (inbox: { readonly order: Order | null; readonly founding: Founding | null }, signal: AbortSignal) => Promise<void> {
+): (
+  inbox: { readonly order: Order | null; readonly founding: FounderClaim | null },
+  signal: AbortSignal,
+) => Promise<void> {
   const { cluster, machine, table, node, clock, random, failpoint, sink, times } = agent;
 
   async function handleOrder(order: Order, swarmId: SwarmId, signal: AbortSignal): Promise<void> {

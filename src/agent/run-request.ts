@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../base/result.ts';
 import { describeProblem, type Problem, refused } from '../model/problem.ts';
 import { DEFAULT_SWARM_SECURITY } from '../model/swarm/swarm-security.ts';
-import type { Founding } from '../providers/aws/table/founding.ts';
+import type { FounderClaim } from '../providers/aws/table/founding.ts';
 import { readJoinInfo } from '../providers/aws/table/join.ts';
 import { type NodeRequest, REQUEST_VERBS } from '../providers/aws/table/request.ts';
 import { rotateManagers } from '../providers/swarm/membership.ts';
@@ -43,7 +43,7 @@ export async function runRequest(
 async function join(
   { table, cluster, node, sink }: AgentOptions,
   state: AgentState,
-  founding: Founding | null,
+  founding: FounderClaim | null,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const engine = await node.engine(signal);

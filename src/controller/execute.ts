@@ -113,8 +113,9 @@ async function perform(
       if (!infrastructure.repairNetwork) throw new Error('this provider does not support network repairs');
       return infrastructure.repairNetwork(ref, step.machine, step, signal);
     case 'mend-way':
-      if (!infrastructure.mendWay) throw new Error('this provider does not support repairing FDB or neighbor entries');
-      return infrastructure.mendWay(ref, step.machine, step.entries, signal);
+      if (!infrastructure.repairForwardingEntries)
+        throw new Error('this provider does not support repairing FDB or neighbor entries');
+      return infrastructure.repairForwardingEntries(ref, step.machine, step.entries, signal);
     case 'remove-images':
       if (!infrastructure.removeImages) throw new Error('this provider does not support removing images');
       return infrastructure.removeImages(ref, step.machine, step.images, signal);
@@ -171,7 +172,7 @@ async function perform(
           ? null
           : imageOnly;
       // The next observation reports why the work did not start, and a backup never blocks the cluster's other steps.
-      if (repository) await provider.data?.begin({ ...ref, manager }, step.machine, step.work, repository, signal);
+      if (repository) await provider.data?.start({ ...ref, manager }, step.machine, step.work, repository, signal);
       return ok(undefined);
     }
     case 'list-backups':
@@ -183,7 +184,7 @@ async function perform(
       return ok(undefined);
     }
     case 'end-data-work':
-      await provider.data?.end({ ...ref, manager }, step.machine, signal);
+      await provider.data?.stop({ ...ref, manager }, step.machine, signal);
       return ok(undefined);
     case 'remove-member': {
       const { node: id, force, drained } = step;

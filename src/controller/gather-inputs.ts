@@ -85,7 +85,7 @@ async function observeDataWork(
   const idle = { helper: ok(null), trouble: null, ...(listing && { listing }) };
   const work = record?.backups?.work;
   if (!work || work.isOver) return idle;
-  const helper = await data.look(ref, work.machine, signal);
+  const helper = await data.observe(ref, work.machine, signal);
   if (!helper.ok || helper.value?.id === work.id || !needsRepository(work.act)) return { ...idle, helper };
   const repository = await stores.read(ref, signal);
   return { ...idle, helper, trouble: repository.ok ? null : repository.problem };

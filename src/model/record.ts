@@ -5,7 +5,7 @@ import type { DataDisks } from './data/data-disks.ts';
 import { snapshotSchema } from './data/snapshot.ts';
 import type { VersionChanges } from './data/version-change.ts';
 import type { VolumeLocations } from './data/volume-locations.ts';
-import type { HealthMarker } from './health-note.ts';
+import type { HealthMarker } from './health-marker.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from './ids.ts';
 import type { JobRecord } from './jobs/job.ts';
 import type { Durations } from './policy/durations.ts';

@@ -40,10 +40,10 @@ export type Step = { readonly why: string } & (
       /** If the provider names machines, these names are only placeholders. */
       readonly machines: readonly MachineRequest[];
       /** True if the machines already exist, and skep only puts them into service. */
-      readonly areTheirs?: true;
+      readonly arePreexisting?: true;
     }
-  /** `isAnew`: retries a creation that the provider refused. */
-  | { readonly kind: 'start-machine'; readonly machine: MachineId; readonly isAnew?: true }
+  /** `isRetriedCreation`: retries a creation that the provider refused. */
+  | { readonly kind: 'start-machine'; readonly machine: MachineId; readonly isRetriedCreation?: true }
   /** `setsAside`: the engine next starts outside any swarm, and its old swarm state stays on disk. */
   | { readonly kind: 'stop-machine'; readonly machine: MachineId; readonly setsAside?: true }
   | { readonly kind: 'load-image'; readonly machine: MachineId; readonly image: string }
@@ -63,8 +63,8 @@ export type Step = { readonly why: string } & (
   | { readonly kind: 'promote'; readonly node: NodeId; readonly version: number; readonly hostname: string }
   | { readonly kind: 'demote'; readonly node: NodeId; readonly version: number; readonly hostname: string }
   | { readonly kind: 'leave'; readonly machine: MachineId }
-  /** `isTheirs`: the machine existed before skep, so neither it nor its disk is deleted. */
-  | { readonly kind: 'remove-machine'; readonly machine: MachineId; readonly isTheirs?: true }
+  /** `isPreexisting`: the machine existed before skep, so neither it nor its disk is deleted. */
+  | { readonly kind: 'remove-machine'; readonly machine: MachineId; readonly isPreexisting?: true }
   /** Updates a drained machine in place to match the spec. */
   | { readonly kind: 'remake-machine'; readonly machine: MachineId }
   /** Reboots a drained server, once for each `at`, and tests its engine when it is back up. */
@@ -250,7 +250,7 @@ export const describeStepPast = (step: Step): string =>
 
 const IRREGULAR_PAST: Readonly<Record<string, string>> = { make: 'made', take: 'took' };
 
-/** Describes a step for use after "could not": `start demo-web-k5ta`. The first word must be a verb that takes an s. */
+/** Describes a step for use after "could not": `start demo-web-k5ta`. It starts with a regular verb, to which callers append an s. */
 export function describeStep(step: Step): string {
   switch (step.kind) {
     case 'write-record':
@@ -261,10 +261,10 @@ export function describeStep(step: Step): string {
       if (step.ports.length === 0) return 'update port forwarding to the nodes';
       return `forward published ports to the nodes: ${step.ports.map((port) => port.split('@')[0]).join(', ')}`;
     case 'grow-pool':
-      if (step.areTheirs) return `add ${step.machines.map((m) => m.id).join(', ')} to pool ${step.pool}`;
+      if (step.arePreexisting) return `add ${step.machines.map((m) => m.id).join(', ')} to pool ${step.pool}`;
       return `create ${step.machines.length} machine${step.machines.length === 1 ? '' : 's'} in ${step.pool}: ${step.machines.map((m) => m.id).join(', ')}`;
     case 'start-machine':
-      return `${step.isAnew ? 'create' : 'start'} ${step.machine}`;
+      return `${step.isRetriedCreation ? 'create' : 'start'} ${step.machine}`;
     case 'stop-machine':
       return `stop ${step.machine}`;
     case 'load-image':
@@ -287,7 +287,7 @@ export function describeStep(step: Step): string {
     case 'leave':
       return `remove ${step.machine} from the swarm`;
     case 'remove-machine':
-      return step.isTheirs ? `take ${step.machine} out of service` : `remove machine ${step.machine}`;
+      return step.isPreexisting ? `take ${step.machine} out of service` : `remove machine ${step.machine}`;
     case 'remake-machine':
       return `upgrade ${step.machine} in place`;
     case 'restart-machine':

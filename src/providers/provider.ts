@@ -3,10 +3,10 @@ import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import type { SshSettings } from '../model/cluster-spec/ssh-schema.ts';
 import type { DataHelper, DataWork, Listing } from '../model/data/data-work.ts';
 import type { ReplacedData, ReplacedQuery } from '../model/data/replaced-data.ts';
-import type { SwarmInspection } from '../model/hosts/check-up.ts';
 import type { FreeServer } from '../model/hosts/free-server.ts';
 import type { HostCapacity } from '../model/hosts/host-facts.ts';
 import type { MachinePreflight, ShownHostKey, Survey, SurveyOptions } from '../model/hosts/survey.ts';
+import type { SwarmInspection } from '../model/hosts/swarm-inspection.ts';
 import type { ClusterName, MachineId, NodeId, ProviderKind, SwarmId } from '../model/ids.ts';
 import type { ExaminedNetworks, FaultyEntry } from '../model/network.ts';
 import type { InfrastructureView, Machine, UnmanagedResource } from '../model/observed.ts';
@@ -146,7 +146,12 @@ export interface Infrastructure {
    * Repairs a machine's FDB and neighbor entries for these addresses, if tasks still have them and the entries are
    * still wrong. Only for providers that probe networks (`InfrastructureView.network`).
    */
-  mendWay?(ref: ClusterRef, machine: MachineId, entries: readonly FaultyEntry[], signal: AbortSignal): AsyncResult;
+  repairForwardingEntries?(
+    ref: ClusterRef,
+    machine: MachineId,
+    entries: readonly FaultyEntry[],
+    signal: AbortSignal,
+  ): AsyncResult;
   /** Runs the repair commands of the network faults with these keys, if a new probe still finds them. */
   repairNetwork?(
     ref: ClusterRef,
@@ -283,12 +288,12 @@ export interface DataRef extends SwarmRef {
  */
 export interface ServiceData {
   /** The container on this machine, or null if there is none. */
-  look(ref: SwarmRef, machine: MachineId, signal: AbortSignal): AsyncResult<DataHelper | null>;
+  observe(ref: SwarmRef, machine: MachineId, signal: AbortSignal): AsyncResult<DataHelper | null>;
   /**
    * Stops any other work on this machine and starts this one. Work already started under this ID continues, or stays
-   * finished. Once accepted, `look` reports the progress, including a failure to start.
+   * finished. Once accepted, `observe` reports the progress, including a failure to start.
    */
-  begin(
+  start(
     ref: DataRef,
     machine: MachineId,
     work: DataWork,
@@ -296,12 +301,12 @@ export interface ServiceData {
     signal: AbortSignal,
   ): AsyncResult;
   /**
-   * Starts a standby container in the background, so that a later `begin` with the same work ID takes less time. The
-   * container does not touch the data before that. If it fails or is lost, `begin` creates a container as usual.
+   * Starts a standby container in the background, so that a later `start` with the same work ID takes less time. The
+   * container does not touch the data before that. If it fails or is lost, `start` creates a container as usual.
    */
   prepare?(ref: DataRef, machine: MachineId, work: DataWork, repository: BackupRepository): void;
   /** Stops the work and removes its container. Succeeds if there is none. */
-  end(ref: DataRef, machine: MachineId, signal: AbortSignal): AsyncResult;
+  stop(ref: DataRef, machine: MachineId, signal: AbortSignal): AsyncResult;
   /**
    * Lists the snapshots tagged with the cluster name `clusterName`, from a short-lived container on this machine. It takes no
    * lock and changes nothing, so it runs next to other work. It may have to pull the image first.
@@ -355,7 +360,7 @@ export interface Provider {
    */
   registerSpec?(document: ClusterDocument): void;
   /** This owner's resources whose cluster has no record, e.g. after an incomplete manual deletion. */
-  strangers(signal: AbortSignal): AsyncResult<readonly UnmanagedResource[]>;
+  listUnmanaged(signal: AbortSignal): AsyncResult<readonly UnmanagedResource[]>;
   /**
    * The free capacity of the host that runs all machines. Returns null if unreadable. Undefined if the machines share
    * no host.
@@ -383,17 +388,17 @@ export interface Provider {
   /** Undefined if skep cannot reach every machine's engine, and so backs up no services. */
   readonly data?: ServiceData;
   /** Inspects a swarm that skep did not create, for `skep adopt`. Read-only. Only for existing machines. */
-  survey?(request: SurveyOptions, signal: AbortSignal): AsyncResult<Survey>;
+  describeExistingSwarm?(request: SurveyOptions, signal: AbortSignal): AsyncResult<Survey>;
   /**
    * Checks a swarm and all its servers for `skep doctor`, whether or not skep manages it. The swarm is identified by a
    * server or a spec. Read-only. Only for existing machines.
    */
-  checkUp?(request: SurveyOptions | ClusterDocument, signal: AbortSignal): AsyncResult<SwarmInspection>;
+  inspectSwarm?(request: SurveyOptions | ClusterDocument, signal: AbortSignal): AsyncResult<SwarmInspection>;
   /**
    * Probes the swarm's networks from the machines, for `skep doctor`. Changes nothing. Returns null if no manager
    * responds. Undefined if unsupported.
    */
-  examineNetworks?(
+  probeNetworks?(
     cluster: ClusterName,
     machines: readonly Machine[],
     signal: AbortSignal,
@@ -404,9 +409,9 @@ export interface Provider {
    */
   commandLineFor?(cluster: ClusterName, machine: MachineId, command: string): string | null;
   /** Checks whether servers could form a swarm, for `skep doctor`. Changes nothing. Only for existing machines. */
-  checkServers?(servers: readonly string[], ssh: SshSettings, signal: AbortSignal): Promise<readonly FreeServer[]>;
+  preflightServers?(servers: readonly string[], ssh: SshSettings, signal: AbortSignal): Promise<readonly FreeServer[]>;
   /** Checks whether each machine in a spec is usable, for `skep doctor`. Read-only. Only for existing machines. */
-  examine?(document: ClusterDocument, signal: AbortSignal): Promise<readonly MachinePreflight[]>;
+  preflightMachines?(document: ClusterDocument, signal: AbortSignal): Promise<readonly MachinePreflight[]>;
   /** The host key that each of these machines currently presents. Does not log in. Only for existing machines. */
   hostKeys?(
     document: ClusterDocument,

@@ -81,7 +81,7 @@ export function tracedProvider(
     records: throughAll(process, 'records', records),
     ...(stacks && { stacks: throughAll(process, 'stacks', withDelayedDeployResult(sim, stacks)) }),
     ...(data && { data: throughAll(process, 'data', data) }),
-    strangers: (signal) => process.through('provider.strangers', () => provider.strangers(signal)),
+    listUnmanaged: (signal) => process.through('provider.listUnmanaged', () => provider.listUnmanaged(signal)),
   };
 }
 

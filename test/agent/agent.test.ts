@@ -8,7 +8,7 @@ import { fail, ok } from '../../src/base/result.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from '../../src/model/ids.ts';
 import type { LocalDataItem } from '../../src/model/swarm/local-data-item.ts';
 import { DEFAULT_SWARM_OPTIONS, type SwarmView } from '../../src/model/swarm/swarm-view.ts';
-import { appointFounder, type Founding, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
+import { appointFounder, type FounderClaim, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
 import { readJoinInfo, writeJoinInfo } from '../../src/providers/aws/table/join.ts';
 import { claimOrder, type Order, placeOrder, readOrder } from '../../src/providers/aws/table/order.ts';
 import { startAgentPoll } from '../../src/providers/aws/table/poll.ts';
@@ -128,11 +128,11 @@ describe('an agent', () => {
     aSwarm({ id: SWARM, members: [aMember(NODE, { hostname: ME, ...LEADS }), aMember('n-2' as NodeId)], ...over });
   const alone = (id: SwarmId, over: Partial<SwarmView> = {}): SwarmView =>
     managed({ id, members: [aMember(NODE, { hostname: ME, ...LEADS })], services: [], ...over });
-  const appointed = async (founder: MachineId, swarm: SwarmId | null, term = 4): Promise<Founding> => {
+  const appointed = async (founder: MachineId, swarm: SwarmId | null, term = 4): Promise<FounderClaim> => {
     must(
       await appointFounder(table, CLUSTER, { founder, nonce: `by-${founder}`, term, options: OPTIONS }, null, signal),
     );
-    const founding = must(await readFounding(table, CLUSTER, signal)) as Founding;
+    const founding = must(await readFounding(table, CLUSTER, signal)) as FounderClaim;
     if (swarm) must(await publish(table, CLUSTER, founding, swarm, signal));
     return founding;
   };

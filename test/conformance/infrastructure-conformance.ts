@@ -171,9 +171,9 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
     });
 
     it('lists resources without a record as unmanaged, even to their owner', async () => {
-      const mine = must(await subject.provider.strangers(signal));
+      const mine = must(await subject.provider.listUnmanaged(signal));
       expect(mine.filter(({ what }) => what.includes(ref.cluster))).not.toEqual([]);
-      const others = must(await subject.newProvider('other').strangers(signal));
+      const others = must(await subject.newProvider('other').listUnmanaged(signal));
       expect(others.filter(({ what }) => what.includes(ref.cluster))).toEqual([]);
     });
 

@@ -231,7 +231,7 @@ describe('a host owned by someone else', () => {
 });
 
 it('the plan reports a swarm that was not adopted before anything is written', () => {
-  const { declared, observed } = worldOf({ isTheirs: true });
+  const { declared, observed } = worldOf({ isPreexisting: true });
   const facts = { owner: 'other', term: 1, writer: '0.4', listedAt: START, deletionsLastHour: 0, maxDeletions: 1 };
   const { holds, batches } = makeForecast(declared, observed, { ...facts, unreachableSince: null });
   expect(batches.flat().filter(({ kind }) => kind !== 'write-record')).toEqual([]);

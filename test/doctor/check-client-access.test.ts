@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkSwarm } from '../../src/doctor/swarm/check-swarm.ts';
-import type { SwarmInspection } from '../../src/model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../src/model/hosts/swarm-inspection.ts';
 import type { ServiceView } from '../../src/model/swarm/swarm-view.ts';
 import type { ApiService } from '../../src/providers/swarm/api.ts';
 import { viewNetworks } from '../../src/providers/swarm/networks-view.ts';

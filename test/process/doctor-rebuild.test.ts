@@ -34,7 +34,7 @@ const SPEC = {
 /** The findings of `skep doctor prod` about a rebuild. `ignored`: the content of .gitignore, or null for no repository. */
 async function doctor(services: readonly ServiceView[], compose: string, ignored: string | null) {
   const seen = aCheckUp({ swarm: { ...aCheckUp().swarm, services, tasks: [] } });
-  const provider = { checkUp: async () => ok(seen), close: async () => {} } as unknown as Provider;
+  const provider = { inspectSwarm: async () => ok(seen), close: async () => {} } as unknown as Provider;
   const { dir, run, stdout } = await createCliBench({
     provider: async () => provider,
     env: { PATH: process.env.PATH },

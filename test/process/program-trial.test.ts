@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
-import { createTrial } from '../../src/providers/cloud/trial/trial.ts';
+import { createTrial } from '../../src/providers/cloud/plugin-test/plugin-test.ts';
 import { createCliBench } from '../cli/support/cli-context.ts';
 import { type StandIn, startHetzner, TOKEN } from '../support/hetzner/stand-in.ts';
 

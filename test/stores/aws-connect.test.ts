@@ -116,7 +116,7 @@ describe('the SSH connection to a cluster on AWS', () => {
   it('is used for backups, and a failed login names spec.aws.access.ssh', async () => {
     const worker = aMember(OTHER, { hostname: OTHER, address: '127.0.0.78' });
     await keep({ identityFile: server.key, proxyCommand: proxied() }, [manager(LEADER, ADDRESS, true), worker]);
-    expect(await provider.data?.look({ cluster }, OTHER as MachineId, signal)).toMatchObject({
+    expect(await provider.data?.observe({ cluster }, OTHER as MachineId, signal)).toMatchObject({
       ok: false,
       problem: {
         kind: 'unreachable',

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId, SwarmId } from '../../src/model/ids.ts';
-import { appointFounder, type Founding, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
+import { appointFounder, type FounderClaim, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
 import { readJoinInfo, writeJoinInfo } from '../../src/providers/aws/table/join.ts';
 import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aFounding } from '../providers/aws/items.ts';
@@ -15,11 +15,11 @@ describe.each(STORES)('swarm initialization on %s', (store) => {
 
   const cluster = (name: string) => name as ClusterName;
   const swarmOf = (i: number) => `swarm-${i}` as SwarmId;
-  const anAppointment = (nonce: string, term = 1): Omit<Founding, 'swarm'> => {
+  const anAppointment = (nonce: string, term = 1): Omit<FounderClaim, 'swarm'> => {
     const { swarm: _, ...rest } = aFounding;
     return { ...rest, nonce, term, founder: `i-${nonce}` as MachineId };
   };
-  const stored = async (name: ClusterName) => must(await readFounding(made.table, name, signal)) as Founding;
+  const stored = async (name: ClusterName) => must(await readFounding(made.table, name, signal)) as FounderClaim;
 
   it('publishes only one swarm, whichever of 20 agents is appointed and whatever each believes', async () => {
     for (let round = 0; round < 20; round++) {
@@ -28,7 +28,7 @@ describe.each(STORES)('swarm initialization on %s', (store) => {
       // Two controllers of different terms appoint while twenty founders publish what they believe to be theirs.
       const appointments = [anAppointment('a', 1), anAppointment('b', 2)];
       const founders = Array.from({ length: 20 }, async (_, i) => {
-        const mine: Founding = { ...(appointments[i % 2] as Omit<Founding, 'swarm'>), swarm: null };
+        const mine: FounderClaim = { ...(appointments[i % 2] as Omit<FounderClaim, 'swarm'>), swarm: null };
         return kindOf(await publish(i < 10 ? made.table : other, name, mine, swarmOf(i), signal));
       });
       const appointed = appointments.map((one) => appointFounder(other, name, one, null, signal));

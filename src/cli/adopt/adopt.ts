@@ -87,8 +87,8 @@ async function adoptWithProvider(
     throw badInput(
       `${name} is already declared in ${existingSpecs.map(describeSpecLocation).join(', ')}. If that spec is meant for this swarm, remove it and run this again to regenerate it. Otherwise, choose another name with --name`,
     );
-  if (!provider.survey) throw new Error('this provider cannot adopt a swarm');
-  const survey = valueOrThrow(await provider.survey(options, context.signal));
+  if (!provider.describeExistingSwarm) throw new Error('this provider cannot adopt a swarm');
+  const survey = valueOrThrow(await provider.describeExistingSwarm(options, context.signal));
   if (survey.managedBy && options.includeStacks)
     return adoptStacksOfManagedCluster(survey.managedBy.cluster, provider, options, paths, context);
   const isAlreadyAdopted = survey.managedBy?.owner === owner && survey.managedBy.cluster === name;

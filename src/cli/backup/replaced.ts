@@ -12,13 +12,13 @@ import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ServiceData } from '../../providers/provider.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
+import { isActive } from '../../report/service-backup.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { type ClusterSession, withCluster } from '../intents/with-cluster.ts';
 import { drawTable } from '../render/table.ts';
-import { isActive } from './service-backup.ts';
 
 export interface ReplacedFlags {
   readonly remove?: true;

@@ -5,13 +5,13 @@ import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
+import { type BackupRequest, isActive } from '../../report/service-backup.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { assertClusterKnown, type IntentRequest, queueIntent } from '../intents/submit-intent.ts';
-import { type BackupRequest, isActive } from './service-backup.ts';
 import type { WaitFlags } from './wait-flags.ts';
 
 /** Submits backup and restore requests to the controller, and follows them in `status.backupRequests`. */

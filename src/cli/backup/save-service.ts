@@ -1,10 +1,10 @@
 import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import { findServiceBackup } from '../../report/service-backup.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { statusForRequest, submitRequests } from './requests.ts';
-import { findServiceBackup } from './service-backup.ts';
 import type { WaitFlags } from './wait-flags.ts';
 
 /** Backs up one service now. A requested backup counts as good whatever its size. */

@@ -12,11 +12,11 @@ import {
   specsNamed,
   validationErrorsIn,
 } from '../../spec-files/spec-files.ts';
+import type { WaitTarget } from '../../wait/evaluate-wait.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositiveDuration, timeoutFlag } from '../flags.ts';
-import type { WaitTarget } from '../wait/evaluate-wait.ts';
 
 interface Flags extends PathFlags {
   readonly file?: string;

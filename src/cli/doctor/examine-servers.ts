@@ -19,8 +19,8 @@ export async function examineServers(
     throw new CliError(`${invalid} is not an SSH destination: check files and clusters one at a time`, EXIT.badInput);
   const provider = await context.provider('hosts', await ownerOf(null, paths, context), paths);
   try {
-    if (!provider.checkServers) throw new Error('this provider cannot connect to servers');
-    return checkFreeServers(await provider.checkServers([...new Set(servers)], ssh, context.signal));
+    if (!provider.preflightServers) throw new Error('this provider cannot connect to servers');
+    return checkFreeServers(await provider.preflightServers([...new Set(servers)], ssh, context.signal));
   } finally {
     await provider.close();
   }

@@ -7,8 +7,8 @@ import type { SwarmFinding } from '../../doctor/swarm/finding.ts';
 import { readRebuildInputs } from '../../doctor/swarm/rebuild-inputs.ts';
 import { SKEP } from '../../model/commands.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
-import type { CheckedServer, SwarmInspection } from '../../model/hosts/check-up.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
+import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import type { ClusterName, NodeId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem, type Problem, refused } from '../../model/problem.ts';
@@ -59,7 +59,7 @@ async function collectSwarmInspection(
   provider: Provider,
   { clock, signal }: CliContext,
 ): Promise<Result<SwarmInspection, Problem>> {
-  if (provider.checkUp) return provider.checkUp(target, signal);
+  if (provider.inspectSwarm) return provider.inspectSwarm(target, signal);
   if (!('spec' in target)) throw new Error('this provider cannot connect to a server');
   const { observe } = await import('../../controller/observe.ts');
   provider.registerSpec?.(target);
@@ -85,7 +85,7 @@ async function collectSwarmInspection(
   const { members } = swarm.value;
   const self = members.find(({ manager }) => manager?.leader)?.id ?? ('' as NodeId);
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
-  const networkReport = await provider.examineNetworks?.(cluster, machines, signal);
+  const networkReport = await provider.probeNetworks?.(cluster, machines, signal);
   const {
     networks = { servers: [], networks: [], services: [] },
     faults = [],

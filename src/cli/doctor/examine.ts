@@ -56,7 +56,7 @@ async function examineByProvider(
     const { spec } = document;
     const provider = await context.provider(spec.spec.provider, await ownerOf(null, paths, context), paths);
     try {
-      const results = (await provider.examine?.(document, context.signal)) ?? [];
+      const results = (await provider.preflightMachines?.(document, context.signal)) ?? [];
       const cluster = spec.metadata.name;
       findings.push(
         ...results.map(

@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../../base/result.ts';
 import { defaultSnapshot, goodSnapshots, isRestorable, type Snapshot } from '../../model/data/snapshot.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
-import type { ServiceBackup } from '../backup/service-backup.ts';
+import type { ServiceBackup } from '../../report/service-backup.ts';
 import type { RestoreFlags } from './flags.ts';
 
 export interface SnapshotChoice {

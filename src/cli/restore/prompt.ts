@@ -1,8 +1,8 @@
 import { formatByteSize } from '../../model/bytes.ts';
 import { SKEP } from '../../model/commands.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
+import type { ServiceBackup } from '../../report/service-backup.ts';
 import { ago } from '../../report/time.ts';
-import type { ServiceBackup } from '../backup/service-backup.ts';
 import type { SnapshotChoice } from './choose-snapshot.ts';
 import type { RestoreFlags } from './flags.ts';
 import type { RestoredMounts } from './mounts.ts';

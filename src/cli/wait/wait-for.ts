@@ -5,11 +5,11 @@ import { printable } from '../../report/printable.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
 import { dayAndTime, timeOfDay } from '../../report/time.ts';
+import { evaluateStability, INITIAL_STABILITY } from '../../wait/evaluate-stability.ts';
+import { evaluateWait, type WaitResult, type WaitTarget } from '../../wait/evaluate-wait.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { assertFleetComplete } from '../files/complete-fleet.ts';
-import { evaluateStability, INITIAL_STABILITY } from './evaluate-stability.ts';
-import { evaluateWait, type WaitResult, type WaitTarget } from './evaluate-wait.ts';
 
 export interface WaitOptions {
   readonly name: string;

@@ -136,7 +136,9 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
     try {
       if (!(await link.update((now) => (isCurrent(now) ? { ...now, files: next } : null), signal))) return null;
     } catch (error) {
-      return failed(`the swarm did not confirm the files, which may still take effect: ${describeError(error)}`);
+      return failed(
+        `the swarm did not confirm that it recorded the new files, so they may or may not take effect: ${describeError(error)}`,
+      );
     }
     await announce(signal);
     return { kind: 'published', head: next };

@@ -16,7 +16,7 @@ import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
 import { planJobs } from './jobs/jobs.ts';
-import { planTerminatingNodes } from './leavers.ts';
+import { planTerminatingNodes } from './leaving-nodes.ts';
 import { planImagePruning } from './members/full-disks.ts';
 import { planMembers } from './members/members.ts';
 import { networkOutagesOf } from './network/outages.ts';

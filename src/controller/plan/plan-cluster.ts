@@ -100,8 +100,8 @@ const isTakeover = ({ keeper, term }: ClusterRecord, facts: PlanFacts): boolean 
 /** Marks steps on user-provided servers, so that their descriptions do not claim to create or delete a machine. */
 function markUserProvidedMachines(plan: Plan): Plan {
   const batch = plan.batch.map((step): Step => {
-    if (step.kind === 'grow-pool') return { ...step, areTheirs: true };
-    return step.kind === 'remove-machine' ? { ...step, isTheirs: true } : step;
+    if (step.kind === 'grow-pool') return { ...step, arePreexisting: true };
+    return step.kind === 'remove-machine' ? { ...step, isPreexisting: true } : step;
   });
   return { ...plan, batch };
 }

@@ -1,7 +1,7 @@
 import type { BackupsRecord } from '../../model/data/backups.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import type { Desired } from '../../model/desired.ts';
-import type { HealthMarker } from '../../model/health-note.ts';
+import type { HealthMarker } from '../../model/health-marker.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { SharedInfrastructure } from '../../model/observed.ts';
 import { durationsAfter, type Sample } from '../../model/policy/durations.ts';

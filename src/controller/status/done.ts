@@ -75,7 +75,7 @@ function withStep(
 function isReportedStep(step: Step, actions: readonly RecentAction[]): boolean {
   if (step.kind !== 'remove-member') return REPORTED_STEP_KINDS.includes(step.kind);
   const removal = { kind: 'remove-machine', machine: step.hostname as MachineId, why: '' } as const;
-  const titles = [step, removal, { ...removal, isTheirs: true as const }].map(titleOf);
+  const titles = [step, removal, { ...removal, isPreexisting: true as const }].map(titleOf);
   return !actions.some(({ what }) => titles.includes(what));
 }
 

@@ -1,6 +1,6 @@
 import { lacksRepository, servicesNeedingBackup } from '../../controller/plan/backups/method.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import type { SwarmInspection } from '../../model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
 import type { SwarmFinding } from './finding.ts';
 

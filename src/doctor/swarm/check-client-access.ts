@@ -1,5 +1,5 @@
 import { declaredMethod } from '../../model/data/backup-method.ts';
-import type { SwarmInspection } from '../../model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { SwarmFinding } from './finding.ts';

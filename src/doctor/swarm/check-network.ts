@@ -1,5 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
-import type { SwarmInspection } from '../../model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import { freeAddressesIn } from '../../model/network/addresses.ts';
 import { lowNetworks } from '../../model/network/low-networks.ts';
 import { networkRemediationsOf } from '../../model/network/remediations.ts';

@@ -1,4 +1,4 @@
-import type { SwarmInspection } from '../../model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
 import { portsToProbe } from '../../model/network/ports.ts';
 import type { SwarmFinding } from './finding.ts';

@@ -2,7 +2,7 @@ import { leftBehind } from '../../controller/plan/drains/left-behind.ts';
 import { displacedVolumeNotices } from '../../controller/status/volume-left.ts';
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import { nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
-import type { SwarmInspection } from '../../model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
 import type { Member, ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';

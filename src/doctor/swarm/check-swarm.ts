@@ -1,5 +1,5 @@
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import type { SwarmInspection } from '../../model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import { checkBackups } from './check-backups.ts';
 import { checkClientAccess } from './check-client-access.ts';
 import { checkMembers } from './check-members.ts';

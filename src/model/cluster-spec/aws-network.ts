@@ -53,7 +53,7 @@ export const awsNetworkSchema = z.strictObject({
   cidr: z
     .string()
     .refine((text) => cidrError(text) === null, { error: ({ input }) => cidrError(String(input)) ?? '' })
-    .refine(hasAllowedPrefix, { error: 'not between /16 and /22 (allowed: such as 172.20.0.0/16)' })
+    .refine(hasAllowedPrefix, { error: 'the prefix length must be between /16 and /22, as in 172.20.0.0/16' })
     .meta({ examples: [DEFAULT_CIDR] })
     .default(DEFAULT_CIDR)
     .describe('CIDR block of the VPC created for the cluster. Cannot change'),

@@ -130,7 +130,7 @@ interface Copy {
 }
 export const COPY_ROUNDS = ['first', 'again', 'last'] as const;
 
-/** A human-readable description. The first word must be a verb that takes an s. */
+/** A human-readable description. It starts with a regular verb, to which callers append an s. */
 export function describeWork({ service, act }: DataWork): string {
   switch (act.kind) {
     case 'backup':

@@ -16,7 +16,7 @@ export const backupSchema = z.strictObject({
   service: z.string().describe('The Docker service name'),
   way: z.enum(BACKUP_METHODS).optional().describe('Backup method: how its data is copied; if absent: not specified'),
   state: z.enum(BACKUP_STATES).describe('Backup state: see docs/guides/backups.md'),
-  because: z.string().describe('Reason and suggested action; if empty: healthy'),
+  because: z.string().describe('The cause of a problem and what to do about it. Empty if there is no problem'),
   lastGoodAt: time('When the last good backup started').nullable().describe('Null: there is none'),
   bytes: z.int().nullable().describe('Size of the last good backup; if null: there is none'),
   restore: z

@@ -7,7 +7,7 @@ export const jobSchema = z.strictObject({
   service: z.string().describe('The Docker service name'),
   schedule: z.string().describe('The schedule, from the service label'),
   state: z.enum(JOB_STATES).describe('State of the last run'),
-  because: z.string().describe('Reason and suggested action; if empty: healthy'),
+  because: z.string().describe('The cause of a problem and what to do about it. Empty if there is no problem'),
   skipped: z.string().optional().describe('For the state Missed: which runs were skipped, and why'),
   last: z
     .strictObject({ at: time('Scheduled time of the run'), endedAt: time('When the run finished') })

@@ -23,9 +23,9 @@ export function createDataOverSsh(reach: Provider['reach'], clock: Clock, failpo
   return {
     data: {
       ...data,
-      async begin(ref, machine, work, store, signal) {
+      async start(ref, machine, work, store, signal) {
         await Promise.all([machine, ref.manager].map((node) => login(ref.cluster, node, signal)));
-        return data.begin(ref, machine, work, store, signal);
+        return data.start(ref, machine, work, store, signal);
       },
       async list(ref, machine, query, store, signal) {
         await login(ref.cluster, machine, signal);

@@ -6,7 +6,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ClusterRef, Infrastructure, Provider } from '../provider.ts';
-import { createNetworks } from '../remote/care/networks.ts';
+import { createNetworks } from '../remote/maintenance/networks.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import { instanceOf, sshTargetForInstance } from './dial-manager.ts';
 import { createNodeEngines } from './node-engines.ts';
@@ -21,7 +21,7 @@ interface NetworkProbesOptions {
 
 interface ProbedInfrastructure {
   readonly infrastructure: Infrastructure;
-  readonly examineNetworks: NonNullable<Provider['examineNetworks']>;
+  readonly probeNetworks: NonNullable<Provider['probeNetworks']>;
   close(): void;
 }
 
@@ -53,7 +53,7 @@ export function withNetworkProbes(
   return {
     infrastructure: {
       ...infrastructure,
-      mendWay: networks.mendWay,
+      repairForwardingEntries: networks.repairForwardingEntries,
       repairNetwork: networks.repairNetwork,
       async observe(ref, signal) {
         const view = await infrastructure.observe(ref, signal);
@@ -70,7 +70,7 @@ export function withNetworkProbes(
         infrastructure.hints(onHint, signal);
       },
     },
-    async examineNetworks(cluster, machines, signal) {
+    async probeNetworks(cluster, machines, signal) {
       if (!observed.has(cluster)) return null;
       // A first login through the tunnel takes longer than an engine call may.
       await Promise.all(machines.flatMap(({ id, engine }) => (engine ? engines.login(cluster, id, signal) : [])));

@@ -49,12 +49,12 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
         return selfTest(ref, { account, access, tunnels, variable: options.variable }, signal);
       },
     })),
-    examineNetworks: probed.examineNetworks,
+    probeNetworks: probed.probeNetworks,
     controllerInstance: (document) => controllerInstanceOf({ account: defaultAccount, access, tunnels }, document),
     swarm: { ...accounts.routed(({ swarm }) => swarm), place: overSsh.place },
     data: overSsh.data,
     records,
-    async strangers(signal) {
+    async listUnmanaged(signal) {
       const list = await records.list(signal);
       if (!list.ok) return list;
       const recorded = new Set<string>(list.value.map(({ cluster }) => cluster));

@@ -46,7 +46,7 @@ export interface CloudInfrastructure {
   learn(document: ClusterDocument): void;
   /** The names of all cloud clusters that skep manages. */
   clusters(): Promise<readonly string[]>;
-  readonly strangers: Provider['strangers'];
+  readonly strangers: Provider['listUnmanaged'];
 }
 
 export function createCloudInfrastructure(options: CloudInfrastructureOptions): CloudInfrastructure {

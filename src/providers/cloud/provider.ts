@@ -109,14 +109,14 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
     data,
     dial,
     reach,
-    examineNetworks: remote.examineNetworks,
+    probeNetworks: remote.probeNetworks,
     commandLineFor(cluster, machine, command) {
       const sshMachine = sshMachines.find(cluster, machine);
       return sshMachine && ON_CONTROLLER_HOST.asRootBySsh(sshCommandLine(sshTargetOf(sshMachine)), command);
     },
     registerSpec,
-    strangers,
-    examine: createExamine({ owner, cloud, clusters, loginKeys, clock }),
+    listUnmanaged: strangers,
+    preflightMachines: createExamine({ owner, cloud, clusters, loginKeys, clock }),
     async close() {
       closing.abort(new Error('closed'));
       await Promise.all([remote.close(), cloud.close()]);

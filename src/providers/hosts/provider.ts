@@ -16,11 +16,11 @@ import { createRemote } from '../remote/remote.ts';
 import type { Spawn } from '../remote/ssh/engine-by-ssh.ts';
 import { sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
-import { checkUp } from './check-up.ts';
 import { createClaims } from './claims.ts';
 import { createDeclare, sshOf } from './declare.ts';
 import { createExamine } from './examine.ts';
 import { inspectServers } from './free-servers.ts';
+import { checkUp } from './inspect-swarm.ts';
 import { withOwnKey } from './installed/own-key.ts';
 import { createMachines } from './machines.ts';
 import { surveySwarm } from './survey.ts';
@@ -76,8 +76,8 @@ export function createHostsProvider({ specs, spawn, installed, ...options }: Hos
     reach,
     close,
     registerSpec: declare,
-    strangers: async () => ok([]),
-    examine: createExamine({ declare, sshMachines, connections, tunnels, blockers }),
+    listUnmanaged: async () => ok([]),
+    preflightMachines: createExamine({ declare, sshMachines, connections, tunnels, blockers }),
     hostKeys: (document, machines, signal) =>
       Promise.all(
         machines.map(async (machine) => {
@@ -89,9 +89,9 @@ export function createHostsProvider({ specs, spawn, installed, ...options }: Hos
           return { machine, key: null, error: detailOf(key.problem) };
         }),
       ),
-    checkServers: (servers, ssh, signal) => inspectServers(servers, ssh, tunnels, clock, signal),
-    survey: (options, signal) => surveySwarm(options, tunnels, clock, signal),
-    async checkUp(request, signal) {
+    preflightServers: (servers, ssh, signal) => inspectServers(servers, ssh, tunnels, clock, signal),
+    describeExistingSwarm: (options, signal) => surveySwarm(options, tunnels, clock, signal),
+    async inspectSwarm(request, signal) {
       if (!('spec' in request)) return checkUp(request, tunnels, clock, signal);
       const entries = request.spec.spec.hosts?.machines ?? [];
       let result: Awaited<ReturnType<typeof checkUp>> = refused('the cluster spec lists no manager');

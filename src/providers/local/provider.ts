@@ -14,7 +14,6 @@ import { createSwarmEvents } from '../swarm/swarm-events.ts';
 import { createConnections } from './connections.ts';
 import { createDestroy } from './destroy.ts';
 import { createDial, dialPort } from './dial.ts';
-import { createExamineNetworks } from './examine-networks.ts';
 import { createFollowedPorts } from './followed-ports.ts';
 import { createForwarder } from './forwarder.ts';
 import { createEngineHints } from './hints.ts';
@@ -26,6 +25,7 @@ import { dialManager } from './manager-dial.ts';
 import type { Labels } from './names.ts';
 import { ensureNetwork } from './network.ts';
 import { createObserve } from './observe.ts';
+import { createNetworkProbe } from './probe-networks.ts';
 import { createReadiness } from './readiness.ts';
 import { reconnect } from './reconnect.ts';
 import { createRecords } from './record.ts';
@@ -111,9 +111,9 @@ export function createLocalProvider({ owner, dockerHost, clock, random, failpoin
     ),
     records,
     data: createServiceData({ engineOf: connections.to, closed }),
-    strangers: (signal) => observeUnrecorded(host, owner, records, signal),
+    listUnmanaged: (signal) => observeUnrecorded(host, owner, records, signal),
     hostCapacity: createHostCapacityReader(host, clock),
-    examineNetworks: createExamineNetworks(host, connections, clock),
+    probeNetworks: createNetworkProbe(host, connections, clock),
     commandLineFor: (_, machine, command) => ON_CONTROLLER_HOST.inContainer(machine, command),
     dial: (cluster, signal) => dialManager({ host, owner, connections, dial }, cluster, signal),
     reach: (_, machine, port, signal) =>

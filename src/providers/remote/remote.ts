@@ -14,10 +14,6 @@ import { readEngineView } from '../swarm/engine-view.ts';
 import { withLockedKeysGuard } from '../swarm/locked-keys.ts';
 import { createSwarm } from '../swarm/swarm.ts';
 import { createSwarmEvents } from '../swarm/swarm-events.ts';
-import { createHostConditionMonitor } from './care/host-conditions.ts';
-import { createImages } from './care/images.ts';
-import { createNetworks } from './care/networks.ts';
-import { createRestarts } from './care/restarts.ts';
 import type { Connections } from './connections.ts';
 import { createEnsureEngine } from './engine/ensure-engine.ts';
 import { createInstallEngine } from './engine/install-engine.ts';
@@ -27,6 +23,10 @@ import { createUpgradeBlockers } from './engine/upgrade-blockers.ts';
 import { createHostStore, type TextStore } from './host-store.ts';
 import type { Inventory } from './inventory.ts';
 import { createLostHosts } from './lost.ts';
+import { createHostConditionMonitor } from './maintenance/host-conditions.ts';
+import { createImages } from './maintenance/images.ts';
+import { createNetworks } from './maintenance/networks.ts';
+import { createRestarts } from './maintenance/restarts.ts';
 import { createObserve } from './observe.ts';
 import { createUnreachableHostPoller } from './poll-unreachable.ts';
 import { createReach, loadHosts } from './reach.ts';
@@ -143,7 +143,7 @@ export function createRemote(options: RemoteOptions) {
     ...(restarts && { restartMachine: restarts.restartMachine }),
     ...states,
     removeImages: images.removeImages,
-    mendWay: networks.mendWay,
+    repairForwardingEntries: networks.repairForwardingEntries,
     repairNetwork: networks.repairNetwork,
     loadImage: async () => refused('skep does not copy images to hosts: their engines pull them'),
     hints: hints.subscribe,
@@ -187,7 +187,7 @@ export function createRemote(options: RemoteOptions) {
     data: createServiceData({ engineOf: connections.to, closed: closing.signal }),
     dial,
     reach: createReach(store, sshMachines, tunnels),
-    examineNetworks: networks.examine,
+    probeNetworks: networks.examine,
     /** For the code that creates or claims machines. */
     refusals,
     ensureEngine,

@@ -30,7 +30,7 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
     });
 
   return {
-    async look(ref, id) {
+    async observe(ref, id) {
       const machine = reachableMachine(worlds.read(ref.cluster), id);
       if (!machine.ok) return machine;
       const { helper } = machine.value;
@@ -57,11 +57,11 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
         const { [key]: _removed, ...others } = machine.setAside ?? {};
         machine.setAside = others;
       }),
-    begin: (ref, id, work, _repository, signal) =>
+    start: (ref, id, work, _repository, signal) =>
       onMachine(ref, id, 'begin-data-work', signal, (machine, world) => {
         if (machine.helper?.id !== work.id) machine.helper = startDataJob(world, machine, work);
       }),
-    end: (ref, id, signal) =>
+    stop: (ref, id, signal) =>
       onMachine(ref, id, 'end-data-work', signal, (machine) => {
         delete machine.helper;
       }),

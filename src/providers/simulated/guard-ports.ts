@@ -21,7 +21,9 @@ export function guardInfrastructure(guard: Guard, raw: Omit<Infrastructure, 'hin
     loadImage: guard('infrastructure', 'loadImage', raw.loadImage),
     destroy: guard('infrastructure', 'destroy', raw.destroy),
     ...(raw.repairNetwork && { repairNetwork: guard('infrastructure', 'repairNetwork', raw.repairNetwork) }),
-    ...(raw.mendWay && { mendWay: guard('infrastructure', 'mendWay', raw.mendWay) }),
+    ...(raw.repairForwardingEntries && {
+      repairForwardingEntries: guard('infrastructure', 'repairForwardingEntries', raw.repairForwardingEntries),
+    }),
     ...(raw.removeImages && { removeImages: guard('infrastructure', 'removeImages', raw.removeImages) }),
     ...(raw.restartMachine && { restartMachine: guard('infrastructure', 'restartMachine', raw.restartMachine) }),
     ...(raw.upgradeInPlace && { upgradeInPlace: guard('infrastructure', 'upgradeInPlace', raw.upgradeInPlace) }),
@@ -57,9 +59,9 @@ export function guardRecords(guard: Guard, raw: Records): Records {
 
 export function guardData(guard: Guard, raw: ServiceData): ServiceData {
   return {
-    look: guard('data', 'look', raw.look),
-    begin: guard('data', 'begin', raw.begin),
-    end: guard('data', 'end', raw.end),
+    observe: guard('data', 'observe', raw.observe),
+    start: guard('data', 'start', raw.start),
+    stop: guard('data', 'stop', raw.stop),
     list: guard('data', 'list', raw.list),
     listReplaced: guard('data', 'listReplaced', raw.listReplaced),
     removeReplaced: guard('data', 'removeReplaced', raw.removeReplaced),

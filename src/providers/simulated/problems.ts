@@ -8,7 +8,8 @@ export function problemOf(cluster: ClusterName | null, error: unknown): Problem 
   const subject = cluster === null ? 'the simulated worlds' : `the simulated world of ${cluster}`;
   if (error instanceof BrokenWorld) return { kind: 'unreachable', what: subject, detail: error.message };
   const code = (error as NodeJS.ErrnoException | null)?.code;
-  if (code === 'ENOSPC') return { kind: 'no-capacity', what: 'no space for the world file' };
+  if (code === 'ENOSPC')
+    return { kind: 'no-capacity', what: 'no disk space is left for the state file of the simulated cluster' };
   if (typeof code === 'string' && /^E[A-Z]+$/.test(code)) return { kind: 'unreachable', what: subject, detail: code };
   throw error;
 }

@@ -61,7 +61,7 @@ export function createSimulatedProvider(options: SimulatedProviderOptions): Prov
     stacks: guardStacks(guard, createStacks(simulatedOptions)),
     services: createServices(simulatedOptions, clock),
     data: guardData(guard, createServiceData(simulatedOptions)),
-    strangers: guard('provider', 'strangers', async () => {
+    listUnmanaged: guard('provider', 'listUnmanaged', async () => {
       const unrecorded = worlds.list().filter((cluster) => {
         const world = worlds.read(cluster);
         return world?.owner === owner && world.record === null;

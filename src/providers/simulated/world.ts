@@ -48,7 +48,7 @@ export interface World {
   /** Number of addresses in the services' network. Unlimited if undefined. */
   networkSize?: number;
   /** The contents of the backup repository. Undefined if there are none. */
-  copies?: readonly WorldCopy[];
+  copies?: readonly WorldSnapshot[];
   /** Overrides the size of new backups, in bytes. */
   dumpBytes?: number;
   /** The volumes that have been restored, if any. */
@@ -106,7 +106,7 @@ export interface WorldHelper extends DataWork {
 }
 
 /** A snapshot in the repository. It contains all writes to its volumes up to `at`, in ms since the epoch. */
-export interface WorldCopy {
+export interface WorldSnapshot {
   readonly id: string;
   readonly service: string;
   readonly at: number;

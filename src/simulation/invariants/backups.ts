@@ -1,6 +1,6 @@
 import { AWAITING_RESTORE } from '../../model/policy/pinned-node.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
-import type { WorldCopy } from '../../providers/simulated/world.ts';
+import type { WorldSnapshot } from '../../providers/simulated/world.ts';
 import { type Change, changesOf, type Invariant, reconcileEntriesOf, type Trace } from '../trace.ts';
 
 /** Each prune that skep started, with the service's backups at that time and those being removed. */
@@ -32,8 +32,8 @@ export const S28: Invariant = (trace) =>
  * A backup with less than half the size of the last complete one is not complete, unless an operator accepted or
  * restored a backup of about that size.
  */
-function lastComplete(backups: readonly WorldCopy[]): WorldCopy | undefined {
-  let last: WorldCopy | undefined;
+function lastComplete(backups: readonly WorldSnapshot[]): WorldSnapshot | undefined {
+  let last: WorldSnapshot | undefined;
   for (const backup of backups) {
     const expected = backup.marks?.find((tag) => tag.startsWith('expected-bytes='))?.split('=')[1];
     if (backup.bytes * 2 >= Number(expected ?? last?.bytes ?? 0)) last = backup;

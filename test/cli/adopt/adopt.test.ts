@@ -48,7 +48,7 @@ async function aSwarmOfPeople(
   });
   const change = (what: string): boolean => changes.push(what) === trouble.at;
   const provider = {
-    survey: async ({ ssh }: SurveyOptions) =>
+    describeExistingSwarm: async ({ ssh }: SurveyOptions) =>
       ok({
         swarm,
         hosts: swarm.members.map(({ id, hostname }) => ({
@@ -275,7 +275,7 @@ it('skep doctor checks every server in a spec', async () => {
     { machine: 'm1', level: 'ok', saw: 'Docker 28.5.2, a manager', cure: null },
     { machine: 'w1', level: 'trouble', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },
   ] as const;
-  const provider = { examine: async () => exams, close: async () => {} } as unknown as Provider;
+  const provider = { preflightMachines: async () => exams, close: async () => {} } as unknown as Provider;
   const bench = await createCliBench({ provider: async () => provider, defaultOwner: () => 'me' });
   const file = join(bench.dir, 'demo.yaml');
   writeFileSync(file, JSON.stringify(aHostsSpec()));

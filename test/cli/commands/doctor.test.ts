@@ -118,12 +118,12 @@ describe('skep doctor', () => {
 describe('skep doctor with several servers', () => {
   it('checks whether they can form a swarm', async () => {
     const asked: unknown[] = [];
-    const checkServers = async (...all: readonly unknown[]) => {
+    const preflightServers = async (...all: readonly unknown[]) => {
       asked.push(all[0]);
       return [{ ssh: 'b', error: 'there is not installed', engine: null }];
     };
     const bench = await createCliBench({
-      provider: async () => ({ checkServers, close: async () => {} }) as unknown as Provider,
+      provider: async () => ({ preflightServers, close: async () => {} }) as unknown as Provider,
     });
     expect(await bench.run('doctor', 'root@a', 'b', 'b')).toBe(1);
     expect(asked).toEqual([['root@a', 'b']]);
@@ -144,7 +144,7 @@ describe('skep doctor with a swarm', () => {
   const provider = (seen = aCheckUp()) => ({
     provider: async () =>
       ({
-        checkUp: async (request: unknown) => {
+        inspectSwarm: async (request: unknown) => {
           asked.push(request);
           return ok(seen);
         },

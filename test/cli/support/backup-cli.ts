@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { ok } from '../../../src/base/result.ts';
-import type { BackupRequest, ServiceBackup } from '../../../src/cli/backup/service-backup.ts';
 import { createInbox } from '../../../src/controller/store/inbox.ts';
 import type { Snapshot } from '../../../src/model/data/snapshot.ts';
 import { isoTime } from '../../../src/model/iso-time.ts';
@@ -9,6 +8,7 @@ import { refused } from '../../../src/model/problem.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import type { Provider, ServiceData } from '../../../src/providers/provider.ts';
+import type { BackupRequest, ServiceBackup } from '../../../src/report/service-backup.ts';
 import { aCluster } from '../../support/planner/healing.ts';
 import { createCliBench, NOW } from './cli-context.ts';
 import { aNode, aStatus, putController, putStatus } from './status-builder.ts';

@@ -4,7 +4,7 @@ import type { MachineId, NodeId, SwarmId } from '../../../src/model/ids.ts';
 import { DEFAULT_SWARM_OPTIONS } from '../../../src/model/swarm/swarm-view.ts';
 import { BOOT, type BootFailure } from '../../../src/providers/aws/table/boot.ts';
 import { DIGEST_KEY } from '../../../src/providers/aws/table/digest-key.ts';
-import { FOUNDING, type Founding } from '../../../src/providers/aws/table/founding.ts';
+import { FOUNDING, type FounderClaim } from '../../../src/providers/aws/table/founding.ts';
 import { decode, encode, type ItemFormat } from '../../../src/providers/aws/table/item.ts';
 import { JOIN_INFO, type JoinInfo } from '../../../src/providers/aws/table/join.ts';
 import { ORDER, type Order } from '../../../src/providers/aws/table/order.ts';
@@ -21,7 +21,7 @@ export const MACHINE = 'i-0a1b2c3d4e5f60718' as MachineId;
 const SWARM = 'k1yq0j0b8z7h6g5f4d3s2a1p0' as SwarmId;
 export const NODE = 'n1yq0j0b8z7h6g5f4d3s2a1p0' as NodeId;
 
-export const aFounding: Founding = {
+export const aFounding: FounderClaim = {
   founder: MACHINE,
   nonce: 'nonce-1',
   term: 4,

@@ -7,7 +7,7 @@ import { DEFAULT_SWARM_OPTIONS } from '../../../src/model/swarm/swarm-view.ts';
 import { createAgentPoller } from '../../../src/providers/aws/swarm/agent-poller.ts';
 import { TABLE_SWARM_TIMES } from '../../../src/providers/aws/swarm/swarm-options.ts';
 import { createTableSwarm } from '../../../src/providers/aws/swarm/table-swarm.ts';
-import { type Founding, publish, readFounding } from '../../../src/providers/aws/table/founding.ts';
+import { type FounderClaim, publish, readFounding } from '../../../src/providers/aws/table/founding.ts';
 import {
   claimOrder,
   completeOrder,
@@ -59,7 +59,7 @@ describe('the table-backed swarm provider', () => {
     await time;
   });
   const order = async (): Promise<Order> => must(await readOrder(table, CLUSTER, signal)) as Order;
-  const founding = async (): Promise<Founding> => must(await readFounding(table, CLUSTER, signal)) as Founding;
+  const founding = async (): Promise<FounderClaim> => must(await readFounding(table, CLUSTER, signal)) as FounderClaim;
   const report = async (id: MachineId, look: number, over = {}) =>
     must(
       await writeReport(

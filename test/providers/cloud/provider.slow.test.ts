@@ -365,7 +365,7 @@ it('a cluster of another provider has no cloud record, and no plugin is called f
   const { cloud: _, ...spec } = { ...ref.spec.spec, provider: 'local' as const };
   provider.registerSpec?.({ ...ref, spec: { ...ref.spec, spec } });
   expect(await provider.records.read(ref.cluster, signal)).toEqual({ ok: true, value: null });
-  expect(must(await provider.strangers(signal))).toEqual([]);
+  expect(must(await provider.listUnmanaged(signal))).toEqual([]);
   expect(existsSync(at('asked'))).toBe(false);
 });
 
@@ -376,7 +376,7 @@ it('a machine is unmanaged if its cluster is neither declared nor recorded, and 
   expect((await look()).strangers).toEqual([expect.objectContaining({ why })]);
   provider.registerSpec?.(other);
   expect((await look()).strangers).toEqual([]);
-  expect(must(await provider.strangers(signal))).toEqual([]);
+  expect(must(await provider.listUnmanaged(signal))).toEqual([]);
   const record = aRecord({ cluster: other.cluster, spec: other.spec });
   must(await provider.records.swap(other.cluster, null, record, signal));
   must(await provider.records.swap(other.cluster, 1, null, signal));
@@ -384,7 +384,7 @@ it('a machine is unmanaged if its cluster is neither declared nor recorded, and 
   provider.registerSpec?.(other);
   blame({ list: 'denied' });
   await clock.step(6_000);
-  expect(kindOf(await provider.strangers(signal))).toBe('refused');
+  expect(kindOf(await provider.listUnmanaged(signal))).toBe('refused');
 });
 
 it('deleting a cluster deletes all its cloud resources', async () => {
@@ -436,7 +436,7 @@ it('the doctor reports whether the plugin responds and whether an SSH key works'
   must(await grow(['one1']));
   const levels = async (document = ref) => {
     await clock.step(2_000);
-    const exams = await provider.examine?.(document, signal);
+    const exams = await provider.preflightMachines?.(document, signal);
     return exams?.map(({ machine, level, saw }) => `${machine} ${level}: ${saw}`);
   };
   expect(await levels()).toEqual([

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Clock } from '../../../src/base/clock.ts';
 import type { PluginTestFinding } from '../../../src/model/plugin-test.ts';
+import { createTrial } from '../../../src/providers/cloud/plugin-test/plugin-test.ts';
 import type { ListedMachine, PluginResponse } from '../../../src/providers/cloud/program/protocol.ts';
 import type { runProgram } from '../../../src/providers/cloud/program/run-program.ts';
-import { createTrial } from '../../../src/providers/cloud/trial/trial.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
 const ABOUT = {

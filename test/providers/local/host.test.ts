@@ -32,7 +32,7 @@ describe.each(['ssh://ops@host', 'tcp://10.0.0.1:2375', 'unix:///no/such.sock'])
         await provider.records.read('demo' as ClusterName, signal),
         await provider.infrastructure.observe(aRef(), signal),
         await provider.infrastructure.ensure(aRef(), { forwardTo: [] }, signal),
-        await provider.strangers(signal),
+        await provider.listUnmanaged(signal),
       ]) {
         expect(answer).toMatchObject({
           ok: false,

@@ -3,8 +3,8 @@ import type { Engine } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { ClusterRef } from '../../../src/providers/provider.ts';
-import { createImages } from '../../../src/providers/remote/care/images.ts';
-import { parseDiskSpace } from '../../../src/providers/remote/care/parse-conditions.ts';
+import { createImages } from '../../../src/providers/remote/maintenance/images.ts';
+import { parseDiskSpace } from '../../../src/providers/remote/maintenance/parse-conditions.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 

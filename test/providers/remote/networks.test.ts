@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
 import type { MachineId, NodeId } from '../../../src/model/ids.ts';
-import { createNetworks } from '../../../src/providers/remote/care/networks.ts';
+import { createNetworks } from '../../../src/providers/remote/maintenance/networks.ts';
 import { NeedsRoot } from '../../../src/providers/remote/ssh/run-script.ts';
 import { aMachine, aRef } from '../../support/planner/builders.ts';
 
@@ -59,7 +59,8 @@ function aServer(say: () => string, ofW1?: string) {
     return networks.of(ref.cluster, machines);
   }
   const entry = { network: 'shop1', address: '10.0.1.3', server: 'w1' as NodeId, via: '192.0.2.2' };
-  const mend = () => networks.mendWay(ref, 'm1' as MachineId, [{ ...entry, is: 'no-way' } as never], signal);
+  const mend = () =>
+    networks.repairForwardingEntries(ref, 'm1' as MachineId, [{ ...entry, is: 'no-way' } as never], signal);
   const repair = (...faults: string[]) =>
     networks.repairNetwork(ref, 'm1' as MachineId, { node: 'm1' as NodeId, faults }, signal);
   return { swarm, written, live, mend, repair };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { RESTART_STATE, restartScript } from '../../../src/providers/remote/care/restart-script.ts';
-import { parseRestart } from '../../../src/providers/remote/care/restarts.ts';
+import { RESTART_STATE, restartScript } from '../../../src/providers/remote/maintenance/restart-script.ts';
+import { parseRestart } from '../../../src/providers/remote/maintenance/restarts.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 
 const COMMANDS = {

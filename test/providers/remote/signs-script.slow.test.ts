@@ -5,12 +5,12 @@ import { serverNotices } from '../../../src/controller/status/server-notices.ts'
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
 import { HOST_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
-import { diskCheckScript, hostConditionsScript } from '../../../src/providers/remote/care/conditions-script.ts';
+import { diskCheckScript, hostConditionsScript } from '../../../src/providers/remote/maintenance/conditions-script.ts';
 import {
   isDiskCheckComplete,
   parseHostConditions,
   parseSkippedChecks,
-} from '../../../src/providers/remote/care/parse-conditions.ts';
+} from '../../../src/providers/remote/maintenance/parse-conditions.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 import { aMachine, anInfrastructure, anObserved } from '../../support/planner/builders.ts';
 import { runAdvice } from '../../support/run-advice.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import { hostConditionsScript } from '../../../src/providers/remote/care/conditions-script.ts';
-import { createHostConditionMonitor } from '../../../src/providers/remote/care/host-conditions.ts';
+import { hostConditionsScript } from '../../../src/providers/remote/maintenance/conditions-script.ts';
+import { createHostConditionMonitor } from '../../../src/providers/remote/maintenance/host-conditions.ts';
 import { NeedsRoot } from '../../../src/providers/remote/ssh/run-script.ts';
 import type { Tunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';

@@ -59,7 +59,7 @@ describe('a failing task of an active service', () => {
     expect(await history()).toHaveLength(count);
   });
 
-  it('is not restarted in a world that must come to rest', async () => {
+  it('is not restarted in a simulation that has to converge', async () => {
     const { clock, history } = await deployed(FAILS, false);
     await clock.step(60_000);
     expect(await history()).toHaveLength(1);
@@ -71,7 +71,7 @@ it('the backups of an active service grow, and take longer', async () => {
   async function backUp(id: string) {
     await clock.step(300_000);
     const work = { id, service: 'shop_api', act: { kind: 'backup', way: 'postgres' } } as DataWork;
-    const started = await provider.data?.begin(ref as never, 'm1' as MachineId, work, {} as never, signal);
+    const started = await provider.data?.start(ref as never, 'm1' as MachineId, work, {} as never, signal);
     if (started) must(started);
     await clock.step(10_000);
     const { copies, machines } = worlds.read(cluster) ?? {};

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/model/ids.ts';
 import type { NetworkFindings, NetworkProbeRequest } from '../../../src/model/network.ts';
-import { examineNetworks } from '../../../src/providers/swarm/network/examine-networks.ts';
+import { probeNetworks } from '../../../src/providers/swarm/network/examine-networks.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { INGRESS, idOf, someNetworks } from '../../support/network/networks.ts';
 
@@ -15,7 +15,7 @@ async function examined(
   const clock = createFakeClock(HOUR);
   const rounds = new Map<NodeId, number>();
   const swarm = someNetworks(NAMES, ['w1', 'w2']);
-  const looking = examineNetworks(
+  const looking = probeNetworks(
     {
       read: async () => swarm,
       now: () => HOUR,
@@ -35,7 +35,7 @@ async function examined(
   return { ...(await looking), rounds };
 }
 
-describe('examineNetworks', () => {
+describe('probeNetworks', () => {
   it('queries each server twice in a healthy network, first for the addresses', async () => {
     const { faults, rounds, findings } = await examined(() => ({}));
     expect([faults, new Set(rounds.values())]).toEqual([[], new Set([2])]);

@@ -33,7 +33,7 @@ function aSlowPull() {
   return {
     data,
     async begin(id: string): Promise<void> {
-      await data.begin(REF, W1, { id, service: 'db', act }, STORE, signal);
+      await data.start(REF, W1, { id, service: 'db', act }, STORE, signal);
       await turn();
     },
     /** Answers the work that was started then. */
@@ -50,7 +50,7 @@ describe('a data operation whose image is still being pulled', () => {
   it('does not start after it was canceled', async () => {
     const { data, begin, pulled } = aSlowPull();
     await begin('one');
-    await data.end(REF, W1, signal);
+    await data.stop(REF, W1, signal);
     expect(await pulled()).toEqual([]);
   });
 

@@ -75,12 +75,12 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
     },
     async begin(service, act) {
       works += 1;
-      expect(await data.begin(REF, REF.manager, { id: String(works), service, act }, STORE, signal)).toMatchObject({
+      expect(await data.start(REF, REF.manager, { id: String(works), service, act }, STORE, signal)).toMatchObject({
         ok: true,
       });
     },
     async look() {
-      const seen = await data.look(REF, REF.manager, signal);
+      const seen = await data.observe(REF, REF.manager, signal);
       return seen.ok && seen.value?.id === String(works) ? seen.value : null;
     },
     ended: () => eventually('the work has ended', 300_000, async () => (await bench.look())?.result ?? null),
@@ -89,7 +89,7 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
       return bench.ended();
     },
     async end() {
-      expect(await data.end(REF, REF.manager, signal)).toMatchObject({ ok: true });
+      expect(await data.stop(REF, REF.manager, signal)).toMatchObject({ ok: true });
     },
     async backup({ service, way }) {
       const { problem, made } = await bench.work(service, { kind: 'backup', way });

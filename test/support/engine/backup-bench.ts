@@ -45,7 +45,7 @@ export interface BackupBench {
   prepare(service: string, act: DataAction): void;
   ended(): Promise<DataResult>;
   work(service: string, act: DataAction, store?: Partial<BackupRepository>): Promise<DataResult>;
-  look(): ReturnType<ServiceData['look']>;
+  look(): ReturnType<ServiceData['observe']>;
   /** Ends the work and removes what it needed. */
   end(): Promise<void>;
   /** Starts a container that stands for the service's task. */
@@ -103,7 +103,7 @@ export async function backupBench(name: string, options: NodeOptions = {}): Prom
     image,
     async begin(service, act, changes) {
       works += 1;
-      const begun = await data.begin(
+      const begun = await data.start(
         ref,
         machine,
         { id: String(works), service, act },
@@ -122,9 +122,9 @@ export async function backupBench(name: string, options: NodeOptions = {}): Prom
       await bench.begin(service, act, changes);
       return bench.ended();
     },
-    look: () => data.look(ref, machine, signal),
+    look: () => data.observe(ref, machine, signal),
     async end() {
-      await data.end(ref, machine, signal);
+      await data.stop(ref, machine, signal);
     },
     task: (service, ...args) =>
       docker('run', '-d', '--name', service, '--label', `com.docker.swarm.service.name=${service}`, ...args),

@@ -70,7 +70,7 @@ export function createContainerGroup(dockerHost: string, owner: string, table: T
     },
     swarm: createTableSwarm(options, looks),
     records,
-    strangers: async () => ok([]),
+    listUnmanaged: async () => ok([]),
     async close() {
       host.close();
       await local.close();

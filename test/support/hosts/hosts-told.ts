@@ -44,7 +44,7 @@ interface Story {
   /** No manager answered in time when the hosts were looked at. A moment later, one lists the members. */
   readonly isSlow?: true;
   /** skep does not keep this swarm, and has no record of it. */
-  readonly isTheirs?: true;
+  readonly isPreexisting?: true;
   /** Machines that already looked bad two minutes ago. */
   readonly bad?: readonly string[];
 }
@@ -52,7 +52,7 @@ interface Story {
 const JOINED = ['m1', 'm2', 'm3', 'w1', 'w2'];
 
 /** What skep sees of a swarm that it keeps, with m1 to m3, w1 and w2, as the hosts and managers describe it. */
-export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [], isTheirs, isSlow }: Story) {
+export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [], isPreexisting, isSlow }: Story) {
   const desired = expand(spec, SOURCE);
   const seen = hostsSeen(spec, JOINED);
   const swarm = (seen.swarm.ok && seen.swarm.value) as SwarmView;
@@ -94,7 +94,7 @@ export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [
     hosts: visited,
     members: isSlow ? null : listed,
     claims,
-    swarm: isTheirs ? null : SWARM,
+    swarm: isPreexisting ? null : SWARM,
     owner: 'me',
     cluster: 'demo' as ClusterName,
     spec,
@@ -103,12 +103,12 @@ export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [
   const whose = classifyHosts(view);
   const observed: Observed = {
     ...seen,
-    record: { ok: true, value: isTheirs ? null : record },
+    record: { ok: true, value: isPreexisting ? null : record },
     infrastructure: {
       ok: true,
       value: viewHosts(view, whose, new Map(whose.owned.map(({ host }) => [host.id, { things: [] }]))),
     },
-    swarm: { ok: true, value: isTheirs ? null : { ...swarm, members: listed } },
+    swarm: { ok: true, value: isPreexisting ? null : { ...swarm, members: listed } },
   };
   return { declared: { kind: 'document', desired } as const, observed, record, desired };
 }

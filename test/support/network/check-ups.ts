@@ -1,4 +1,4 @@
-import type { SwarmInspection } from '../../../src/model/hosts/check-up.ts';
+import type { SwarmInspection } from '../../../src/model/hosts/swarm-inspection.ts';
 import type { NodeId } from '../../../src/model/ids.ts';
 import { aMember, aService, aSwarm, asManager, aTask } from '../planner/builders.ts';
 import { askedAll, idOf, someNetworks } from './networks.ts';

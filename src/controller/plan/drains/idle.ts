@@ -2,7 +2,7 @@ import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { sortByRemovalOrder } from '../leavers.ts';
+import { sortByRemovalOrder } from '../leaving-nodes.ts';
 import { holdLabelOf, isAdmitted, isLeaving, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { localDataHold } from './local-data.ts';

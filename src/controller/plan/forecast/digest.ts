@@ -20,10 +20,10 @@ function digestInputOf(step: Step): string {
       if (step.ports.length === 0) return 'correct which ports lead to the nodes';
       return `lead published ports to the nodes: ${step.ports.map((port) => port.split('@')[0]).join(', ')}`;
     case 'grow-pool':
-      if (step.areTheirs) return `take ${step.machines.map((m) => m.id).join(', ')} into ${step.pool}`;
+      if (step.arePreexisting) return `take ${step.machines.map((m) => m.id).join(', ')} into ${step.pool}`;
       return `make ${step.machines.length} machine${step.machines.length === 1 ? '' : 's'} in ${step.pool}: ${step.machines.map((m) => m.id).join(', ')}`;
     case 'start-machine':
-      return `${step.isAnew ? 'make' : 'start'} ${step.machine}`;
+      return `${step.isRetriedCreation ? 'make' : 'start'} ${step.machine}`;
     case 'stop-machine':
       return `stop ${step.machine}`;
     case 'load-image':
@@ -46,7 +46,7 @@ function digestInputOf(step: Step): string {
     case 'leave':
       return `take ${step.machine} out of the swarm`;
     case 'remove-machine':
-      return step.isTheirs ? `take ${step.machine} out of service` : `remove machine ${step.machine}`;
+      return step.isPreexisting ? `take ${step.machine} out of service` : `remove machine ${step.machine}`;
     case 'remake-machine':
       return `bring ${step.machine} up to date`;
     case 'restart-machine':

@@ -1,6 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
-import type { HealthMarker } from '../../../model/health-note.ts';
+import type { HealthMarker } from '../../../model/health-marker.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -9,11 +9,11 @@ import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { localDataHold } from '../drains/local-data.ts';
-import { type LeavingNode, terminatingNodesIn } from '../leavers.ts';
+import { type LeavingNode, terminatingNodesIn } from '../leaving-nodes.ts';
 import type { Node } from '../nodes.ts';
 import { operatorHold, type Situation } from '../situation.ts';
 import { type CheckedNode, circuitBreakerReason } from './circuit-breaker.ts';
-import { failedStartups, nextHealthMarkers, unhealthySince } from './health-notes.ts';
+import { failedStartups, nextHealthMarkers, unhealthySince } from './health-markers.ts';
 import { holdWithoutStandby, recoveryRemedy } from './standbys.ts';
 import { START_WINDOW_MS, type Symptom, startsOf, symptomOf } from './symptoms.ts';
 
@@ -168,7 +168,7 @@ export function planStarts(
       ...refused.map(({ node: { machine } }) => ({
         kind: 'start-machine' as const,
         machine: machine.id,
-        isAnew: true as const,
+        isRetriedCreation: true as const,
         why: machine.detail ?? 'the provider refused to create the machine',
       })),
     ],

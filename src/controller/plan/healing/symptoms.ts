@@ -1,5 +1,5 @@
 import type { DesiredPool } from '../../../model/desired.ts';
-import type { HealthMarker } from '../../../model/health-note.ts';
+import type { HealthMarker } from '../../../model/health-marker.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { EngineView, Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';

@@ -10,7 +10,7 @@ import { cachedStartTimes } from '../schedules/times.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import type { StacksPlan } from '../stacks/stacks.ts';
 import { retryRequestedAt } from '../stacks/verdict.ts';
-import { hasRunStarted, type Job, nextJobRecord } from './note.ts';
+import { hasRunStarted, type Job, nextJobRecord } from './job-state.ts';
 import { stateOf } from './state.ts';
 
 /** The steps and states of scheduled jobs. */

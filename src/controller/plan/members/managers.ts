@@ -14,7 +14,7 @@ import {
 } from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
-import type { LeavingNode, Retiring } from '../leavers.ts';
+import type { LeavingNode, Retiring } from '../leaving-nodes.ts';
 import { holdLabelOf, isJoining, isManagedMember, memberRemovalReason, type Node } from '../nodes.ts';
 import {
   EMPTY_PARTIAL_PLAN,

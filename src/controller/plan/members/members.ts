@@ -14,7 +14,7 @@ import {
   planOptions,
   retiredLabelKeys,
 } from '../drift-correction.ts';
-import type { LeavingNode } from '../leavers.ts';
+import type { LeavingNode } from '../leaving-nodes.ts';
 import { holdLabelOf, intentOf, isExpired, isJoining, isNodeIdUnknown, labelsFor, type Node } from '../nodes.ts';
 import {
   identityHold,

@@ -12,7 +12,7 @@ import { type DrainPolicy, planDrain } from '../drains/drain.ts';
 import { localDataHold } from '../drains/local-data.ts';
 import { tasksOn } from '../drains/placement.ts';
 import { servicesAwaitedOn } from '../drains/task-counts.ts';
-import type { LeavingNode } from '../leavers.ts';
+import type { LeavingNode } from '../leaving-nodes.ts';
 import {
   describeUnreachableEngine,
   holdLabelOf,

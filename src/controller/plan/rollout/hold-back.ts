@@ -3,7 +3,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { leftBehind } from '../drains/left-behind.ts';
 import { unplaceable } from '../drains/unplaceable.ts';
-import type { LeavingNode } from '../leavers.ts';
+import type { LeavingNode } from '../leaving-nodes.ts';
 import { HOLD_BACK, holdLabelOf, intentOf, type Node } from '../nodes.ts';
 import { setNode } from '../set-node.ts';
 import type { LiveSituation } from '../situation.ts';

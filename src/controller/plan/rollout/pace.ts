@@ -142,7 +142,7 @@ function unhealthyNodesIn({ pool, poolNodes }: PoolSnapshot): readonly string[] 
 
 /**
  * Returns the next rollout state, or the same object if nothing changed.
- * @param isAnew the spec changed, so services that were already degraded do not count against the new one
+ * @param isNewSpec the spec changed, so services that were already degraded do not count against the new one
  */
 export function nextRollout(
   previous: Rollout | null,

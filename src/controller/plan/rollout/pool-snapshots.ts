@@ -6,7 +6,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
 import { findIdleNodes, type IdleNodes } from '../drains/idle.ts';
-import { sortByRemovalOrder } from '../leavers.ts';
+import { sortByRemovalOrder } from '../leaving-nodes.ts';
 import { isAvailable, isLeaving, type Node } from '../nodes.ts';
 import { type LiveSituation, operatorHold } from '../situation.ts';
 

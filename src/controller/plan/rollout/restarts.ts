@@ -8,7 +8,7 @@ import type { Step } from '../../../model/step.ts';
 import { type Drain, planDrain } from '../drains/drain.ts';
 import { servicesDownDuringDrain } from '../drains/task-counts.ts';
 import { isRestarting, waitFor } from '../healing/symptoms.ts';
-import { type LeavingNode, manualAvailabilityHold } from '../leavers.ts';
+import { type LeavingNode, manualAvailabilityHold } from '../leaving-nodes.ts';
 import { intentOf, isAvailable, isLeaving, type Node } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 import { type Gate, isAborted } from './pace.ts';

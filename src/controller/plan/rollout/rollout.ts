@@ -4,13 +4,13 @@ import type { Wait } from '../../../model/plan.ts';
 import type { Rollout } from '../../../model/record.ts';
 import type { Restart } from '../../../model/restart.ts';
 import type { CheckedNode } from '../healing/circuit-breaker.ts';
-import { type LeavingNode, manualAvailabilityHold, type Retiring } from '../leavers.ts';
+import { type LeavingNode, manualAvailabilityHold, type Retiring } from '../leaving-nodes.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import type { LiveSituation, PartialPlan, Situation } from '../situation.ts';
 import { withExpectedPorts } from './expected-ports.ts';
 import { planHoldBack } from './hold-back.ts';
 import { isCanaryNewest, isReplacementInProgress, sparesIn } from './in-progress.ts';
-import { planManagerRollout } from './managers-turn.ts';
+import { planManagerRollout } from './manager-rollout.ts';
 import { networkBlockingRollout, withPriorOutages } from './network-gate.ts';
 import {
   forcedRolloutIntent,

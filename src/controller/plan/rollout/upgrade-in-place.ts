@@ -7,7 +7,7 @@ import type { Step } from '../../../model/step.ts';
 import { isManagerChangeInProgress, majority, raftOf } from '../../../model/swarm/quorum.ts';
 import { drainSafetyHold, planDrain } from '../drains/drain.ts';
 import { tasksOn } from '../drains/placement.ts';
-import { type LeavingNode, manualAvailabilityHold } from '../leavers.ts';
+import { type LeavingNode, manualAvailabilityHold } from '../leaving-nodes.ts';
 import { holdLabelOf, isAvailable, isBeingUpgraded, isLeaving, type Node } from '../nodes.ts';
 import { type LiveSituation, labelHold, SLOW_RECHECK_MS } from '../situation.ts';
 import type { Gate } from './pace.ts';

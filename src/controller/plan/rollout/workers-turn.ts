@@ -1,6 +1,6 @@
 import type { Hold } from '../../../model/hold.ts';
 import { type CheckedNode, circuitBreakerReason } from '../healing/circuit-breaker.ts';
-import { type LeavingNode, manualAvailabilityHold, sortByRemovalOrder } from '../leavers.ts';
+import { type LeavingNode, manualAvailabilityHold, sortByRemovalOrder } from '../leaving-nodes.ts';
 import { isJoining, isLeaving, type Node } from '../nodes.ts';
 import { isReplacementInProgress, sparesIn } from './in-progress.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';

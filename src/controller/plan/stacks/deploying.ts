@@ -12,7 +12,7 @@ import { advisedLabels } from './comparison.ts';
 import { dataStrandedBy } from './data-left.ts';
 import { changedServices, undeclaredServicesOf } from './differences.ts';
 import { needsForceUpdate } from './health.ts';
-import { pinnedNodesOf } from './homes.ts';
+import { pinnedNodesOf } from './pinned-nodes.ts';
 import { displacementHold, isScaleUpOnly, obstacleHold, pinsOf } from './pins.ts';
 import { isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { versionHold } from './version-hold.ts';

@@ -7,7 +7,7 @@ import { foundingKey } from './keys.ts';
 import type { Table } from './table.ts';
 
 /** The one machine that may initialize a cluster's swarm (the founder), and the resulting swarm. */
-export interface Founding {
+export interface FounderClaim {
   readonly founder: MachineId;
   /** Unique per appointment. Lets the founder recognize its own item after a lost response. */
   readonly nonce: string;
@@ -17,7 +17,7 @@ export interface Founding {
   readonly swarm: SwarmId | null;
 }
 
-export const FOUNDING: ItemFormat<Founding> = {
+export const FOUNDING: ItemFormat<FounderClaim> = {
   what: 'the swarm initialization record',
   format: 1,
   schema: z.object({
@@ -48,7 +48,7 @@ export const readFounding = (table: Table, cluster: ClusterName, signal: AbortSi
 export function appointFounder(
   table: Table,
   cluster: ClusterName,
-  appointment: Omit<Founding, 'swarm'>,
+  appointment: Omit<FounderClaim, 'swarm'>,
   lost: SwarmId | null,
   signal: AbortSignal,
 ) {
@@ -62,7 +62,13 @@ export function appointFounder(
  * Publishes the swarm that the founder initialized. Fails with `conflict` if another founder was appointed or the item
  * already names a swarm. After a lost response that may be this swarm, so read the item to check.
  */
-export function publish(table: Table, cluster: ClusterName, founding: Founding, swarm: SwarmId, signal: AbortSignal) {
+export function publish(
+  table: Table,
+  cluster: ClusterName,
+  founding: FounderClaim,
+  swarm: SwarmId,
+  signal: AbortSignal,
+) {
   const condition = { is: { nonce: founding.nonce }, lacks: ['swarm'] };
   return writeItem(table, foundingKey(cluster), FOUNDING, { ...founding, swarm }, condition, signal);
 }

@@ -17,7 +17,13 @@ import type { Cause } from '../world-store.ts';
 type HostAction = (machine: WorldMachine, world: World, now: number) => Result<void, Problem>;
 type Machines = Pick<
   Infrastructure,
-  'resize' | 'removeMachine' | 'upgradeInPlace' | 'restartMachine' | 'removeImages' | 'mendWay' | 'destroy'
+  | 'resize'
+  | 'removeMachine'
+  | 'upgradeInPlace'
+  | 'restartMachine'
+  | 'removeImages'
+  | 'repairForwardingEntries'
+  | 'destroy'
 >;
 
 /** Poll interval while waiting for an upgrade. */
@@ -113,7 +119,7 @@ export function createHostMachines(
         }
         return ok(undefined);
       }),
-    mendWay: (ref, id, entries, signal) =>
+    repairForwardingEntries: (ref, id, entries, signal) =>
       onHost(ref, id, 'mend-way', signal, (_machine, world) => {
         const isRepaired = (fault: WorldNetworkFault): boolean =>
           fault.kind === 'entry' && fault.on === id && entries.some(({ address }) => address === fault.task);

@@ -69,8 +69,8 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
     },
     ensure: async () => ok(undefined),
     ...machines,
-    async mendWay(ref, ...rest) {
-      const result = await machines.mendWay(ref, ...rest);
+    async repairForwardingEntries(ref, ...rest) {
+      const result = await machines.repairForwardingEntries(ref, ...rest);
       watch.invalidate(ref.cluster);
       return result;
     },
@@ -97,7 +97,7 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
     registerSpec({ spec: { metadata, spec } }) {
       if (spec.hosts) sshMachines.declare(metadata.name as ClusterName, spec.hosts);
     },
-    strangers: async () => ok([]),
+    listUnmanaged: async () => ok([]),
     dial: async () => refused(NO_ENGINE),
     reach: async () => refused(NO_ENGINE),
     close: async () => {},

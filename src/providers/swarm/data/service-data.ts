@@ -25,7 +25,7 @@ const DATA_CONTAINER = 'skep-data';
 /** The number of log lines that are searched for the latest progress message. */
 const PROGRESS_LINES = 50;
 
-/** How long `look` waits for the final copy of a move to finish. This is faster and cheaper than frequent polling. */
+/** How long `observe` waits for the final copy of a move to finish. This is faster and cheaper than frequent polling. */
 const FINAL_COPY_WAIT_MS = 2_000;
 
 export interface ServiceDataOptions {
@@ -86,7 +86,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
   });
 
   return {
-    look: ({ cluster }, machine, signal) =>
+    observe: ({ cluster }, machine, signal) =>
       tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async (): Promise<DataHelper | null> => {
         const startedWork = started.get(keyOf(cluster, machine));
         if (startedWork?.exited !== undefined)
@@ -109,7 +109,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
           sqliteCheck({ engine, container: DATA_CONTAINER, stdout: out, result }, closed);
         return { id, ...(step ? await finish(keyOf(cluster, machine), id, step) : { result }) };
       }),
-    begin: (ref, machine, work, repository, signal) =>
+    start: (ref, machine, work, repository, signal) =>
       tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async () => {
         const { cluster } = ref;
         const key = keyOf(cluster, machine);
@@ -161,7 +161,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
       tryEngineCall(`replaced data on ${machine}`, signal, () =>
         removeReplaced(offlineContext(cluster, machine, image, signal), binds, key),
       ),
-    async end({ cluster, manager }, machine, signal) {
+    async stop({ cluster, manager }, machine, signal) {
       started.get(keyOf(cluster, machine))?.abortController.abort();
       standbys.dismiss(cluster);
       const removed = await tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async () => {

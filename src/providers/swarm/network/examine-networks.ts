@@ -36,7 +36,7 @@ export interface NetworksOptions {
 }
 
 /** Probes the overlay networks from every server. A suspected fault is reported only if a second probe confirms it. */
-export async function examineNetworks(
+export async function probeNetworks(
   { read, probe, now }: NetworksOptions,
   clock: Clock,
   signal: AbortSignal,
@@ -87,7 +87,7 @@ export async function examineNetworks(
 const isSamePathFault = (a: NetworkFault, b: NetworkFault): boolean =>
   a.kind === b.kind && isPathFault(a) && a.servers.some((server) => b.servers.includes(server));
 
-/** Runs `examineNetworks` on a cluster's machines. Returns null if no manager responds. */
+/** Runs `probeNetworks` on a cluster's machines. Returns null if no manager responds. */
 export async function examineMachines(
   machines: readonly Machine[],
   engineOf: (machine: MachineId) => Engine,
@@ -98,7 +98,7 @@ export async function examineMachines(
   const manager = machines.find(({ engine }) => engine?.isManager === true && engine.error === null);
   if (!manager) return null;
   const ids = new Map(machines.flatMap(({ id, engine }) => (engine?.nodeId ? [[engine.nodeId, id] as const] : [])));
-  return examineNetworks(
+  return probeNetworks(
     {
       read: () => readNetworks(engineOf(manager.id), signal),
       now: clock.now,

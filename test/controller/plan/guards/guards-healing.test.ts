@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import type { HealthMarker } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-marker.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import { aMember, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { checkRow, engineOf, type Row, silent, withMore, withRecord } from '../../../support/planner/guard-rows.ts';

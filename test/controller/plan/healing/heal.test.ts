@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
-import type { HealthMarker } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-marker.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import type { Plan } from '../../../../src/model/plan.ts';

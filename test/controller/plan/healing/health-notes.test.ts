@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { failedStartups, nextHealthMarkers } from '../../../../src/controller/plan/healing/health-notes.ts';
+import { failedStartups, nextHealthMarkers } from '../../../../src/controller/plan/healing/health-markers.ts';
 import { symptomOf } from '../../../../src/controller/plan/healing/symptoms.ts';
 import type { Node } from '../../../../src/controller/plan/nodes.ts';
-import type { HealthMarker } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-marker.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { START } from '../../../support/planner/builders.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { unhealthySince } from '../../../../src/controller/plan/healing/health-notes.ts';
+import { unhealthySince } from '../../../../src/controller/plan/healing/health-markers.ts';
 import { startsOf, symptomOf } from '../../../../src/controller/plan/healing/symptoms.ts';
-import type { HealthMarker } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-marker.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { aDesired, aMachine, aRecord, START } from '../../../support/planner/builders.ts';
 import { plannersView } from '../../../support/planner/rollout-worlds.ts';

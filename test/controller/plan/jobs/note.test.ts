@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nextJobRecord } from '../../../../src/controller/plan/jobs/note.ts';
+import { nextJobRecord } from '../../../../src/controller/plan/jobs/job-state.ts';
 import { isoTime } from '../../../../src/model/iso-time.ts';
 import { scheduleOf, timesOf } from '../../../../src/model/jobs/schedule.ts';
 import type { RunFacts } from '../../../../src/model/swarm/swarm-view.ts';

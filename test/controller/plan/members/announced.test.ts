@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planTerminatingNodes, terminatingNodesIn } from '../../../../src/controller/plan/leavers.ts';
+import { planTerminatingNodes, terminatingNodesIn } from '../../../../src/controller/plan/leaving-nodes.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Leaving } from '../../../../src/model/swarm/leaving.ts';
 import { START } from '../../../support/planner/builders.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { tasksOn } from '../../../../src/controller/plan/drains/placement.ts';
-import { sortByRemovalOrder } from '../../../../src/controller/plan/leavers.ts';
+import { sortByRemovalOrder } from '../../../../src/controller/plan/leaving-nodes.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';
 import { aSwarm, aTask, START } from '../../../support/planner/builders.ts';
 import { ADMITTED, aNode, JOINING } from '../../../support/planner/worlds.ts';

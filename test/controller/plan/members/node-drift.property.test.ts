@@ -50,8 +50,9 @@ describe('a node that was changed manually', () => {
           expect(step.labels.rack).toBe(change.labels.rack);
           expect(step.labels).toMatchObject({ ...ADMITTED('web'), tier: 'web' });
           expect(step.labels.old).toBeUndefined();
-          const isTheirs = change.labels['skep.availability'] === undefined && change.labels['skep.pool'] !== undefined;
-          if (isTheirs && !change.undoManualDrain) expect(step.availability).toBe(change.availability);
+          const isPreexisting =
+            change.labels['skep.availability'] === undefined && change.labels['skep.pool'] !== undefined;
+          if (isPreexisting && !change.undoManualDrain) expect(step.availability).toBe(change.availability);
         }
       }),
     );

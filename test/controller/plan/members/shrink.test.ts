@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LeavingNode } from '../../../../src/controller/plan/leavers.ts';
+import type { LeavingNode } from '../../../../src/controller/plan/leaving-nodes.ts';
 import { planDrainCancellations, planShrinking } from '../../../../src/controller/plan/members/removal.ts';
 import type { Desired } from '../../../../src/model/desired.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';

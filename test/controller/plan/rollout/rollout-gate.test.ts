@@ -143,8 +143,8 @@ it('maintenance windows are ignored when an operator requests an immediate rollo
 });
 
 describe('the recorded rollout state', () => {
-  const next = (before: Rollout | null, seen: Partial<RolloutHealth>, isAnew = false) =>
-    nextRollout(before, { ...CALM, ...seen }, { isSpecChanged: isAnew, now: START });
+  const next = (before: Rollout | null, seen: Partial<RolloutHealth>, isRetriedCreation = false) =>
+    nextRollout(before, { ...CALM, ...seen }, { isSpecChanged: isRetriedCreation, now: START });
 
   it.each<[string, Rollout | null, Partial<RolloutHealth>, Rollout['state']]>([
     ['starts as fresh', null, {}, 'fresh'],

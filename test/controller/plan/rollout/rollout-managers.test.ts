@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isAvailable } from '../../../../src/controller/plan/nodes.ts';
-import { planManagerRollout } from '../../../../src/controller/plan/rollout/managers-turn.ts';
+import { planManagerRollout } from '../../../../src/controller/plan/rollout/manager-rollout.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';
 import { engineOf, withRecord } from '../../../support/planner/guard-rows.ts';

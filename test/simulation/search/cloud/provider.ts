@@ -120,7 +120,7 @@ export function cloudProviderOver(account: Account, orders: TextStore): Provider
       },
       swarm: guardSwarm(guard, { ...swarm, init: withKey(swarm.init), join: withKey(swarm.join) }),
       records: guardRecords(guard, createRecords(parts)),
-      ...{ registerSpec, strangers },
+      ...{ registerSpec, listUnmanaged: strangers },
       dial: async () => refused(NO_ENGINE),
       reach: async () => refused(NO_ENGINE),
       close: async () => {},

@@ -126,7 +126,7 @@ const MEANWHILE: readonly ((dice: Dice) => EventKind)[] = [
 const AIMED: readonly ((dice: Dice) => EventKind)[] = [
   ({ pick, between, roll }) => ({
     kind: 'die',
-    on: pick(['data.begin', 'data.look', 'swarm.place', 'records.swap']),
+    on: pick(['data.start', 'data.observe', 'swarm.place', 'records.swap']),
     calls: pick([1, 1, 2, 3]),
     side: pick(['before', 'after']),
     downMs: between(500, 20_000),
@@ -135,7 +135,7 @@ const AIMED: readonly ((dice: Dice) => EventKind)[] = [
   ({ pick, between }) => ({
     kind: 'fault',
     fault: {
-      on: pick(['data.begin', 'data.begin', 'data.look', 'data.list', 'swarm.place']),
+      on: pick(['data.start', 'data.start', 'data.observe', 'data.list', 'swarm.place']),
       how: pick(FAULT_KINDS.slice(0, 7)),
       calls: pick([1, 2, 5]),
       ms: between(500, 20_000),

@@ -100,7 +100,7 @@ function drawNetworkFaults(dice: Dice, quietAt: number): readonly Timed[] {
 }
 
 /** The calls that mending takes. */
-const MENDING = ['infrastructure.mendWay', 'swarm.rebalance', 'records.swap'];
+const MENDING = ['infrastructure.repairForwardingEntries', 'swarm.rebalance', 'records.swap'];
 
 /** A manager is lost while another one drains, which takes as long as a job runs there. */
 function drawLossInDrain({ between, roll }: Dice, upgradedAt: number): readonly Timed[] {

@@ -4,20 +4,20 @@ import { ok, type Result } from '../../base/result.ts';
 import { createEngine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
-import type { CheckedServer, SwarmInspection } from '../../model/hosts/check-up.ts';
 import { HOST_CHECKS, skipAll } from '../../model/hosts/skipped-check.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
+import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import type { NodeId } from '../../model/ids.ts';
 import { type NetworkFindings, noFindings } from '../../model/network.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
-import { hostConditionsScript } from '../remote/care/conditions-script.ts';
-import { parseHostConditions, parseSkippedChecks } from '../remote/care/parse-conditions.ts';
-import { probeNetwork } from '../remote/care/probe-network.ts';
+import { hostConditionsScript } from '../remote/maintenance/conditions-script.ts';
+import { parseHostConditions, parseSkippedChecks } from '../remote/maintenance/parse-conditions.ts';
+import { probeNetwork } from '../remote/maintenance/probe-network.ts';
 import { withLocalHost } from '../remote/ssh/local-host.ts';
 import { NeedsRoot } from '../remote/ssh/run-script.ts';
 import type { SshTarget } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
-import { examineNetworks } from '../swarm/network/examine-networks.ts';
+import { probeNetworks } from '../swarm/network/examine-networks.ts';
 import { readNetworks } from '../swarm/networks-view.ts';
 import { readServerLocalData, recordedVolumes } from './check-volumes.ts';
 import { surveySwarm } from './survey.ts';
@@ -76,7 +76,7 @@ export async function checkUp(
       );
       // Awaited below, unless the network checks throw first.
       conditions.catch(() => {});
-      const networkResults = await examineNetworks(
+      const networkResults = await probeNetworks(
         {
           read,
           now: () => clock.now() + aheadMs,

@@ -1,7 +1,7 @@
 import type { ClusterRecord } from '../../../model/record.ts';
 import { isManagerChangeInProgress, raftOf } from '../../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { type LeavingNode, sortByRemovalOrder } from '../leavers.ts';
+import { type LeavingNode, sortByRemovalOrder } from '../leaving-nodes.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import { isDemoted } from './in-progress.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';

@@ -1,4 +1,4 @@
-import type { HealthMarker } from '../../../model/health-note.ts';
+import type { HealthMarker } from '../../../model/health-marker.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import { isAdmitted, type Node } from '../nodes.ts';

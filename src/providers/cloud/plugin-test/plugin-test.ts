@@ -2,7 +2,6 @@ import { resolve } from 'node:path';
 import type { PluginTest, PluginTestFinding, PluginTestRequest } from '../../../model/plugin-test.ts';
 import { DEFAULT_PLUGIN_DIR, findPlugin } from '../program/find-program.ts';
 import type { ListedMachine } from '../program/protocol.ts';
-import { type Bench, type BenchOptions, CheckFailed, CheckSkipped, createBench } from './bench.ts';
 import {
   CHECKS_BEFORE_CREATE,
   CHECKS_WITH_MACHINE,
@@ -12,8 +11,9 @@ import {
   LISTING_CHECK,
   LOGIN,
 } from './checks.ts';
+import { CheckFailed, CheckSkipped, createBench, type PluginSession, type PluginSessionOptions } from './session.ts';
 
-interface TrialOptions extends Pick<BenchOptions, 'env' | 'clock' | 'run'> {
+interface PluginTestOptions extends Pick<PluginSessionOptions, 'env' | 'clock' | 'run'> {
   /** The base directory for a relative plugin path. */
   readonly cwd: string;
 }
@@ -22,7 +22,7 @@ interface TrialOptions extends Pick<BenchOptions, 'env' | 'clock' | 'run'> {
 const MACHINES = 13;
 
 /** Returns null if the plugin does not exist. */
-export function createTrial(request: PluginTestRequest, { cwd, ...options }: TrialOptions): PluginTest | null {
+export function createTrial(request: PluginTestRequest, { cwd, ...options }: PluginTestOptions): PluginTest | null {
   const { program, logsIn } = request;
   const isPath = program.includes('/');
   const file = findPlugin(program, isPath ? cwd : resolve(options.env.SKEP_PROGRAMS || DEFAULT_PLUGIN_DIR));
@@ -40,7 +40,11 @@ export function createTrial(request: PluginTestRequest, { cwd, ...options }: Tri
 }
 
 /** Returns an empty string if the plugin reports no price. */
-async function priceOfAll(bench: Bench, { settings, zone }: PluginTestRequest, signal: AbortSignal): Promise<string> {
+async function priceOfAll(
+  bench: PluginSession,
+  { settings, zone }: PluginTestRequest,
+  signal: AbortSignal,
+): Promise<string> {
   const response = await bench.send({ do: 'about' }, signal);
   if (!('about' in response) || response.about.sizeIn === null) return '';
   const { sizes, sizeIn } = response.about;
@@ -52,7 +56,7 @@ async function priceOfAll(bench: Bench, { settings, zone }: PluginTestRequest, s
 }
 
 async function run(
-  bench: Bench,
+  bench: PluginSession,
   logsIn: boolean,
   onFinding: (finding: PluginTestFinding) => void,
   signal: AbortSignal,
@@ -81,7 +85,7 @@ async function run(
     await runCheck(description, () => check(bench, signal, testMachine));
 }
 
-async function clean(bench: Bench, signal: AbortSignal): Promise<readonly string[]> {
+async function clean(bench: PluginSession, signal: AbortSignal): Promise<readonly string[]> {
   const { requested, unanswered, owner } = bench;
   if (requested.size === 0) return [];
   // A recently requested machine may be listed late.

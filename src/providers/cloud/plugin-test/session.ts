@@ -42,7 +42,7 @@ interface RequestOverrides {
   readonly graceMs?: number;
 }
 
-export interface BenchOptions extends Pick<PluginTestRequest, 'settings' | 'zone'> {
+export interface PluginSessionOptions extends Pick<PluginTestRequest, 'settings' | 'zone'> {
   readonly file: PluginCommand;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
@@ -51,7 +51,7 @@ export interface BenchOptions extends Pick<PluginTestRequest, 'settings' | 'zone
 }
 
 /** The harness through which the conformance checks drive the plugin. */
-export interface Bench {
+export interface PluginSession {
   readonly owner: string;
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -86,7 +86,14 @@ export interface Bench {
   deleteLateMachines(prefix: string, signal: AbortSignal): Promise<readonly ListedMachine[]>;
 }
 
-export function createBench({ file, settings, zone, env, clock, run = runProgram }: BenchOptions): Bench {
+export function createBench({
+  file,
+  settings,
+  zone,
+  env,
+  clock,
+  run = runProgram,
+}: PluginSessionOptions): PluginSession {
   const owner = `trial-${randomBytes(3).toString('hex')}`;
   const login = newHostKey();
   const secrets = [login.privateKey];

@@ -1,7 +1,7 @@
-import { SKEP } from '../../model/commands.ts';
-import type { StatusFile } from '../../model/status/status.ts';
-import { nameList } from '../../report/words.ts';
-import { activeRestoreOf } from '../backup/service-backup.ts';
+import { SKEP } from '../model/commands.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import { activeRestoreOf } from '../report/service-backup.ts';
+import { nameList } from '../report/words.ts';
 
 /** Describes the services that wait for a restore that nobody has requested, and what to run. Null if there are none. */
 export function unrequestedRestores({ metadata: { name }, status }: StatusFile): string | null {

@@ -1,8 +1,8 @@
 import type { ListedMachine, PluginResponse } from '../program/protocol.ts';
 import { isSecretName } from '../program/without-secrets.ts';
 import { isPublic } from '../public-address.ts';
-import { type Bench, CheckFailed, CheckSkipped, type TestMachine } from './bench.ts';
 import { logIn } from './log-in.ts';
+import { CheckFailed, CheckSkipped, type PluginSession, type TestMachine } from './session.ts';
 
 /** The conformance checks for a plugin, in the order in which they run. */
 
@@ -15,7 +15,7 @@ export interface Check {
   /** The expected behavior, in the third person. */
   readonly description: string;
   /** Throws if the check fails. */
-  run(bench: Bench, signal: AbortSignal, testMachine: TestMachine): Promise<void>;
+  run(bench: PluginSession, signal: AbortSignal, testMachine: TestMachine): Promise<void>;
 }
 
 const FIRST = 'a';
@@ -38,7 +38,7 @@ const machinesNamed = (machines: readonly ListedMachine[], name: string): readon
 export const LISTING_CHECK = 'lists machines, and none for a new owner';
 
 /** Does not retry: if the cloud is busy, the trial is run another time. */
-export async function checkEmptyListing(bench: Bench, signal: AbortSignal): Promise<true> {
+export async function checkEmptyListing(bench: PluginSession, signal: AbortSignal): Promise<true> {
   const response = await bench.send({ do: 'list' }, signal);
   if (!('listing' in response))
     throw new CheckFailed('error' in response ? response.error.message : 'the plugin returned no machine list');
@@ -82,7 +82,7 @@ export const CHECKS_BEFORE_CREATE: readonly Check[] = [
 ];
 
 /** Creates the machine for the remaining checks. */
-export async function createTestMachine(bench: Bench, signal: AbortSignal): Promise<TestMachine> {
+export async function createTestMachine(bench: PluginSession, signal: AbortSignal): Promise<TestMachine> {
   const { request, hostKey } = bench.buildCreateRequest(FIRST);
   const { name, tags } = request.machine;
   const startedAt = bench.clock.monotonic();

@@ -1,5 +1,5 @@
-import { badInput } from '../../base/exit.ts';
-import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import { badInput } from '../base/exit.ts';
+import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 
 export type ServiceBackup = NonNullable<ClusterStatus['backups']>[number];
 export type BackupRequest = NonNullable<ClusterStatus['backupRequests']>[number];

@@ -1,8 +1,8 @@
-import type { LocalVersion } from '../../delivery/local-version.ts';
-import { crashLoopsOf } from '../../model/status/health.ts';
-import { withFirstCause } from '../../model/status/service-causes.ts';
-import type { StatusFile } from '../../model/status/status.ts';
-import { untimedMessageOf } from '../../model/status/summary.ts';
+import type { LocalVersion } from '../delivery/local-version.ts';
+import { crashLoopsOf } from '../model/status/health.ts';
+import { withFirstCause } from '../model/status/service-causes.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import { untimedMessageOf } from '../model/status/summary.ts';
 import { unrequestedRestores } from './awaited-restores.ts';
 
 /** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */

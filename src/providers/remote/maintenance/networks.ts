@@ -29,8 +29,8 @@ interface NetworksDependencies {
 
 export interface Networks extends Pick<NetworkWatch, 'of' | 'stop'> {
   readonly repairNetwork: NonNullable<Infrastructure['repairNetwork']>;
-  readonly mendWay: NonNullable<Infrastructure['mendWay']>;
-  readonly examine: NonNullable<Provider['examineNetworks']>;
+  readonly repairForwardingEntries: NonNullable<Infrastructure['repairForwardingEntries']>;
+  readonly examine: NonNullable<Provider['probeNetworks']>;
 }
 
 /** A repair only changes a few kernel table entries. */
@@ -146,7 +146,7 @@ export function createNetworks({ targetOf, engineOf, tunnels, hints, clock, clos
         clock,
         signal,
       ),
-    mendWay: ({ cluster }, machine, entries, signal) =>
+    repairForwardingEntries: ({ cluster }, machine, entries, signal) =>
       tryEngineCall(machine, signal, async () => {
         const target = await targetOf(cluster, machine);
         const faulty = await findFaultyEntries(cluster, target, entries, signal);

@@ -14,8 +14,8 @@ import type { Connections } from './connections.ts';
 const PROBE_TIMEOUT_MS = 30_000;
 
 /** Runs the network probes in a shell in each node's container. */
-export const createExamineNetworks =
-  (host: Engine, connections: Connections, clock: Clock): NonNullable<Provider['examineNetworks']> =>
+export const createNetworkProbe =
+  (host: Engine, connections: Connections, clock: Clock): NonNullable<Provider['probeNetworks']> =>
   (cluster, machines, signal) =>
     examineMachines(
       machines,

@@ -5,14 +5,18 @@ import { runProgram } from '../../../base/run-program.ts';
 import { filterEnv } from '../../../docker/client-env.ts';
 import { connectionArgs } from '../../remote/ssh/ssh-args.ts';
 import { LOGIN } from '../user-data.ts';
-import { type Bench, CheckFailed, type TestMachine } from './bench.ts';
+import { CheckFailed, type PluginSession, type TestMachine } from './session.ts';
 
 /** Boot timeout. Clouds take up to two minutes. */
 const BOOT_TIMEOUT_MS = 300_000;
 const PAUSE_MS = 5_000;
 
 /** Waits until skep can log in to the machine with its own keys, then verifies the hostname. */
-export async function logIn(bench: Bench, signal: AbortSignal, { machine, hostKey }: TestMachine): Promise<void> {
+export async function logIn(
+  bench: PluginSession,
+  signal: AbortSignal,
+  { machine, hostKey }: TestMachine,
+): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-trial-'));
   try {
     const [key, knownHosts] = [join(folder, 'key'), join(folder, 'known')];

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { evaluateWait } from '../../../src/cli/wait/evaluate-wait.ts';
-import type { StackState } from '../../../src/model/stack.ts';
-import type { Condition } from '../../../src/model/status/status.ts';
-import { aStatus } from '../support/status-builder.ts';
+import type { StackState } from '../../src/model/stack.ts';
+import type { Condition } from '../../src/model/status/status.ts';
+import { evaluateWait } from '../../src/wait/evaluate-wait.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
 
 const condition = (type: Condition['type'], status: Condition['status'] = 'True'): Condition => ({
   type,
