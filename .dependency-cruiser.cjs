@@ -41,7 +41,7 @@ module.exports = {
     never(
       'services-are-shared',
       '^src/services',
-      '^src/(?!base|model|report|services|providers/(provider|services|swarm/engine-services)[.])',
+      '^src/(?!base|model|report|services|providers/(provider|refs|swarm-control|services|swarm/engine-services)[.])',
       'commands and the web UI both use them',
     ),
     never(
@@ -109,8 +109,8 @@ module.exports = {
     ),
     never(
       'interfaces-are-abstract',
-      '^src/providers/(provider|records|services|stacks)[.]',
-      '^src/(?!base|model|providers/(records|services|stacks)[.])',
+      '^src/providers/(provider|refs|infrastructure|swarm-control|service-data|diagnostics|records|services|stacks)[.]',
+      '^src/(?!base|model|providers/(refs|infrastructure|swarm-control|service-data|diagnostics|records|services|stacks)[.])',
       'provider interfaces import no implementation',
     ),
     never('no-upward', '^src/providers', '^src/(controller|cli|notify|report|web)', 'providers do not know who calls'),
@@ -135,7 +135,7 @@ module.exports = {
     never(
       'agent-sees',
       '^src/agent',
-      '^src/(?!agent|base|docker|model|providers/(provider|swarm|aws))',
+      '^src/(?!agent|base|docker|model|providers/(provider|refs|swarm|aws))',
       'the agent uses only its engine and the table',
     ),
     never(

@@ -3,7 +3,8 @@ import type { MachineId } from '../model/ids.ts';
 import type { Problem } from '../model/problem.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
 import type { SwarmOperation } from '../providers/aws/table/act.ts';
-import type { Swarm, SwarmRef } from '../providers/provider.ts';
+import type { SwarmRef } from '../providers/refs.ts';
+import type { Swarm } from '../providers/swarm-control.ts';
 
 /**
  * Executes an order through this manager, with the object versions that the plan was based on. Never reads newer ones.

@@ -3,7 +3,8 @@ import { fail, type Result } from '../base/result.ts';
 import type { Listing, ObservedListing } from '../model/data/data-work.ts';
 import type { MachineId } from '../model/ids.ts';
 import { describeProblem } from '../model/problem.ts';
-import type { ClusterRef, ServiceData } from '../providers/provider.ts';
+import type { ClusterRef } from '../providers/refs.ts';
+import type { ServiceData } from '../providers/service-data.ts';
 import type { BackupStores } from './backup-stores.ts';
 
 /**

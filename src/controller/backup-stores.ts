@@ -4,7 +4,8 @@ import { fail, ok, type Result } from '../base/result.ts';
 import type { RunProgram } from '../base/run-program.ts';
 import { isSimulated } from '../model/provider-traits.ts';
 import { formatValidationError } from '../model/validation-error.ts';
-import type { BackupRepository, ClusterRef } from '../providers/provider.ts';
+import type { ClusterRef } from '../providers/refs.ts';
+import type { BackupRepository } from '../providers/service-data.ts';
 import { parseBackupEnv } from './backup-env.ts';
 import { createSopsDecryptor, isSopsEncrypted } from './stacks/sops.ts';
 

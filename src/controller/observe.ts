@@ -5,7 +5,8 @@ import type { Machine, Observed } from '../model/observed.ts';
 import type { Problem } from '../model/problem.ts';
 import type { ClusterRecord } from '../model/record.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
-import type { ClusterDocument, ClusterRef, Provider } from '../providers/provider.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { ClusterDocument, ClusterRef } from '../providers/refs.ts';
 
 /** Observes one cluster: first its machines, then its swarm through the machines that report being managers. */
 export async function observe(

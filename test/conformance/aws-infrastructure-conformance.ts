@@ -20,7 +20,7 @@ import { SUSPENDED } from '../../src/providers/aws/autoscaling/processes.ts';
 import { BOOT } from '../../src/providers/aws/table/boot.ts';
 import { encode } from '../../src/providers/aws/table/item.ts';
 import { bootKey } from '../../src/providers/aws/table/keys.ts';
-import type { ClusterRef } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { type Aws, type Overrides, providerOn, refOf, type Subject, see, settle } from '../support/aws/aws-provider.ts';
 
 const { signal } = new AbortController();

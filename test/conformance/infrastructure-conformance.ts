@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../src/model/ids.ts';
-import type { ClusterRef, Infrastructure } from '../../src/providers/provider.ts';
+import type { Infrastructure } from '../../src/providers/infrastructure.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import {
   BOOT_LIMIT_MS,
   grow,

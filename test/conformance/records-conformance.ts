@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../src/model/record.ts';
-import type { ClusterRef } from '../../src/providers/provider.ts';
 import type { Records } from '../../src/providers/records.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { aRecord } from '../support/planner/builders.ts';
 import { kindOf, type MakeSubject, must, type Subject, signal, TEST_LIMIT_MS, tearDown } from './subject.ts';
 

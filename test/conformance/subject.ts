@@ -4,7 +4,8 @@ import { MANAGERS, type MachineId } from '../../src/model/ids.ts';
 import type { Machine } from '../../src/model/observed.ts';
 import type { Problem } from '../../src/model/problem.ts';
 import type { MachineRequest } from '../../src/model/step.ts';
-import type { ClusterRef, Provider } from '../../src/providers/provider.ts';
+import type { Provider } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 
 export type TaskExit = 'crash' | 'success' | 'failed health check';
 

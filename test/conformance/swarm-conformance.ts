@@ -3,7 +3,8 @@ import type { MachineId, NodeId } from '../../src/model/ids.ts';
 import type { Machine } from '../../src/model/observed.ts';
 import { DEFAULT_SWARM_SECURITY } from '../../src/model/swarm/swarm-security.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../src/model/swarm/swarm-view.ts';
-import type { ClusterRef, Swarm } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
+import type { Swarm } from '../../src/providers/swarm-control.ts';
 import {
   BOOT_LIMIT_MS,
   grow,

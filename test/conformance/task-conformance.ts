@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MachineId } from '../../src/model/ids.ts';
 import { diagnose } from '../../src/model/service/diagnosis.ts';
 import type { Member, ServiceView } from '../../src/model/swarm/swarm-view.ts';
-import type { ClusterRef } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import {
   grow,
   type MakeSubject,

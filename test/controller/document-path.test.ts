@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { ClusterRef } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 it('every provider call receives the path of the spec in effect, to resolve relative file names', async () => {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { clusterSpecSchema } from '../../src/model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
-import type { ClusterRef } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { realActs } from '../conformance/real-acts.ts';
 import { eventuallyBy, type Subject } from '../conformance/subject.ts';
 import { swarmConformance } from '../conformance/swarm-conformance.ts';

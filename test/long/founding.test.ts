@@ -8,7 +8,8 @@ import { createAgentPoller } from '../../src/providers/aws/swarm/agent-poller.ts
 import { createTableSwarm } from '../../src/providers/aws/swarm/table-swarm.ts';
 import { readFounding } from '../../src/providers/aws/table/founding.ts';
 import { createLocalProvider } from '../../src/providers/local/provider.ts';
-import type { ClusterRef, Provider } from '../../src/providers/provider.ts';
+import type { Provider } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { must, signal } from '../conformance/subject.ts';
 import { makeTableAt, type TestTable } from '../stores/tables.ts';
 import { arnOf, followInstances } from '../support/aws/instances.ts';

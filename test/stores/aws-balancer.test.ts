@@ -3,7 +3,7 @@ import { DeleteStackCommand } from '@aws-sdk/client-cloudformation';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { PortsView } from '../../src/model/observed.ts';
-import type { ClusterRef } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { type Aws, providerOn, refOf, type Subject, see, settle, startAws } from '../support/aws/aws-provider.ts';
 
 /** The load balancer that follows published ports, on moto: what it opens, and which groups it leads to. */

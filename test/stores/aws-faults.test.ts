@@ -8,7 +8,7 @@ import {
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import { actionForStatus, type StackAction } from '../../src/providers/aws/cloudformation/stack-status.ts';
-import type { ClusterRef } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { type Aws, providerOn, refOf, type Subject, see, settle, startAws } from '../support/aws/aws-provider.ts';
 import { type AwsProxy, inPages, startAwsProxy, unchanged } from '../support/aws/aws-proxy.ts';
 import { type Microburst, startMicroburst } from '../support/aws/stand-ins.ts';

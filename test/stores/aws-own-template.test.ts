@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vites
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import { SUSPENDED } from '../../src/providers/aws/autoscaling/processes.ts';
 import { listStacks } from '../../src/providers/aws/cloudformation/stacks.ts';
-import type { ClusterRef } from '../../src/providers/provider.ts';
+import type { ClusterRef } from '../../src/providers/refs.ts';
 import { type Aws, ownProviderOn, providerOn, refOf, see, settle, startAws } from '../support/aws/aws-provider.ts';
 import { ampTemplate, dockerTemplate, POOLS } from '../support/aws/own-templates.ts';
 

@@ -5,7 +5,8 @@ import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
 import type { CliContext } from '../context.ts';
 
 /** A swarm that is being adopted or released. */

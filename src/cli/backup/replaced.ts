@@ -9,7 +9,7 @@ import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
-import type { ServiceData } from '../../providers/provider.ts';
+import type { ServiceData } from '../../providers/service-data.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
 import { isActive } from '../../report/service-backup.ts';

@@ -2,7 +2,7 @@ import { Argument } from 'commander';
 import { CliError, EXIT } from '../../base/exit.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
-import type { ClusterDocument } from '../../providers/provider.ts';
+import type { ClusterDocument } from '../../providers/refs.ts';
 import type { Paint } from '../../report/paint.ts';
 import {
   formatValidationErrors,

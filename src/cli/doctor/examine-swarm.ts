@@ -12,7 +12,8 @@ import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-ins
 import type { ClusterName, NodeId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem, type Problem, refused } from '../../model/problem.ts';
-import type { ClusterDocument, Provider } from '../../providers/provider.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterDocument } from '../../providers/refs.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 import { ownerOf } from '../files/owner.ts';

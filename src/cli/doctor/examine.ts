@@ -10,7 +10,7 @@ import type { Finding } from '../../model/finding.ts';
 import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { HostPreflight } from '../../providers/host-preflight.ts';
-import type { ClusterDocument } from '../../providers/provider.ts';
+import type { ClusterDocument } from '../../providers/refs.ts';
 import type { CliContext } from '../context.ts';
 import { ownerOf } from '../files/owner.ts';
 

@@ -3,7 +3,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { ASSUMPTIONS, type CheckResult } from '../../model/self-test.ts';
-import type { ClusterDocument } from '../../providers/provider.ts';
+import type { ClusterDocument } from '../../providers/refs.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 import { ownerOf } from '../files/owner.ts';

@@ -12,7 +12,8 @@ import type { ObservedStack } from '../../model/stack.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { fromStoredInfrastructure, type StoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
 import { readSwarmView } from '../../model/swarm/read-swarm-view.ts';
-import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
 import { readStatusFile } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 

@@ -7,7 +7,8 @@ import { createRenderer } from '../../controller/stacks/render.ts';
 import { createSopsDecryptor } from '../../controller/stacks/sops.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import { composeNameOf } from '../../model/swarm/spec-fields.ts';
-import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
 import type { CliContext } from '../context.ts';
 
 /**

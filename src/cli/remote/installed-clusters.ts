@@ -2,7 +2,7 @@ import { decodeText } from '../../base/text-file.ts';
 import { realFiles } from '../../controller/loop/file-access.ts';
 import { walkTree } from '../../controller/loop/walk-tree.ts';
 import { INSTANCE_VARIABLE, runsOnInstance } from '../../model/aws-controller.ts';
-import type { ClusterDocument } from '../../providers/provider.ts';
+import type { ClusterDocument } from '../../providers/refs.ts';
 import type { CliContext } from '../context.ts';
 
 /** A cluster whose spec says that skep runs on its managers or on its own instance. */

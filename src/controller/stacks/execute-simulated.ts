@@ -2,7 +2,7 @@ import type { Result } from '../../base/result.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { ImagePull, PulledImages, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
-import type { ClusterRef } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
 import type { Stacks } from '../../providers/stacks.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
 import { parseImageName } from './registry/images.ts';

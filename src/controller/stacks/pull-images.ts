@@ -9,7 +9,8 @@ import { pullImage } from '../../docker/pull.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ImagePull, PulledImages } from '../../model/stack.ts';
-import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
 import { type Logins, loginFor, registryOf } from './registry/registry-logins.ts';
 
 /** Has nodes pull a deployment's images through their own engines, with their own mirrors and certificates. */

@@ -15,7 +15,8 @@ import {
   type WorkResult,
 } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
-import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
 import { executeSimulatedStackStep } from './execute-simulated.ts';
 import type { FollowedImages } from './registry/followed-images.ts';

@@ -6,7 +6,7 @@ import { runProgram } from '../../base/run-program.ts';
 import { createRenderer, envFilesIn } from '../../controller/stacks/render.ts';
 import { createSopsDecryptor } from '../../controller/stacks/sops.ts';
 import { filesIn, type StackFile } from '../../controller/stacks/stack-file.ts';
-import type { ClusterDocument } from '../../providers/provider.ts';
+import type { ClusterDocument } from '../../providers/refs.ts';
 
 /** What a rebuild of a cluster needs from its files. */
 export interface RebuildInputs {

@@ -2,8 +2,9 @@ import { fail, ok, type Result } from '../../base/result.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { Infrastructure, SwarmRef } from '../provider.ts';
+import type { Infrastructure } from '../infrastructure.ts';
 import type { Records } from '../records.ts';
+import type { SwarmRef } from '../refs.ts';
 import type { Account } from './account.ts';
 import type { Role } from './role.ts';
 

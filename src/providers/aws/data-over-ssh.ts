@@ -1,8 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
-import type { Provider, ServiceData, Swarm } from '../provider.ts';
+import type { Provider } from '../provider.ts';
+import type { ServiceData } from '../service-data.ts';
 import { createServiceData } from '../swarm/data/service-data.ts';
 import { createServiceUpdates } from '../swarm/service-updates.ts';
+import type { Swarm } from '../swarm-control.ts';
 import { createNodeEngines } from './node-engines.ts';
 
 export interface DataOverSsh {

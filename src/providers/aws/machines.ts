@@ -6,7 +6,7 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { Leaving } from '../../model/swarm/leaving.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import type { GroupInstance } from './autoscaling/groups.ts';
 import { createLaunchTimes } from './autoscaling/launches.ts';
 import type { Stack } from './cloudformation/stacks.ts';

@@ -1,6 +1,6 @@
 import { sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 
 /** The stack of manifests/cloudformation/account.yaml. There is one per account and region. */
 export const ACCOUNT_STACK = 'skep-account';

@@ -2,7 +2,8 @@ import { type AutoScalingClient, CompleteLifecycleActionCommand } from '@aws-sdk
 import { ok, type Result } from '../../base/result.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
-import type { ClusterRef, Swarm } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
+import type { Swarm } from '../swarm-control.ts';
 import type { Group } from './autoscaling/groups.ts';
 import { resizeGroup, terminateInstance } from './autoscaling/resize.ts';
 import { callAws } from './problems.ts';

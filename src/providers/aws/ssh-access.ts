@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { ok } from '../../base/result.ts';
 import { controllerStack, runsOnInstance } from '../../model/aws-controller.ts';
 import { type AsyncResult, refused } from '../../model/problem.ts';
-import type { ClusterDocument } from '../provider.ts';
+import type { ClusterDocument } from '../refs.ts';
 import { sshFile } from '../remote/ssh/ssh-file.ts';
 import { unlessAborted } from '../remote/ssh/unless-aborted.ts';
 import type { Account } from './account.ts';

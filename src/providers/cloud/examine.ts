@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { CloudBlock } from '../../model/cluster-spec/cloud-schema.ts';
 import type { MachinePreflight } from '../../model/hosts/survey.ts';
 import { type AsyncResult, describeProblem } from '../../model/problem.ts';
-import type { ClusterDocument } from '../provider.ts';
+import type { ClusterDocument } from '../refs.ts';
 import { checkCatalog } from './check-catalog.ts';
 import type { Cloud } from './cloud.ts';
 import { ownerTag } from './tags.ts';

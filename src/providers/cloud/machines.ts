@@ -8,7 +8,8 @@ import { expand } from '../../model/desired.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type AsyncResult, type Problem, refused } from '../../model/problem.ts';
 import type { MachineRequest } from '../../model/step.ts';
-import type { ClusterRef, Infrastructure } from '../provider.ts';
+import type { Infrastructure } from '../infrastructure.ts';
+import type { ClusterRef } from '../refs.ts';
 import type { EnsureEngine } from '../remote/engine/ensure-engine.ts';
 import { unlessAborted } from '../remote/ssh/unless-aborted.ts';
 import {

@@ -4,7 +4,7 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { InfrastructureView, Machine, UnmanagedResource } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import type { HostTimeouts } from '../remote/observe.ts';
 import type { LivenessProbe } from './liveness-probe.ts';
 import { MAX_LISTING_LAG_MS, mayBeNode } from './machine-claim.ts';

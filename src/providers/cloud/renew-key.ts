@@ -3,10 +3,10 @@ import { oneLine, tryEngineCall } from '../../docker/problems.ts';
 import { isCompleteHostKey } from '../../model/hosts/host-key.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type AsyncResult, refused } from '../../model/problem.ts';
-import type { Swarm } from '../provider.ts';
 import { ScriptFailed } from '../remote/ssh/run-script.ts';
 import { sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
+import type { Swarm } from '../swarm-control.ts';
 import { type ClaimStore, withHostKey } from './claim-store.ts';
 import type { SshList } from './ssh-list.ts';
 

@@ -1,7 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { SharedInfrastructure } from '../../model/observed.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { isDeletionSettled } from './machine-claim.ts';
 import { isDifferentAccount, listedFieldsOf, type TrackedMachine } from './track-machines.ts';
 import type { ClusterMachines } from './tracker.ts';

@@ -5,7 +5,7 @@ import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { createSshMachines, type SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { ClusterDocument, ClusterRef } from '../provider.ts';
+import type { ClusterDocument, ClusterRef } from '../refs.ts';
 import { sshFile } from '../remote/ssh/ssh-file.ts';
 import { hostKeyFromTag } from './host-key.ts';
 import { parseTags } from './tags.ts';

@@ -4,7 +4,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import type { CloudBlock } from '../../model/cluster-spec/cloud-schema.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type AsyncResult, detailOf, type Problem } from '../../model/problem.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import type { ClaimStore } from './claim-store.ts';
 import type { NodeMembership } from './classify-machines.ts';
 import type { Cloud } from './cloud.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import type { Tracker } from './tracker.ts';
 
 /**

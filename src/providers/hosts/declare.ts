@@ -3,7 +3,7 @@ import type { HostsBlock } from '../../model/cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { ClusterDocument } from '../provider.ts';
+import type { ClusterDocument } from '../refs.ts';
 import { sshFile } from '../remote/ssh/ssh-file.ts';
 
 /** Registers the hosts that a cluster spec declares. */

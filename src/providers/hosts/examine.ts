@@ -6,7 +6,7 @@ import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
 import type { MachinePreflight } from '../../model/hosts/survey.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';
-import type { ClusterDocument } from '../provider.ts';
+import type { ClusterDocument } from '../refs.ts';
 import type { Connections } from '../remote/connections.ts';
 import type { UpgradeBlockers } from '../remote/engine/upgrade-blockers.ts';
 import { sshCommandLine, sshTargetOf } from '../remote/ssh/ssh-args.ts';

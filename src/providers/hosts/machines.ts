@@ -6,7 +6,8 @@ import type { SshMachine, SshMachines } from '../../model/hosts/ssh-machines.ts'
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type AsyncResult, refused } from '../../model/problem.ts';
 import type { MachineRequest } from '../../model/step.ts';
-import type { ClusterRef, Infrastructure } from '../provider.ts';
+import type { Infrastructure } from '../infrastructure.ts';
+import type { ClusterRef } from '../refs.ts';
 import type { Connections } from '../remote/connections.ts';
 import type { EnsureEngine } from '../remote/engine/ensure-engine.ts';
 import { mayLeave } from '../remote/may-leave.ts';

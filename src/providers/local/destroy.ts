@@ -5,7 +5,7 @@ import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { hasActiveEndpoints, tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { belongsToCluster, labelsOf } from './names.ts';
 import { listContainers, listNetworks, listVolumes } from './resources.ts';
 

@@ -7,7 +7,7 @@ import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import type { PortsView } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { nameTaken, reconcileForwarder, refused, targetsOf } from './forwarder-container.ts';
 import { forwarderLabel } from './forwarder-rules.ts';
 import { forwarderName, labelsOf } from './names.ts';

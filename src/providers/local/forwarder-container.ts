@@ -4,7 +4,7 @@ import { createFrameSplitter } from '../../docker/exec-stream.ts';
 import { oneLine, tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { FORWARDER_SCRIPT, forwarderLabel, parsePublishedPorts, parseTargets } from './forwarder-rules.ts';
 import { type Labels, networkName } from './names.ts';
 import type { ContainerRow } from './resources.ts';

@@ -3,7 +3,7 @@ import { forwarderAddress } from '../../docker/addresses.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { isPortTaken, isStatus, tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { nameTaken, reconcileForwarder, refused, targetsOf } from './forwarder-container.ts';
 import { belongsToCluster, forwarderName, labelsOf } from './names.ts';
 import { type ContainerRow, listContainers } from './resources.ts';

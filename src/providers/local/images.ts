@@ -10,7 +10,7 @@ import { isStatus, oneLine, toProblem, tryEngineCall } from '../../docker/proble
 import { pullImage, readProgress } from '../../docker/pull.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 
 /** A node image is 100–350 MB, which takes minutes on a slow link. */
 const PULL_TIMEOUT_MS = 30 * 60_000;

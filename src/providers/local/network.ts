@@ -5,7 +5,7 @@ import { isSubnetTaken, tryEngineCall } from '../../docker/problems.ts';
 import { type Network, networkText, overlap, parseNetwork } from '../../model/cluster-spec/network.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { belongsToCluster, labelsOf, networkName } from './names.ts';
 import { listContainers, type NetworkRow } from './resources.ts';
 import { routedNetworks } from './routes.ts';

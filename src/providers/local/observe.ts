@@ -10,7 +10,7 @@ import type { EngineView, InfrastructureView, LeftDisk, Machine } from '../../mo
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { readEngineView } from '../swarm/engine-view.ts';
 import { readViewOrLeaderless } from '../swarm/leaderless.ts';
 import { listLocalData } from '../swarm/list-local-data.ts';

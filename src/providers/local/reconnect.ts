@@ -3,7 +3,7 @@ import type { Engine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { belongsToCluster, labelsOf, networkName } from './names.ts';
 import { type ContainerRow, listContainers, type NetworkRow } from './resources.ts';
 

@@ -1,7 +1,7 @@
 import type { LabelledVolume } from '../../docker/label-volume.ts';
 import type { SharedInfrastructure } from '../../model/observed.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { forwarderLabel } from './forwarder-rules.ts';
 import { belongsToCluster } from './names.ts';
 import { detachedContainers } from './reconnect.ts';

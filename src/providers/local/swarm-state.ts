@@ -6,7 +6,7 @@ import { isStatus, tryEngineCall } from '../../docker/problems.ts';
 import { onlyFileOf, tarOf } from '../../docker/tar.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
-import type { Infrastructure } from '../provider.ts';
+import type { Infrastructure } from '../infrastructure.ts';
 import { isLocked, isManagerCertificate, unlockKeyFile } from '../swarm/manager-key.ts';
 import type { MachinesOptions } from './machines.ts';
 import { belongsToCluster, type Labels } from './names.ts';

@@ -1,7 +1,7 @@
 import type { LabelledVolume } from '../../docker/label-volume.ts';
 import type { UnmanagedResource } from '../../model/observed.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import { belongsToCluster, isMachineName, networkName } from './names.ts';
 import { type ContainerRow, type NetworkRow, nameOf } from './resources.ts';
 

@@ -1,7 +1,7 @@
 import type { ObservedHosts } from '../../model/hosts/observed-host.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { MachineRequest } from '../../model/step.ts';
-import type { ClusterDocument } from '../provider.ts';
+import type { ClusterDocument } from '../refs.ts';
 
 /** The source of a cluster's machines and their ownership: either the cluster spec or a cloud. */
 export interface Inventory {

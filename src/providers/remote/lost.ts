@@ -8,8 +8,9 @@ import type { ReturnedMachine, UnmanagedResource } from '../../model/observed.ts
 import { detailOf } from '../../model/problem.ts';
 import type { LostManager } from '../../model/record.ts';
 import { classifyReturnedManager, type LostManagerStates, type SurvivingSwarm } from '../../model/returned-hosts.ts';
-import type { Swarm, SwarmRef } from '../provider.ts';
+import type { SwarmRef } from '../refs.ts';
 import type { Info } from '../swarm/engine-view.ts';
+import type { Swarm } from '../swarm-control.ts';
 import type { Connections } from './connections.ts';
 import { readCopy } from './copies.ts';
 import type { SwarmStates } from './engine/swarm-state.ts';

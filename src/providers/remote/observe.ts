@@ -12,7 +12,7 @@ import type { EngineView, InfrastructureView } from '../../model/observed.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
 import { withReturned } from '../../model/returned-hosts.ts';
 import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
-import type { ClusterRef } from '../provider.ts';
+import type { ClusterRef } from '../refs.ts';
 import type { ApiNode } from '../swarm/api.ts';
 import { engineViewOf, type Info } from '../swarm/engine-view.ts';
 import { readViewOrLeaderless } from '../swarm/leaderless.ts';

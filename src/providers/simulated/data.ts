@@ -1,7 +1,8 @@
 import { ok, type Result } from '../../base/result.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { ServiceData, SwarmRef } from '../provider.ts';
+import type { SwarmRef } from '../refs.ts';
+import type { ServiceData } from '../service-data.ts';
 import { snapshotsIn, startDataJob } from './data-work.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
 import { gone, unreachableResult } from './problems.ts';

@@ -1,6 +1,8 @@
-import type { Infrastructure, ServiceData, Swarm } from '../provider.ts';
+import type { Infrastructure } from '../infrastructure.ts';
 import type { Records } from '../records.ts';
+import type { ServiceData } from '../service-data.ts';
 import type { Stacks } from '../stacks.ts';
+import type { Swarm } from '../swarm-control.ts';
 import type { createFaultInjector } from './faults.ts';
 
 /** Wraps every method of the provider interfaces with fault injection. */

@@ -7,7 +7,7 @@ import { withSurge } from '../../model/policy/surge.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { RestartUpdate } from '../../model/service/restart.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ServiceRef, Swarm } from '../provider.ts';
+import type { ServiceRef, Swarm } from '../swarm-control.ts';
 import { conflict, gone } from './problems.ts';
 import { isGlobal, isJob } from './scheduler.ts';
 import { startServiceUpdate } from './updates.ts';

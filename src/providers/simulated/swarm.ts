@@ -1,7 +1,8 @@
 import { ok, type Result } from '../../base/result.ts';
 import type { MachineId, NodeId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
-import type { Swarm, SwarmRef } from '../provider.ts';
+import type { SwarmRef } from '../refs.ts';
+import type { Swarm } from '../swarm-control.ts';
 import { demote, forceNew, initWorldSwarm, remove, setOptions, swarmWithLeader } from './control-api.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
 import { conflict, gone, unreachableResult } from './problems.ts';

@@ -2,7 +2,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { refused } from '../../model/problem.ts';
-import type { Swarm } from '../provider.ts';
+import type { Swarm } from '../swarm-control.ts';
 
 /**
  * Wraps a swarm so that `forceNew` is rejected on a manager whose keys are encrypted by autolock. The manager would

@@ -3,7 +3,7 @@ import { RequestTimeoutError } from '../../base/limit.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { isAlreadyInSwarm, isNotInSwarm, tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId, SwarmId } from '../../model/ids.ts';
-import type { Swarm } from '../provider.ts';
+import type { Swarm } from '../swarm-control.ts';
 import type { ApiNode } from './api.ts';
 import { readEngineView } from './engine-view.ts';
 import { withOptions } from './live-options.ts';

@@ -3,7 +3,7 @@ import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { NodeRef, Swarm } from '../provider.ts';
+import type { NodeRef, Swarm } from '../swarm-control.ts';
 import type { ApiNode, ApiNodeSpec } from './api.ts';
 import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';

@@ -9,7 +9,7 @@ import { withSurge } from '../../model/policy/surge.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { RestartUpdate } from '../../model/service/restart.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ServiceRef, Swarm } from '../provider.ts';
+import type { ServiceRef, Swarm } from '../swarm-control.ts';
 import type { ApiService, ApiServiceSpec } from './api.ts';
 import { withDatabaseSetup } from './database-setup.ts';
 import { send } from './send.ts';

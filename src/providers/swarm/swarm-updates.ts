@@ -1,6 +1,6 @@
 import { fail } from '../../base/result.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
-import type { Swarm } from '../provider.ts';
+import type { Swarm } from '../swarm-control.ts';
 import type { ApiSwarm } from './api.ts';
 import { withOptions } from './live-options.ts';
 import { send } from './send.ts';

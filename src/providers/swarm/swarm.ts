@@ -9,7 +9,7 @@ import type { Machine } from '../../model/observed.ts';
 import { describeProblem, isTimeout, type Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
-import type { Swarm } from '../provider.ts';
+import type { Swarm } from '../swarm-control.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
 import { createExitHealthReader, type ReadExitHealth } from './exit-health.ts';
 import { type ApiNetwork, lacksAddress, withFullNetworks } from './full-networks.ts';

@@ -4,7 +4,7 @@ import { SKEP } from '../../../src/model/commands.ts';
 import type { ReplacedData } from '../../../src/model/data/replaced-data.ts';
 import { refused } from '../../../src/model/problem.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
-import type { ServiceData } from '../../../src/providers/provider.ts';
+import type { ServiceData } from '../../../src/providers/service-data.ts';
 import { runAdvice } from '../../support/run-advice.ts';
 import { aRequest, createBackupCli, JAN_2 } from '../support/backup-cli.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { desiredBase, desiredPools } from '../../../src/providers/aws/shipped/desired-stacks.ts';
-import type { ClusterRef } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { readTemplate } from '../../support/aws/cloudformation-template.ts';
 

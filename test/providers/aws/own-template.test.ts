@@ -15,7 +15,7 @@ import { isLaunchChange } from '../../../src/providers/aws/cloudformation/held.t
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { desiredCustomStack } from '../../../src/providers/aws/own-template/own-stack.ts';
 import { requireAgentReport } from '../../../src/providers/aws/own-template/require-agent-report.ts';
-import type { Swarm } from '../../../src/providers/provider.ts';
+import type { Swarm } from '../../../src/providers/swarm-control.ts';
 import { dockerTemplate, POOLS } from '../../support/aws/own-templates.ts';
 import { aMachine, anInfrastructure, anObserved, aRecord, SOURCE } from '../../support/planner/builders.ts';
 import { FACTS } from '../../support/planner/worlds.ts';

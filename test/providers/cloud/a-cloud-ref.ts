@@ -1,6 +1,6 @@
 import { clusterSpecSchema } from '../../../src/model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import type { ClusterRef } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 
 /** The cluster `prod` on the cloud on paper. */
 export function aCloudRef(cloud: object = {}): ClusterRef {

@@ -3,7 +3,7 @@ import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
 import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import { createDeclare } from '../../../src/providers/hosts/declare.ts';
 import { createExamine, type ExamineOptions } from '../../../src/providers/hosts/examine.ts';
-import type { ClusterDocument } from '../../../src/providers/provider.ts';
+import type { ClusterDocument } from '../../../src/providers/refs.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 
 const declaring = (version: string): ClusterDocument => ({

@@ -9,8 +9,8 @@ import type { MachineId } from '../../../src/model/ids.ts';
 import { DEFAULT_SWARM_SECURITY } from '../../../src/model/swarm/swarm-security.ts';
 import type { MachinesOptions } from '../../../src/providers/local/machines.ts';
 import { createSwarmStates } from '../../../src/providers/local/swarm-state.ts';
-import type { Swarm } from '../../../src/providers/provider.ts';
 import { withLockedKeysGuard } from '../../../src/providers/swarm/locked-keys.ts';
+import type { Swarm } from '../../../src/providers/swarm-control.ts';
 import { aRef } from '../../support/planner/builders.ts';
 import { aHostEngine } from './host-engine.ts';
 

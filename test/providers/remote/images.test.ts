@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Engine } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
-import type { ClusterRef } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 import { createImages } from '../../../src/providers/remote/maintenance/images.ts';
 import { parseDiskSpace } from '../../../src/providers/remote/maintenance/parse-conditions.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';

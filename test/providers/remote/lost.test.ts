@@ -3,9 +3,9 @@ import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
 import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, SwarmId } from '../../../src/model/ids.ts';
 import { classifyReturnedManager, type SurvivingSwarm } from '../../../src/model/returned-hosts.ts';
-import type { Swarm } from '../../../src/providers/provider.ts';
 import { createLostHosts } from '../../../src/providers/remote/lost.ts';
 import type { Info } from '../../../src/providers/swarm/engine-view.ts';
+import type { Swarm } from '../../../src/providers/swarm-control.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const LOST = { machine: 'm2' as MachineId, swarm: 'swarm1' as SwarmId };

@@ -19,7 +19,7 @@ import { readBootFailures } from '../../../src/providers/aws/table/boot.ts';
 import { getOrCreateDigestKey } from '../../../src/providers/aws/table/digest-key.ts';
 import { deleteLeftoverItems, listLeftoverItems } from '../../../src/providers/aws/table/leftovers.ts';
 import { writeReport } from '../../../src/providers/aws/table/report.ts';
-import type { ClusterRef } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 import { createMemoryTable } from '../table/memory-table.ts';
 import { cleanMoto } from './clean-moto.ts';
 import { templateText } from './cloudformation-template.ts';

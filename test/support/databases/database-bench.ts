@@ -5,7 +5,7 @@ import { createEngine } from '../../../src/docker/engine.ts';
 import type { DataAction, DataHelper, DataResult, Stage } from '../../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../../src/model/data/snapshot.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
-import type { ServiceData } from '../../../src/providers/provider.ts';
+import type { ServiceData } from '../../../src/providers/service-data.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
 import { eventually } from '../engine/docker-oracle.ts';

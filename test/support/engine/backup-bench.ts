@@ -8,7 +8,7 @@ import { createEngine, type Engine, type EngineCall } from '../../../src/docker/
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { DataAction, DataResult } from '../../../src/model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
-import type { BackupRepository, DataRef, ServiceData } from '../../../src/providers/provider.ts';
+import type { BackupRepository, DataRef, ServiceData } from '../../../src/providers/service-data.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 import type { ServiceMount } from '../../../src/providers/swarm/data/service-mounts.ts';
 import { eventually } from './docker-oracle.ts';

@@ -17,7 +17,8 @@ import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { labelsOf } from '../../../src/providers/local/names.ts';
 import { createLocalProvider } from '../../../src/providers/local/provider.ts';
 import { type ContainerRow, listContainers, listNetworks, nameOf } from '../../../src/providers/local/resources.ts';
-import type { ClusterRef, Provider } from '../../../src/providers/provider.ts';
+import type { Provider } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 import { arnOf } from '../aws/instances.ts';
 
 const TIMES: TableSwarmTimes = { ...TABLE_SWARM_TIMES, pollMs: 100 };

@@ -13,7 +13,7 @@ import {
   type SwarmView,
   type TaskView,
 } from '../../../src/model/swarm/swarm-view.ts';
-import type { ClusterRef } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 
 /** Builders whose defaults are healthy, so that a test shows only what matters. */
 

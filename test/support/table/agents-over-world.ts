@@ -11,7 +11,9 @@ import { TABLE_SWARM_TIMES } from '../../../src/providers/aws/swarm/swarm-option
 import { createTableSwarm } from '../../../src/providers/aws/swarm/table-swarm.ts';
 import { deleteLeftoverItems, listLeftoverItems } from '../../../src/providers/aws/table/leftovers.ts';
 import type { Table } from '../../../src/providers/aws/table/table.ts';
-import type { ClusterRef, Infrastructure, Provider } from '../../../src/providers/provider.ts';
+import type { Infrastructure } from '../../../src/providers/infrastructure.ts';
+import type { Provider } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 import { createSimulatedNode } from './simulated-node.ts';
 
 export interface AgentsOverWorld {

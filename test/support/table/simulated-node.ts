@@ -3,7 +3,8 @@ import type { LocalNode } from '../../../src/agent/own-node.ts';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
-import type { ClusterRef, Provider } from '../../../src/providers/provider.ts';
+import type { Provider } from '../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../src/providers/refs.ts';
 
 /** A machine of a simulated world as its own agent reaches it. The token is the swarm's id, addresses are machines. */
 export function createSimulatedNode(

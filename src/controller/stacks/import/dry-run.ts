@@ -5,7 +5,7 @@ import { fail, ok, type Result } from '../../../base/result.ts';
 import type { RunProgram } from '../../../base/run-program.ts';
 import { dialFakeManager } from '../../../docker/fake-manager.ts';
 import { stacksSchema } from '../../../model/cluster-spec/stacks-schema.ts';
-import type { ClusterRef } from '../../../providers/provider.ts';
+import type { ClusterRef } from '../../../providers/refs.ts';
 import { createStackStepExecutor } from '../execute.ts';
 import { createRenderer, type RenderedStack } from '../render.ts';
 import type { LiveNetwork, LiveSecretOrConfig, LiveService, LiveSwarm, ServiceSpec } from './live-swarm.ts';

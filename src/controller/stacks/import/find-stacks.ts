@@ -4,7 +4,7 @@ import { NO_CLIENT, type RunProgram } from '../../../base/run-program.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { takeoverDigest } from '../../../model/policy/takeover.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
-import type { ClusterRef } from '../../../providers/provider.ts';
+import type { ClusterRef } from '../../../providers/refs.ts';
 import { composeFile, type LiveStack, stacksIn } from './compose-file.ts';
 import { composeText } from './compose-text.ts';
 import { isUserDefined } from './declarations.ts';

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { AWS_CLI } from '../../../model/commands.ts';
 import type { AsyncResult, Problem } from '../../../model/problem.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import { setTargets } from '../autoscaling/targets.ts';
 import { changeStack } from '../cloudformation/change.ts';
 import { changeName, type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';

@@ -1,6 +1,6 @@
 import { sha256 } from '../../../model/hash.ts';
 import type { PortsView } from '../../../model/observed.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import type { Group } from '../autoscaling/groups.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';

@@ -2,7 +2,7 @@ import { readWithin } from '../../../base/read-within.ts';
 import { validateCustomTemplate } from '../../../model/cloudformation/validate-template.ts';
 import { expand } from '../../../model/desired.ts';
 import { sha256 } from '../../../model/hash.ts';
-import type { ClusterRef, SwarmRef } from '../../provider.ts';
+import type { ClusterRef, SwarmRef } from '../../refs.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import { baseStack, TAG, tagsOf } from '../names.ts';
 import type { ParameterValues } from './parameter-values.ts';

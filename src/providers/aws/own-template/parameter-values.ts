@@ -5,7 +5,7 @@ import { fail, ok, type Result } from '../../../base/result.ts';
 import { isSource, MAX_VALUE, type ParameterSource } from '../../../model/cluster-spec/aws-template.ts';
 import { canonicalJson } from '../../../model/hash.ts';
 import type { Problem } from '../../../model/problem.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import { digestTag } from '../names.ts';
 
 type StringMap = Readonly<Record<string, string>>;

@@ -1,4 +1,4 @@
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import type { ClusterStack } from '../stacks/cluster-stacks.ts';
 import { planStack, type StackPlan } from '../stacks/stack-plan.ts';
 import { type BoundPool, boundPools, desiredCustomStack } from './own-stack.ts';

@@ -1,5 +1,5 @@
 import { fail } from '../../../base/result.ts';
-import type { Swarm } from '../../provider.ts';
+import type { Swarm } from '../../swarm-control.ts';
 import { hasCustomTemplate } from './own-stack.ts';
 
 /**

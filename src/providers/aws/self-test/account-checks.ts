@@ -15,7 +15,7 @@ import {
   type Verdict,
   wronglyAllowed,
 } from '../../../model/self-test.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import { processDifferences } from '../autoscaling/processes.ts';
 import { balancerStack, baseStack, poolOf } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';

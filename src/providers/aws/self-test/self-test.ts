@@ -17,7 +17,7 @@ import {
   notChecked,
   passed,
 } from '../../../model/self-test.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import type { Tunnels } from '../../remote/ssh/tunnels.ts';
 import type { Account } from '../account.ts';
 import { controllerInstanceOf } from '../controller-instance.ts';

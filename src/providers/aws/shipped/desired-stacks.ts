@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { hostBits, ingressOf, MAX_INGRESS } from '../../../model/cluster-spec/aws-network.ts';
 import type { awsSchema } from '../../../model/cluster-spec/aws-schema.ts';
 import { type DesiredPool, expand } from '../../../model/desired.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import { baseStack, poolStack, tagsOf } from '../names.ts';
 import type { DesiredImage } from '../ssm/images.ts';

@@ -1,4 +1,4 @@
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { withTimeout } from '../../../base/limit.ts';
 import { ok, type Result } from '../../../base/result.ts';
 import { describeProblem, type Problem, refused } from '../../../model/problem.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import { suppressNodeVersionWarning } from '../node-support.ts';
 import { callAws } from '../problems.ts';
 import { requestHandler } from '../request-handler.ts';

@@ -1,5 +1,5 @@
 import type { UnmanagedResource } from '../../../model/observed.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import { deletedTargetGroups } from '../balancer/view.ts';
 import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';

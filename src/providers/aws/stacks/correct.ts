@@ -3,7 +3,7 @@ import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import type { Clock } from '../../../base/clock.ts';
 import { ok } from '../../../base/result.ts';
 import { type AsyncResult, refused } from '../../../model/problem.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import { resizeGroup } from '../autoscaling/resize.ts';
 import { setTargets } from '../autoscaling/targets.ts';
 import { changeStack } from '../cloudformation/change.ts';

@@ -1,4 +1,4 @@
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, isCreateFailed, type StackAction } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';

@@ -2,7 +2,7 @@ import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import type { AsyncResult, Problem } from '../../../model/problem.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import type { SwarmRef } from '../../provider.ts';
+import type { SwarmRef } from '../../refs.ts';
 import { readAgentPoll, startAgentPoll } from '../table/poll.ts';
 import { type Report, readReports } from '../table/report.ts';
 import { readHead, readView, type ViewHead } from '../table/view.ts';

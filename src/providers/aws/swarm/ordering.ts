@@ -2,7 +2,7 @@ import { createGate, type Gate } from '../../../base/gate.ts';
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { AsyncResult, Problem } from '../../../model/problem.ts';
-import type { SwarmRef } from '../../provider.ts';
+import type { SwarmRef } from '../../refs.ts';
 import type { SwarmOperation } from '../table/act.ts';
 import { abandonOrder, type Order, placeOrder, readOrder } from '../table/order.ts';
 import { poll, type TableSwarmOptions, termOf } from './swarm-options.ts';

@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import type { AsyncResult, Problem } from '../../../model/problem.ts';
-import type { SwarmRef } from '../../provider.ts';
+import type { SwarmRef } from '../../refs.ts';
 import { readReports } from '../table/report.ts';
 import { type NodeRequest, type REQUEST_VERBS, writeNodeRequest } from '../table/request.ts';
 import { poll, type TableSwarmOptions, termOf } from './swarm-options.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Random } from '../../../base/random.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
-import type { SwarmRef } from '../../provider.ts';
+import type { SwarmRef } from '../../refs.ts';
 import type { Table } from '../table/table.ts';
 
 /** All in ms. Based on the agent's 1 s loop interval and on Docker's own timings. */

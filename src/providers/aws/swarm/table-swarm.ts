@@ -1,5 +1,5 @@
 import { ok } from '../../../base/result.ts';
-import type { Swarm } from '../../provider.ts';
+import type { Swarm } from '../../swarm-control.ts';
 import type { AgentPoller } from './agent-poller.ts';
 import { createInit } from './init.ts';
 import { createOrderSender } from './ordering.ts';

@@ -2,7 +2,7 @@ import { fail, ok, type Result } from '../../../base/result.ts';
 import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import type { Problem } from '../../../model/problem.ts';
-import type { ClusterRef } from '../../provider.ts';
+import type { ClusterRef } from '../../refs.ts';
 import type { InstallEngine } from './install-engine.ts';
 
 /** Upgrades the engine of a host to the declared version. */

@@ -4,7 +4,7 @@ import { isStatus, tryEngineCall } from '../../../docker/problems.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { type DiskUse, exceedsDiskLimit, type UnusedImage } from '../../../model/hosts/disk-use.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
-import type { Infrastructure } from '../../provider.ts';
+import type { Infrastructure } from '../../infrastructure.ts';
 import type { Connections } from '../connections.ts';
 import { parseDiskSpace } from './parse-conditions.ts';
 

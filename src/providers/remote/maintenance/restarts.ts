@@ -5,7 +5,7 @@ import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import { isDrainedForUpgrade } from '../../../model/hosts/stale-engine.ts';
 import type { Machine } from '../../../model/observed.ts';
 import { refused } from '../../../model/problem.ts';
-import type { Infrastructure } from '../../provider.ts';
+import type { Infrastructure } from '../../infrastructure.ts';
 import { sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
 import type { HostConditionMonitor } from './host-conditions.ts';

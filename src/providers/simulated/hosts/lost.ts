@@ -5,7 +5,8 @@ import type { ReturnedMachine, UnmanagedResource } from '../../../model/observed
 import { refused } from '../../../model/problem.ts';
 import type { LostManager } from '../../../model/record.ts';
 import { classifyReturnedManager, type LostManagerStates, type SurvivingSwarm } from '../../../model/returned-hosts.ts';
-import type { Infrastructure, Swarm } from '../../provider.ts';
+import type { Infrastructure } from '../../infrastructure.ts';
+import type { Swarm } from '../../swarm-control.ts';
 import type { SimulatedOptions } from '../infrastructure.ts';
 import { halt } from '../members.ts';
 import { gone, unreachableResult } from '../problems.ts';

@@ -1,7 +1,7 @@
 import type { Engine } from '../../../docker/engine.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { ClusterName } from '../../../model/ids.ts';
-import type { BackupRepository } from '../../provider.ts';
+import type { BackupRepository } from '../../service-data.ts';
 
 /** A mount in the format of the Docker API. */
 export interface Mount {

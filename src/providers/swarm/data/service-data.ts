@@ -7,7 +7,7 @@ import { oneLine, tryEngineCall } from '../../../docker/problems.ts';
 import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { BackupRepository, DataRef, ServiceData } from '../../provider.ts';
+import type { BackupRepository, DataRef, ServiceData } from '../../service-data.ts';
 import { deletionStep } from './deletion.ts';
 import { createFinisher } from './finishing.ts';
 import { type Job, type JobContext, JobError, type NodeContext } from './job.ts';

@@ -9,7 +9,7 @@ import { changeName } from '../../../../src/providers/aws/cloudformation/desired
 import type { Stack } from '../../../../src/providers/aws/cloudformation/stacks.ts';
 import { createAwsInfrastructure } from '../../../../src/providers/aws/infrastructure.ts';
 import { getOrCreateDigestKey } from '../../../../src/providers/aws/table/digest-key.ts';
-import type { ClusterRef } from '../../../../src/providers/provider.ts';
+import type { ClusterRef } from '../../../../src/providers/refs.ts';
 import { createOwnStack } from '../../../support/aws/own-stack.ts';
 import { dockerTemplate, POOLS } from '../../../support/aws/own-templates.ts';
 import { removeFolder } from '../../../support/remove-folder.ts';

@@ -11,7 +11,8 @@ import type { Stack } from '../../../../src/providers/aws/cloudformation/stacks.
 import { poolOf, poolStack } from '../../../../src/providers/aws/names.ts';
 import { emptyGroup, type RemovalOptions, removeInstance } from '../../../../src/providers/aws/removal.ts';
 import { correctGroup, groupDifferences, type PoolGroup } from '../../../../src/providers/aws/stacks/pool-groups.ts';
-import type { ClusterRef, Infrastructure } from '../../../../src/providers/provider.ts';
+import type { Infrastructure } from '../../../../src/providers/infrastructure.ts';
+import type { ClusterRef } from '../../../../src/providers/refs.ts';
 import { createFaultInjector } from '../../../../src/providers/simulated/faults.ts';
 import { guardInfrastructure } from '../../../../src/providers/simulated/guard-ports.ts';
 import { createInfrastructure } from '../../../../src/providers/simulated/infrastructure.ts';

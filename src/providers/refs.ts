@@ -1,0 +1,35 @@
+import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
+import type { ClusterName, SwarmId } from '../model/ids.ts';
+import type { ClusterRecord, LostManager } from '../model/record.ts';
+
+/** A cluster, and the term under which skep writes to it. */
+export interface SwarmRef {
+  readonly cluster: ClusterName;
+  /** The fencing token, sent with every write whose receiver can check it. Omitted by read-only callers. */
+  readonly term?: number;
+  /**
+   * Set by a command that must know which nodes respond now. Where nodes report through agents, a caller without a term
+   * otherwise gets their responses to the controller's latest poll.
+   */
+  readonly asksNodes?: true;
+  /** The declared spec, if the caller knows it. */
+  readonly spec?: ClusterSpec;
+  /** The lost managers that the swarm continued without, if any. */
+  readonly lost?: readonly LostManager[];
+}
+
+/** A cluster with the spec that its machines are created from. */
+export interface ClusterRef extends SwarmRef {
+  readonly spec: ClusterSpec;
+  /** The spec file, absolute or relative to the specs directory. Other paths in the spec are relative to it. */
+  readonly path: string;
+  /** From the record: previously resolved image references and their IDs. */
+  readonly images?: ClusterRecord['images'];
+  /** The swarm on the cluster's record, if any. */
+  readonly swarm?: SwarmId | null;
+  /** True while the cluster is being deleted, so that all its remaining resources are included, wherever they are. */
+  readonly isGoing?: boolean;
+}
+
+/** A spec and its file. See `ClusterRef`. */
+export type ClusterDocument = Pick<ClusterRef, 'spec' | 'path'>;
