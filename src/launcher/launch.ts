@@ -1,8 +1,13 @@
 import { CliError } from '../base/exit.ts';
+import { collectClusterFiles, describeChanges, filterFiles, isProjectPath } from '../delivery/cluster-files.ts';
+import type { FileDestination } from '../delivery/destination.ts';
+import { rememberPush } from '../delivery/last-push.ts';
 import { planFiles, publishPlannedFiles } from '../delivery/plan-files.ts';
 import { type ControllerOutputs, controllerStack } from '../model/aws-controller.ts';
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
+import { headOf } from '../model/installed/file-set.ts';
 import { saveSpec } from '../spec-files/save-spec.ts';
+import type { LocatedSpec } from '../spec-files/spec-files.ts';
 import { bucketDestination } from './bucket-files.ts';
 import { completeDraft } from './launch-spec.ts';
 import { type Launcher, outputsOf } from './launcher.ts';
@@ -57,8 +62,19 @@ export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Laun
   const destination = bucketDestination(bucket, clock);
   if (planned)
     await publishPlannedFiles(destination, { cluster, planned, isFirst: plan.isFirstPush, by }, paths, launcher);
+  else if (plan.estimate !== null) await rememberIfOwn(located, destination, launcher);
   await startController(wanted, table, launcher);
   const sequence = (await destination.read())?.sequence ?? 0;
   await awaitLeader(table, launcher, ({ files }) => files >= sequence);
   return { spec: located.document.spec as ClusterSpec, outputs, agent, release: wanted.Release };
+}
+
+/** An interrupted run may have published the files without recording that, and the next push would then be refused. */
+async function rememberIfOwn(located: LocatedSpec, destination: FileDestination, { cluster, paths }: Launcher) {
+  const set = await destination.read();
+  if (!set?.pushed) return;
+  const { files } = set.pushed;
+  const { files: own } = collectClusterFiles(located, paths.specs, files);
+  if (describeChanges(filterFiles(files, isProjectPath), own).length === 0)
+    await rememberPush(cluster, { files, own, head: headOf(set) }, paths);
 }

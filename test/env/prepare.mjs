@@ -13,6 +13,7 @@ const IMAGES = [
   ['instance-image'],
   ['host-packages'],
   ['manager-image'],
+  ['debian-13-image'],
   ...['postgres-17', 'mysql-8.4'].map((server) => ['database-image', server]),
 ];
 

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Failpoint } from '../../src/base/failpoint.ts';
@@ -117,6 +117,8 @@ describe('skep create --provider aws', { timeout: 240_000 }, () => {
       expect([await aws.stackNames(), (await bucket.keys()).length]).toEqual([BOTH, 2]);
       expect((await fileSetObject(bucket).get())?.set.sequence).toBe(1);
       expect((await aws.account.groups(BOTH))[0]?.instances).toHaveLength(1);
+      appendFileSync(join(aws.dir, 'clusters/prod.yaml'), '# edited\n');
+      expect(await aws.run('push'), `killed at ${n}`).toMatchObject({ code: 0 });
       await aws.close();
     }
   });
