@@ -199,6 +199,7 @@ Resources:
             Effect: Allow
             Action:
               - "cloudformation:DescribeStacks"
+              - "cloudformation:ListStacks"
               - "cloudformation:DescribeEvents"
               - "cloudformation:GetTemplateSummary"
               - "autoscaling:DescribeAutoScalingGroups"

@@ -26,9 +26,12 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
+/** AWS creates this role with an account's first group, and denies launches until IAM has propagated it. */
+const NEW_SERVICE_ROLE = /attempting to assume role.*AWSServiceRoleFor/i;
+
 /** Null for errors that may be transient. */
 export const remedyFor = (message: string): string | null =>
-  REMEDIES.find(([pattern]) => pattern.test(message))?.[1] ?? null;
+  NEW_SERVICE_ROLE.test(message) ? null : (REMEDIES.find(([pattern]) => pattern.test(message))?.[1] ?? null);
 
 export const withRemedy = (message: string): string =>
   [message.replace(/\.?\s*$/, '.'), remedyFor(message) ?? []].flat().join('\n');

@@ -4,6 +4,7 @@ import { type EventSink, fanOut } from '../base/events.ts';
 import { runProgram } from '../base/run-program.ts';
 import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
+import { ownClusterOnly } from '../controller/installed/duty-limits.ts';
 import { type ControllerEnd, type ControllerOptions, runController } from '../controller/loop/controller.ts';
 import { realFiles } from '../controller/loop/file-access.ts';
 import { type FileLedger, withCheckedSpec } from '../controller/loop/file-ledger.ts';
@@ -56,6 +57,8 @@ export interface ManageClustersDeps extends Pick<ProviderDeps, 'clock' | 'random
   readonly metrics: Pick<Metrics, 'trackLeadership' | 'observeReconcile'> | null;
   /** An installed controller always has a path for the notify file, but may have no such file. */
   readonly isInstalled?: boolean;
+  /** The specs of all other clusters are ignored. */
+  readonly onlyCluster?: ClusterName;
   /** Its state and problems appear in the status files. The caller runs it. */
   readonly git?: Pick<GitFollower, 'status' | 'notices' | 'onChange'> | undefined;
   /** The file set that is unpacked in the specs directory, if the files arrive that way. */
@@ -78,7 +81,8 @@ export async function manageClusters(
     // specs were deleted. An unreachable provider may still have clusters.
     const isFirst = isFirstStart && (await hasNoRecords(loop.records, signal));
     const isDirectoryNew = isFirst && (await mkdir(options.paths.specs, { recursive: true })) !== undefined;
-    return runController({ ...loop, isDirectoryNew, inbox, lease, onStandby, leaseTimes: deps.lease }, signal);
+    const source = deps.onlyCluster ? ownClusterOnly(loop.source, deps.onlyCluster) : loop.source;
+    return runController({ ...loop, source, isDirectoryNew, inbox, lease, onStandby, leaseTimes: deps.lease }, signal);
   });
 }
 

@@ -78,6 +78,7 @@ export async function runOnInstance(options: RunOptions, deps: RunDeps, signal: 
         // The bucket is the only source of files, so no other host can have newer ones.
         state: { ...state, fileLedger: undefined, lease: { ...state.lease, storeId: () => INSTANCE_LEASE_PLACE } },
         isInstalled: true,
+        onlyCluster: cluster,
         git: { ...git, notices: () => (files.notices().length > 0 ? files.notices() : git.notices()) },
         activeFiles: files.active,
         whileLeading: async (leading) => void (await Promise.all([git.run(leading), announce(leading)])),

@@ -117,6 +117,9 @@ describe("the controller's policy", () => {
     expect([...new Set(used)].sort()).toEqual(Object.keys(NEEDED).sort());
   });
 
+  it('allows ListStacks, which DescribeStacks requires when it names no stack', async () =>
+    expect(await isAllowed('controller', { action: 'cloudformation:ListStacks', resource: '*' })).toBe(true));
+
   it.each(Object.entries(NEEDED))('allows %s', async (_, request) => {
     expect(await isAllowed('controller', request)).toBe(true);
   });

@@ -28,7 +28,10 @@ export function createCallRecorder() {
   const calls = new Map<string, RecordedCall>();
   function record(from: string, raw: RawCall): void {
     const call = { from, ...requestOf(raw) };
-    calls.set(JSON.stringify(call), call);
+    // AWS requires both permissions for a DescribeStacks that names no stack.
+    const isListing = call.action === 'cloudformation:DescribeStacks' && call.resource === '*';
+    for (const each of isListing ? [call, { ...call, action: 'cloudformation:ListStacks' }] : [call])
+      calls.set(JSON.stringify(each), each);
   }
   return {
     all: (): readonly RecordedCall[] => [...calls.values()],
