@@ -108,7 +108,10 @@ export function planRecovery(situation: Situation): OverridePlan | null {
     recovery.removes,
     desired.spec,
   );
-  if (stops.length > 0) return planWithSteps(stops);
+  // A termination cannot be undone, and these disks are the last copies of the swarm state if the survivor has failed too.
+  const isSurvivorMissing = recovery.how === 'survivor' && !canContinue(nodes, recovery.survivor);
+  const safeStops = stops.filter(({ kind }) => kind !== 'remove-machine' || !isSurvivorMissing);
+  if (safeStops.length > 0) return planWithSteps(safeStops);
   switch (recovery.how) {
     case 'survivor':
       return record.security?.autolock && !isUnlocked
@@ -203,6 +206,10 @@ function prepareRestoreTarget(
 
 const isManager = (nodes: readonly Node[], id: MachineId | null): boolean =>
   nodes.some(({ machine }) => machine.id === id && machine.engine?.isManager);
+
+/** Whether the machine's engine responds, and has the swarm state. */
+const canContinue = (nodes: readonly Node[], id: MachineId): boolean =>
+  nodes.some(({ machine }) => machine.id === id && (machine.engine?.isManager || machine.engine?.holdsSwarm));
 
 const splitBrainHold = ({ cluster }: ClusterRecord, risks: readonly string[], remediation: string): Hold => ({
   reason: 'QuorumLost',

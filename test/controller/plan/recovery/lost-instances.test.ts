@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { proposeNewSwarm } from '../../../../src/controller/plan/recovery/propose.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
+import type { Recovery } from '../../../../src/model/recovery.ts';
 import { anAwsSpec } from '../../../support/aws/an-aws-spec.ts';
 import { anInfrastructure, START } from '../../../support/planner/builders.ts';
 import { silent, withRecord } from '../../../support/planner/guard-rows.ts';
-import { aSituation, FACTS, seen, withMachine } from '../../../support/planner/worlds.ts';
+import { aSituation, FACTS, type Situation, seen, withMachine } from '../../../support/planner/worlds.ts';
 
 const MANAGER = 'demo-managers-0001';
 const onAws = aSituation(
@@ -44,4 +46,28 @@ describe('a manager that Auto Scaling still lists, and whose agent does not repo
   it('prevents the recovery while it is healthy, because its engine may still run the old swarm', () => {
     expect(propose({}).proposal).toMatchObject({ refusal: expect.stringContaining('split brain') });
   });
+});
+
+describe('the lost managers of a recovery from a survivor', () => {
+  const LOST = ['demo-managers-0002', 'demo-managers-0003'] as MachineId[];
+  const three = LOST.reduce(
+    (at, id) => withMachine(at, id, { engine: null, unhealthy: true }),
+    aSituation({ managers: 3, web: 1 }, { workers: { web: 1 }, spec: { provider: 'aws', aws: anAwsSpec().spec.aws } }),
+  );
+
+  function removalsIn(at: Situation): readonly string[] {
+    const swarmId = at.swarm.id;
+    const recovery: Recovery = { how: 'survivor', survivor: MANAGER as MachineId, swarmId, removes: LOST };
+    const intent = { id: 'r', kind: 'recover', by: 'ann', at: START, reason: null, until: null, recovery } as const;
+    const facts = { ...FACTS, unreachableSince: START - 600_000 };
+    const { batch } = planCluster(at.declared, seen(withRecord(at, { intents: [intent] }), silent), facts);
+    return batch.flatMap((step) => (step.kind === 'remove-machine' ? step.machine : []));
+  }
+
+  it('are terminated while the survivor responds', () => expect(removalsIn(three)).toEqual(LOST));
+
+  it.each([
+    ['no longer reports', withMachine(three, MANAGER, { engine: null })],
+    ['no longer exists', { ...three, machines: three.machines.filter(({ id }) => id !== MANAGER) }],
+  ])('retain their disks if the survivor %s', (_, at) => expect(removalsIn(at)).toEqual([]));
 });
