@@ -129,7 +129,7 @@ module.exports = {
     never(
       'no-engine',
       '^src/providers/simulated',
-      '^src/(docker|providers/(remote|swarm))',
+      '^src/(docker|providers/(remote|swarm)/)',
       'a simulated world has no engine',
     ),
     never(

@@ -19,6 +19,7 @@ describe("the doctor's check of published ports", () => {
 
   it('warns of ports without a result', () => {
     expect(findingsFor('healthy', (output) => output.replaceAll(/reply 10.77.0.12 .*/g, ''))).toEqual([
+      expect.stringMatching(/^warning: TCP 7946 on vm2 does not answer/),
       'ok: published ports 8080 (web) and 8081 (edge) answer on vm1 and vm3',
       expect.stringMatching(/^warning: not verified on vm2 .*8080 \(web\) and 8081 \(edge\)/),
     ]);

@@ -5,9 +5,12 @@ import { swarmConformance } from '../conformance/swarm-conformance.ts';
 import { taskConformance } from '../conformance/task-conformance.ts';
 
 const oldest = localSubjects(OLDEST_ENGINE);
-for (const suite of [infrastructureConformance, recordsConformance, swarmConformance, taskConformance])
-  suite(OLDEST_ENGINE.name, oldest);
+infrastructureConformance(OLDEST_ENGINE.name, oldest);
+recordsConformance(OLDEST_ENGINE.name, oldest);
+swarmConformance(OLDEST_ENGINE.name, oldest);
+taskConformance(OLDEST_ENGINE.name, oldest);
 
 // test/real/conformance-swarm.test.ts runs the other suites on this engine.
 const newest = localSubjects(NEWEST_ENGINE);
-for (const suite of [infrastructureConformance, recordsConformance]) suite(NEWEST_ENGINE.name, newest);
+infrastructureConformance(NEWEST_ENGINE.name, newest);
+recordsConformance(NEWEST_ENGINE.name, newest);

@@ -132,7 +132,7 @@ const MENTIONS = [
 ];
 /** Words of a trace, and scripts that run on servers: what those say is tried on real ones. */
 const NOT_ADVICE =
-  /^(simulation|local-aws\/services\/ec2\/(boot-script|cloud-config)|model\/(commands|status\/legacy-text)|providers\/(aws\/shipped\/legacy-pools|cloud\/renew-key|swarm\/network\/data-plane-script|remote\/(care|engine|ssh\/ssh-args))|web\/sentence)\b/;
+  /^(simulation|local-aws\/services\/ec2\/(boot-script|cloud-config)|model\/(commands|status\/legacy-text)|providers\/(aws\/shipped\/legacy-pools|cloud\/renew-key|swarm\/network\/data-plane-script|remote\/(maintenance|engine|ssh\/ssh-args))|web\/sentence)\b/;
 
 it('commands for users are defined only in model/commands.ts', async () => {
   const { context } = await createCliBench();

@@ -13,12 +13,12 @@ const PASSED_IN: Readonly<Record<ProviderKind, Suites>> = {
   // Its infrastructure names machines by itself, which that suite does not know: test/real/aws.test.ts.
   aws: { infrastructure: null, swarm: 'agent/conformance.slow', records: 'stores/records' },
   // Its machines live and die in test/long/cloud-crashes.test.ts. The rest is the code of hosts.
-  cloud: { infrastructure: null, swarm: 'long/conformance-local', records: 'real/conformance-hosts' },
+  cloud: { infrastructure: null, swarm: 'real/conformance-swarm', records: 'real/conformance-hosts' },
   // Hosts are neither made nor ended: test/real/hosts.test.ts. Their swarm is asked as that of local nodes is, by the same code.
-  hosts: { infrastructure: null, swarm: 'long/conformance-local', records: 'real/conformance-hosts' },
+  hosts: { infrastructure: null, swarm: 'real/conformance-swarm', records: 'real/conformance-hosts' },
   local: {
     infrastructure: 'long/conformance-local',
-    swarm: 'long/conformance-local',
+    swarm: 'real/conformance-swarm',
     records: 'long/conformance-local',
   },
   simulated: {

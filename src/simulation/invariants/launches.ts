@@ -16,7 +16,7 @@ export const S37: Invariant = ({ entries }) => {
   const violations: Violation[] = [];
   for (const entry of entries) {
     if (entry.kind === 'act') launched.clear();
-    if (entry.kind !== 'change' || entry.after?.record?.spec.spec.provider !== 'aws') continue;
+    if (entry.kind !== 'change' || !entry.after?.record?.spec.spec.aws) continue;
     const { at, cluster, before, after } = entry;
     for (const { id, pool } of after.machines) {
       if (before?.machines.some((machine) => machine.id === id) || !after.record) continue;

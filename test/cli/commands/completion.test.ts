@@ -33,7 +33,7 @@ describe('completion', () => {
   it.each([
     ['resta', ['restart']],
     ['help resta', ['restart']],
-    ['cloudformation d', ['down']],
+    ['cloudformation do', ['down']],
     ['cloudformation down ', []],
     ['explain ', ['prod', 'laptop']],
     ['explain prod ', ['shop_web', 'shop_db']],

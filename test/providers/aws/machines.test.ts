@@ -50,8 +50,6 @@ describe("an agent's report", () => {
       leaving: { cause: 'terminating', at: null },
     });
   });
-
-  it('is still displayed if no decision depends on it', () => {});
 });
 
 describe('the local data of a machine', () => {

@@ -10,7 +10,8 @@ const OTHERS = /^(Describe|Get|BatchGet|Query)|^(Put|Delete)Item$/;
 it('the list of unfenced writes names each mutating AWS request and the files that send it', () => {
   const made = new Map<string, string[]>();
   for (const name of readdirSync(new URL(ROOM, root), { recursive: true, encoding: 'utf8' }).sort()) {
-    if (!name.endsWith('.ts')) continue;
+    // Commands on an operator's computer use the launcher, and hold no lease.
+    if (!name.endsWith('.ts') || name.startsWith('launcher/')) continue;
     for (const [, command = ''] of textOf(`${ROOM}/${name}`).matchAll(/new (\w+)Command\(/g)) {
       if (!OTHERS.test(command)) made.set(command, [...(made.get(command) ?? []), `${ROOM}/${name}`]);
     }

@@ -33,7 +33,13 @@ export async function prepareLaunch(name: string, images: readonly string[] = []
   const pack = [fileURLToPath(new URL('../../../build/archive.mjs', import.meta.url)), 'controller', directory];
   const packed = promisify(execFile)(process.execPath, pack, { env: { ...process.env, GZIP: '-1' } });
   const engine = await startEngine(name, ['--images', 'service']);
-  const close = () => engine.down().finally(() => removeFolder(directory));
+  async function close(): Promise<void> {
+    try {
+      await engine.down();
+    } finally {
+      await removeFolder(directory);
+    }
+  }
   try {
     await engine.docker('import', await made('debian-13-image'), 'debian:13');
     const [tree, dropIn] = [join(directory, 'tree'), 'etc/systemd/system/docker.service.d'];

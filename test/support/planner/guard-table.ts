@@ -397,6 +397,12 @@ export const GUARDS: readonly Guard[] = [
     'controller/status/health.test.ts',
     'is False while a stack has failed, and Ready stays True',
   ),
+  guard(
+    'S37',
+    'the spec limits the capacity',
+    'providers/aws/group-launches.test.ts',
+    'without the one in Standby and within the limit',
+  ),
   guard('S38', 'a healthy rollout is no problem', 'notify/quiet.test.ts', 'for a successful rollout'),
   guard(
     'L7',
