@@ -14,7 +14,6 @@ import type { Paths } from '../../model/paths.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
-import type { SyncFlags } from '../edit/sync.ts';
 import { offerPush } from '../install/deliver-edit.ts';
 import { type PushOptions, printPushResult } from '../install/push.ts';
 import { waitUntilReady } from './wait-ready.ts';
@@ -28,7 +27,12 @@ export const pushToInstance = (located: LocatedSpec, options: PushOptions, paths
   });
 
 /** Call after an edit. Offers to push it and, with `--sync`, waits until exactly this version of the spec is Ready. */
-export async function syncInstance(spec: ClusterSpec, flags: SyncFlags, paths: Paths, context: CliContext) {
+export async function syncInstance(
+  spec: ClusterSpec,
+  flags: { readonly sync?: true; readonly timeout: number },
+  paths: Paths,
+  context: CliContext,
+) {
   const located = await findClusterSpec(spec.metadata.name, paths);
   await offerPush(
     { name: spec.metadata.name, isAwaited: flags.sync === true, receiver: 'controller' },
