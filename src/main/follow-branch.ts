@@ -2,12 +2,15 @@ import process from 'node:process';
 import type { Clock } from '../base/clock.ts';
 import type { EventSink } from '../base/events.ts';
 import { CliError } from '../base/exit.ts';
+import { type AncestryOf, gitAncestry } from '../controller/loop/git-ancestry.ts';
 import { checkoutTarget } from '../delivery/git/checkout-target.ts';
 import { createGitFollower, type GitFollower } from '../delivery/git/follow.ts';
+import { trackRewinds } from '../delivery/git/rewinds.ts';
 import type { FollowedBranch, RunOptions } from '../model/run-options.ts';
 
 interface Following {
   readonly git: GitFollower;
+  readonly ancestryOf: AncestryOf;
   readonly whileLeading: (signal: AbortSignal) => Promise<void>;
 }
 
@@ -20,7 +23,8 @@ export async function withFollowedBranch<T>(
 ): Promise<T> {
   let leading: AbortSignal | null = null;
   const isLeading = (): boolean => leading?.aborted === false;
-  const target = await checkoutTarget({ git: branch, paths, isLeading, env: process.env, clock, signal });
+  const checkout = await checkoutTarget({ git: branch, paths, isLeading, env: process.env, clock, signal });
+  const { target, ancestryOf } = trackRewinds(checkout, gitAncestry);
   const git = createGitFollower({ target, clock, sink });
   // Without a commit, the empty directory would look as if all specs were deleted. With one, an outage of the git
   // server must not delay the controller.
@@ -34,6 +38,7 @@ export async function withFollowedBranch<T>(
   try {
     return await use({
       git,
+      ancestryOf,
       async whileLeading(term) {
         leading = term;
       },

@@ -8,7 +8,7 @@ import { ownClusterOnly } from '../controller/installed/duty-limits.ts';
 import { type ControllerEnd, type ControllerOptions, runController } from '../controller/loop/controller.ts';
 import { realFiles } from '../controller/loop/file-access.ts';
 import { type FileLedger, withCheckedSpec } from '../controller/loop/file-ledger.ts';
-import { gitAncestry } from '../controller/loop/git-ancestry.ts';
+import { type AncestryOf, gitAncestry } from '../controller/loop/git-ancestry.ts';
 import { gitAuthor } from '../controller/loop/git-author.ts';
 import type { LeaseTimes } from '../controller/loop/lease-times.ts';
 import { createParser } from '../controller/loop/parse-worker.ts';
@@ -61,6 +61,8 @@ export interface ManageClustersDeps extends Pick<ProviderDeps, 'clock' | 'random
   readonly onlyCluster?: ClusterName;
   /** Its state and problems appear in the status files. The caller runs it. */
   readonly git?: Pick<GitFollower, 'status' | 'notices' | 'onChange'> | undefined;
+  /** Default: the ancestry according to git. */
+  readonly ancestryOf?: AncestryOf;
   /** The file set that is unpacked in the specs directory, if the files arrive that way. */
   readonly activeFiles?: () => FileSetHead | null;
   /** Runs while this controller leads. Must return soon after `signal` aborts, and never reject. */
@@ -158,7 +160,7 @@ export async function withControllerParts<T>(
   const listings = createBackupListings(stores, clock);
   const shared = { stacks, stores, listings, providers, statuses, maxDeletions, owner, id, writer, clock, failpoint };
   const { git, activeFiles } = deps;
-  const history = { ancestryOf: gitAncestry, authorOf: gitAuthor };
+  const history = { ancestryOf: deps.ancestryOf ?? gitAncestry, authorOf: gitAuthor };
   const commit = activeFiles && { commit: () => commitOf(activeFiles()) };
   const sourceOptions = { directory: paths.specs, files: realFiles, parser, ...history, ...commit, clock };
 

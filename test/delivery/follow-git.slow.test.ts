@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
+import { gitAncestry } from '../../src/controller/loop/git-ancestry.ts';
 import { decodeFile, encodeFile } from '../../src/delivery/cluster-files.ts';
 import { objectDestination } from '../../src/delivery/destination.ts';
 import { checkoutTarget } from '../../src/delivery/git/checkout-target.ts';
 import { fileSetTarget } from '../../src/delivery/git/file-set-target.ts';
 import { createGitFollower, type GitTarget } from '../../src/delivery/git/follow.ts';
+import { trackRewinds } from '../../src/delivery/git/rewinds.ts';
 import { type FileSet, filesOf } from '../../src/model/installed/file-set.ts';
 import { createCliBench } from '../cli/support/cli-context.ts';
 import { specOf } from '../cli/support/fake-managers.ts';
@@ -189,6 +191,22 @@ describe('a checkout that follows git', () => {
       gitIn(join(dir, 'repository'))('config', `filter.rot13.${step}`, 'tr a-z n-za-m');
     await origin.commit({ 'pw.txt': 'gjb', '.gitattributes': 'pw.txt filter=rot13' });
     expect([await poll(), await read('pw.txt')]).toEqual(['', 'two']);
+  });
+
+  it('tells a branch that was rewound from a checkout that lags behind', async () => {
+    const { dir, origin, first, env } = await setUp();
+    await put(dir, 'status/_controller.json', '{}');
+    const second = await origin.commit({ 'pw.txt': 'two' });
+    const open = async () => trackRewinds(await openCheckout(dir, origin.url, env), gitAncestry);
+    const kindOf = async ({ ancestryOf }: Awaited<ReturnType<typeof open>>) =>
+      (await ancestryOf(join(dir, 'repository/.git'), first, second)).kind;
+    const witness = await open();
+    const { poll } = await follow(witness.target);
+    origin.git('reset', '--quiet', '--hard', first);
+    await poll();
+    const other = await open();
+    await follow(other.target);
+    expect([await kindOf(witness), await kindOf(other)]).toEqual(['beside', 'older']);
   });
 
   it('removes the lock of a git that was killed', async () => {
