@@ -84,9 +84,9 @@ module.exports = {
     {
       name: 'pure-directories',
       severity: 'error',
-      comment: 'no files, sockets or timers; hashing is allowed',
+      comment: 'no files, sockets or timers; hashing and path arithmetic are allowed',
       from: { path: '^src/(model|local-aws/template|controller/(plan|status))/' },
-      to: { dependencyTypes: ['core'], pathNot: '^(node:)?crypto$' },
+      to: { dependencyTypes: ['core'], pathNot: '^(node:)?(crypto|path)$' },
     },
     never(
       'templates-see-a-port',

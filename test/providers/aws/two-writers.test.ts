@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 const root = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, root), 'utf8');
 const ROOM = 'src/providers/aws';
-/** Looks, and the table's own requests, which table-items.md lists. */
-const OTHERS = /^(Describe|Get|BatchGet|Query)|^(Put|Delete)Item$/;
+/** Reads, and the table's own requests, which table-items.md lists. */
+const OTHERS = /^(Describe|Get|Head|BatchGet|Query)|^(Put|Delete)Item$/;
 
 it('the list of unfenced writes names each mutating AWS request and the files that send it', () => {
   const made = new Map<string, string[]>();
