@@ -1,11 +1,10 @@
-import { z } from 'zod';
+export const SUBJECT_KINDS = ['Node', 'Stack', 'Service', 'Controller', 'Field'] as const;
 
 /** What a problem is about. Each subject is notified separately. */
-export const subjectSchema = z.strictObject({
-  kind: z.enum(['Node', 'Stack', 'Service', 'Controller', 'Field']).describe('The type of the subject'),
-  name: z.string().describe('Its name'),
-});
-export type Subject = Readonly<z.output<typeof subjectSchema>>;
+export interface Subject {
+  readonly kind: (typeof SUBJECT_KINDS)[number];
+  readonly name: string;
+}
 
 export const nodeSubject = (name: string): Subject => ({ kind: 'Node', name });
 export const stackSubject = (name: string): Subject => ({ kind: 'Stack', name });

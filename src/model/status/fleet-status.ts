@@ -3,8 +3,9 @@ import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { PROBLEM_REASONS, SEVERITIES } from '../problems/catalog.ts';
-import { type Subject, subjectSchema } from '../problems/subject.ts';
+import type { Subject } from '../problems/subject.ts';
 import { PHASES } from './status.ts';
+import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';
 
 /** The fleet-wide files in a status directory. */

@@ -4,13 +4,13 @@ import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { NOTICE_KINDS } from '../problems/catalog.ts';
-import { subjectSchema } from '../problems/subject.ts';
 import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
 import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts';
+import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';
 import { backupRunSchema, deploymentSchema, taskHistorySchema } from './trends.ts';
 
