@@ -26,8 +26,15 @@ export function withDowntime<T extends Services>(current: T, stacks: Stacks, inp
   if (!current.services || current.staleSince !== undefined) return current;
   const delayMs = alertSettingsOf(input).alerts?.delayMs ?? DEFAULT_ALERT_DELAY_MS;
   const { now } = input.observed;
+  const servicesBelowStrength = [
+    ...current.servicesBelowStrength,
+    ...current.services
+      .filter(({ name }) => current.servicesBelowStrength.every((other) => other.name !== name))
+      .filter((service) => hasLostLastNode(service, input))
+      .map(({ name }) => ({ name, declared: 1, running: 0 })),
+  ];
   const services = current.services.map((service): ServiceStatus => {
-    const shortfall = current.servicesBelowStrength.find(({ name }) => name === service.name);
+    const shortfall = servicesBelowStrength.find(({ name }) => name === service.name);
     if (!shortfall) return service;
     const previous = input.before?.status.services?.find(({ name }) => name === service.name);
     if (isPlanned(service, previous, input)) return { ...service, downtime: 'planned' };
@@ -36,7 +43,22 @@ export function withDowntime<T extends Services>(current: T, stacks: Stacks, inp
     if (downSince === null) return service;
     return { ...service, downSince, ...(now - fromIsoTime(downSince) >= delayMs && { downtime: 'overdue' }) };
   });
-  return { ...current, services };
+  return { ...current, services, servicesBelowStrength };
+}
+
+/**
+ * Docker wants no task of a global service once no node is eligible, so only the previous status shows that it is down.
+ * If skep removed the last eligible node because the spec says so, that is no outage.
+ */
+function hasLostLastNode(service: ServiceStatus, input: StatusInput): boolean {
+  const { before, observed, plan } = input;
+  const live = observed.swarm.ok ? observed.swarm.value?.services.find(({ name }) => name === service.name) : undefined;
+  const previous = before?.status.services?.find(({ name }) => name === service.name);
+  if (service.running > 0 || live?.mode !== 'global' || live.restart !== 'any' || !previous) return false;
+  if (previous.downtime === 'planned') return plan.holds.length > 0 || isPlanned(service, previous, input);
+  return (
+    previous.running > 0 || (before?.status.servicesBelowStrength.some(({ name }) => name === service.name) ?? false)
+  );
 }
 
 /** Whether an update is replacing the service's tasks. A service that a deployment creates has no outage yet. */
