@@ -30,7 +30,8 @@ export const footprintOf = ({ hosts }: ManagersSite, server: string): Promise<st
       'ls /var/lib; ls /run | grep skep',
       'cat /etc/passwd /etc/group /root/.ssh/authorized_keys /home/*/.ssh/authorized_keys 2>/dev/null',
       'systemctl list-units --all --plain --no-legend "skep*"; pgrep -l node',
-      'docker config ls --format "{{.Name}}" 2>/dev/null; true',
+      // A stack's saved deployments stay with the cluster record, for the next controller.
+      'docker config ls --format "{{.Name}}" 2>/dev/null | grep -v "^skep-shop-"; true',
     ].join('; '),
   );
 
