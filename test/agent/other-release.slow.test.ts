@@ -40,5 +40,5 @@ describe.each(['next', 'last'] as const)('a cluster with agents of the %s releas
 it('an agent of the previous release omits every optional field of an item', () => {
   const types = KINDS.map(({ schema }) => typeText(z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })));
   const optional = types.flatMap((type) => [...type.matchAll(/(\w+)\?: (?!Problem)/g)].map(([, name]) => name));
-  expect(optional.sort()).toEqual([...LATER].sort());
+  expect(optional.sort()).toEqual(LATER.map((field) => field.split('.').at(-1)).sort());
 });
