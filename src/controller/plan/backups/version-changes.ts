@@ -1,9 +1,10 @@
 import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../model/data/database-version.ts';
-import { localSourcesOf } from '../../../model/data/sources.ts';
+import { localSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import type { DatabaseSetup, VersionChange, VersionChanges } from '../../../model/data/version-change.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { DesiredService, ObservedStack } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { confirmation } from '../confirmation.ts';
 import { isJob } from '../drains/placement.ts';
@@ -52,7 +53,7 @@ export const pendingChangesIn = (stack: ObservedStack, situation: LiveSituation)
   declaredIn(stack).flatMap((declared) => pendingChangeOf(declared, stack, situation) ?? []);
 
 const declaredIn = ({ desired }: ObservedStack): readonly DesiredService[] =>
-  desired?.ok ? desired.value.services.filter(({ data }) => data) : [];
+  desired?.ok ? desired.value.services : [];
 
 const imageOf = ({ database, image = '' }: ServiceView): string => database?.image ?? image;
 
@@ -71,10 +72,12 @@ function pendingChangeOf(
 ): PendingChange | null {
   const { record, swarm } = situation;
   const service = serviceNamed(declared.name, swarm);
-  if (!service || isJob(service)) return null;
+  if (!service || isJob(service) || isDiscarded(service.labels)) return null;
+  if (sourcesOf(service).length === 0 && !service.networkData) return null;
   const recorded = record.versionChanges?.[service.name];
-  // A service that waits for a restore has no data, and a restore loads its dump into whichever version it has.
-  if (isAwaitingRestore(service) && record.backups?.operation?.service !== service.name) return null;
+  // A restore loads its dump into whichever version the service has, but a missing disk may return with its files.
+  const mayHaveFiles = record.backups?.operation?.service === service.name || record.disks?.[service.name]?.missing;
+  if (isAwaitingRestore(service) && !mayHaveFiles) return null;
   const isKnown = recorded?.hash === declared.hash;
   if (isKnown && recorded.decision?.action === 'deploy' && service.labels[LABEL.deployed] === declared.hash)
     return null;
@@ -136,12 +139,15 @@ function obstacleOf(
   const entry = situation.record.backups?.services[name];
   const way = backupMethodOf(service)?.way;
   if (isDowngrade) return 'a database cannot be downgraded';
+  if (situation.record.disks?.[name]?.missing) return `${name} is waiting for its data`;
   if (!situation.desired.spec.spec.backups) return 'the cluster spec has no spec.backups to store the dump';
   if (way !== (to.startsWith('PostgreSQL') ? 'postgres' : 'mysql'))
     return `${name} is not backed up with dumps: set its label skep.backup in an earlier commit`;
   if (!entry) return null;
   if (way === 'mysql')
     return runningNode(service, entry, situation) ? null : `${name} is not running, so it cannot be backed up`;
+  if (service.databaseData?.some((source) => service.networkData?.includes(source)))
+    return `the data of ${name} is on a network volume`;
   if (!setup || !service.database) return `the mounts of ${name} are unknown`;
   if (setup.image === service.database.image) return `both versions of ${name} have the same image name and no digest`;
   const dropped = (service.databaseData ?? localSourcesOf(service)).find((source) => !data?.sources.includes(source));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
-import { isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
+import { AWAITING_RESTORE, isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
 import type { PulledImages } from '../../../../src/model/stack.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { START } from '../../../support/planner/builders.ts';
@@ -8,6 +8,7 @@ import { aBackupWorld, BACKUPS, DAY, DB, HOME, MINUTE } from './support/backup-w
 
 const OLD_MOUNT = { shop_pg: '/var/lib/postgresql/data' };
 const NEW_MOUNT = { shop_pg: '/var/lib/postgresql' };
+const ON_NFS = { service: { localData: [], networkData: ['shop_pg'] } };
 const ROWS = { proof: { of: 'rows', count: 7, tables: { a: 3, b: 4 } } } as const;
 const SAME_ROWS = { backup: ROWS, stage: ROWS };
 
@@ -39,7 +40,9 @@ function changing(from: string, to: string, { targets = NEW_MOUNT, env = {}, bac
   };
   world.store({ ...world.record(), deployments: { shop: record } });
   const data = { sources: ['shop_pg'], constraints: [], ...(to.startsWith('postgres') && { database: { targets } }) };
-  const services = [{ name: 'shop_db', hash: 'new', ports: [], isLive: false, image: to, data }];
+  const services = [
+    { name: 'shop_db', hash: 'new', ports: [], isLive: false, image: to, ...(!live.networkData && { data }) },
+  ];
   const pulled = { hash: 'new', failures: [], env: { shop_db: env } };
   world.stacks = [{ name: 'shop', desired: ok({ hash: 'new', services }), doing: null, last: null, pulled }];
   world.begun.length = 0;
@@ -71,6 +74,8 @@ describe('a deployment', () => {
     ['postgres:latest@sha256:a', 'postgres:latest', pg('17', '18'), 'from PostgreSQL 17 to PostgreSQL 18'],
     ['mysql:8.0.36', 'mysql:8.4', {}, 'from MySQL 8.0 to MySQL 8.4'],
     ['mariadb:11.4', 'mariadb:11', { env: { pulled: { MARIADB_VERSION: '1:11.8.2+maria' } } }, 'to MariaDB 11.8'],
+    ['postgres:17', 'postgres:18', ON_NFS, 'network volume'],
+    ['mysql:8.0', 'mysql:8.4', ON_NFS, 'back it up'],
     ['postgres:18', 'postgres:17', {}, 'cannot be downgraded'],
     ['postgres:17', 'postgres:18', { targets: OLD_MOUNT }, 'change the mount'],
     ['postgres:17', 'postgres:18', { backups: null }, 'no spec.backups'],
@@ -88,6 +93,19 @@ describe('a deployment', () => {
   ])('from %s to %s is not held, if it changes no server', (from, to, files) =>
     expect(changing(from, to, files).deploys()).toBe(true),
   );
+
+  it('is held while the disk of the service is missing, because the disk may return', () => {
+    const { world, stack } = changing('postgres:17', 'postgres:18');
+    world.update('shop_db', { home: AWAITING_RESTORE });
+    const disk = {
+      node: HOME,
+      nodeId: 'gone',
+      volumes: ['shop_pg'],
+      missing: { wasPinned: true, hasSameEngine: true },
+    };
+    world.store({ ...world.record(), disks: { shop_db: disk } });
+    expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining('is waiting for its data') });
+  });
 
   it('is held in skep plan too, with the digest that the controller will accept', () => {
     const { world, stack } = changing('postgres:17', 'postgres:18');
