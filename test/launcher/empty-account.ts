@@ -13,6 +13,7 @@ import { decodeFile } from '../../src/delivery/cluster-files.ts';
 import { fileSetObject } from '../../src/launcher/bucket-files.ts';
 import { INSTANCE_FILES } from '../../src/launcher/controller-state.ts';
 import { outputsOf, POLL_MS } from '../../src/launcher/launcher.ts';
+import { openTableState } from '../../src/main/table-state.ts';
 import { controllerStack } from '../../src/model/aws-controller.ts';
 import { parseFile } from '../../src/model/cluster-spec/parse.ts';
 import { filesOf } from '../../src/model/installed/file-set.ts';
@@ -76,7 +77,9 @@ export async function openEmptyAccount() {
       const opened = await open(name, failpoint);
       return { ...opened, ...patch?.(opened) };
     };
-    const context = { ...bench.context, clock, awsAccount, stdout: output, stderr: output, ...more };
+    const sharedState: CliContext['sharedState'] = async (table, owner) =>
+      openTableState(table, owner, { clock: systemClock, random: systemRandom, version: '0.7.0' });
+    const context = { ...bench.context, clock, awsAccount, sharedState, stdout: output, stderr: output, ...more };
     const code = await runCli(line.replace(/^skep /, '').split(' '), context);
     return { code, text: output.text() };
   }

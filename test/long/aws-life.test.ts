@@ -220,18 +220,21 @@ describe('a cluster that skep create launched on AWS', { timeout: 2 * LIMIT_MS }
     expect(await instancesOf('controller')).toEqual([expect.not.stringMatching(lost)]);
   });
 
-  it('rolls back an upgrade that does not start, and completes one that does, without replacing a node', async () => {
-    const before = await nodes();
-    const install = async (name: string, line: string) => {
-      const done = aws.type(`skep install prod --archive ${await releaseThat(name, line)} ${YES}`);
-      while (!(await Promise.race([done, sleep(1_000)]))) await instancesOf('controller');
-      return done;
-    };
+  /** Meanwhile notes each instance of the controller, for the check of its calls. */
+  async function install(name: string, line: string) {
+    const done = aws.type(`skep install prod --archive ${await releaseThat(name, line)} ${YES}`);
+    while (!(await Promise.race([done, sleep(1_000)]))) await instancesOf('controller');
+    return done;
+  }
+
+  it('rolls back an upgrade that does not start', async () => {
     const broken = await install('broken', 'echo this release is broken; exit 1');
     expect(broken).toEqual({ code: 1, text: expect.stringMatching(/release is broken.*rolled the controller back/s) });
-    const leader = await oneOf('controller');
-    expect((await state()).leader?.instance).toBe(leader);
+    expect((await state()).leader?.instance).toBe(await oneOf('controller'));
+  });
 
+  it('upgrades the controller without replacing a node', async () => {
+    const [before, leader] = [await nodes(), await oneOf('controller')];
     expect(await install('newer', '# newer')).toEqual({ code: 0, text: expect.stringContaining('runs skep') });
     expect((await state()).leader?.instance).toEqual(expect.not.stringMatching(leader));
     expect(await nodes()).toEqual(before);
