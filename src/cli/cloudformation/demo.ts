@@ -33,7 +33,8 @@ export interface DemoOptions {
 /** Runs the commands of the AWS guide against the emulator, waits for Ctrl-C, and deletes the cluster. */
 export async function runAwsDemo({ directory, variables, archive }: DemoOptions, context: CliContext): Promise<number> {
   // No profile, endpoint or directory of the user may apply.
-  const inherited = Object.entries(context.env).filter(([name]) => !/^(AWS|SKEP)_/.test(name));
+  const ownSetting = /^(AWS_|SKEP_(SPECS|STATUS|STATE|OWNER|TABLE|INSTALLED|CONTROLLER_OF)$)/;
+  const inherited = Object.entries(context.env).filter(([name]) => !ownSetting.test(name));
   const noFiles = { AWS_CONFIG_FILE: '/dev/null', AWS_SHARED_CREDENTIALS_FILE: '/dev/null' };
   const env = { ...Object.fromEntries(inherited), ...noFiles, ...variables };
 
