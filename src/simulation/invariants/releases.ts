@@ -73,15 +73,18 @@ export const S35: Invariant = (trace) => {
 
 /** S36: the same version of a job is submitted again, although nobody changed the job or asked to retry it. */
 export const S36: Invariant = (trace) => {
+  // A service may be a job in only some of its versions.
   const jobs = new Set(
-    orderedVersionsIn(trace).flatMap((services) => services.flatMap(({ name, isOneShot }) => (isOneShot ? name : []))),
+    orderedVersionsIn(trace).flatMap((services) =>
+      services.flatMap(({ name, hash, isOneShot }) => (isOneShot ? `${name} ${hash}` : [])),
+    ),
   );
   /** Job → its version index after skep last submitted it, and the retry request that this used. */
   const submissions = new Map<string, { readonly version: number; readonly retry: string | undefined }>();
   return changesOf(trace, 'deploy').flatMap(({ at, cluster, before, after }) =>
     servicesIn(after).flatMap((job): readonly Violation[] => {
       const previous = servicesIn(before).find(({ id }) => id === job.id);
-      if (!jobs.has(job.name) || previous?.version === job.version) return [];
+      if (!jobs.has(`${job.name} ${hashOf(job)}`) || previous?.version === job.version) return [];
       const last = submissions.get(job.id);
       const retry = before?.record?.intents.findLast(({ kind }) => kind === 'retry')?.id;
       const isRepeated =
