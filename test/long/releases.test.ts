@@ -160,7 +160,7 @@ it('skep rollback returns to the old digest and secret, and its git revert makes
   await untilHealthy();
   expect((await seen('second good')).answers).toEqual(['3-c', '3-c']);
   const { code, output } = await shop.skep('rollback', 'rel');
-  console.log(output, (await shop.skep('deployments', 'rel')).output);
+  console.log(output);
   expect([code, output]).toEqual([0, expect.stringContaining('would run the old version of shop_migrate again')]);
   expect([(await seen('skep rollback')).answers, await migrationRuns()]).toEqual([['2-a', '2-a'], 4]);
   const tasks = () =>

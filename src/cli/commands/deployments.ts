@@ -9,7 +9,7 @@ export const addDeployments: AddCommand = ({ program, context, action }) => {
     .argument('<name>', 'the cluster')
     .argument('[stack]', 'only this stack')
     .addOption(outputOption('table', 'json'));
-  withPaths(command, 'specs', 'status').action(
+  withPaths(command, 'specs', 'status', 'state').action(
     action(async (cluster: string, stack: string | undefined, flags: PathFlags & { readonly output: string }) => {
       const { listDeployments } = await import('../releases/list-deployments.ts');
       return listDeployments({ cluster, stack, isJson: flags.output === 'json' }, pathsOf(flags, context), context);

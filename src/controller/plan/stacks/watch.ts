@@ -59,8 +59,12 @@ export function withWatch(stack: StackSituation, previous: StackRecord | undefin
 
 /** Why files that have not been healthy yet have failed. */
 function earlyFailure({ state, because }: StackPlan): string | undefined {
-  // What follows the first clause is advice, which a rollback makes obsolete.
-  return state === 'Failed' || state === 'RolledBack' ? because.split('; ')[0] : undefined;
+  if (state !== 'Failed' && state !== 'RolledBack') return undefined;
+  // A rollback makes the advice to retry obsolete.
+  return because
+    .split('; ')
+    .filter((clause) => !clause.includes(SKEP.retry('NAME')))
+    .join(', ');
 }
 
 function withLateFailure(stack: StackSituation, record: StackRecord): StackRecord {
