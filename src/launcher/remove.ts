@@ -1,3 +1,5 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { CliError } from '../base/exit.ts';
 import { realDisk } from '../controller/store/disk.ts';
 import { enqueueIntent } from '../controller/store/inbox.ts';
@@ -86,6 +88,8 @@ export async function remove({ located, table }: Removal, timeoutMs: number, lau
   const stack = await settle(name, launcher);
   const outputs = outputsOf(stack);
   if (outputs && stack?.status !== 'DELETE_FAILED') await deleteNodes(outputs, timeoutMs, launcher);
+  // The copy of its last status would describe a running cluster, and make a repeated command look misrouted.
+  await rm(join(paths.status, `${cluster}.json`), { force: true });
   if (located) {
     await dropDocument(located);
     report(`removed the spec from ${located.file.shown}`);

@@ -252,6 +252,18 @@ describe('skep rm on AWS', { timeout: 240_000 }, () => {
     }
   });
 
+  it('continues after the spec is gone, although another command had copied the status', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const status = join(aws.dir, 'status/prod.json');
+    await aws.run('status prod');
+    expect(existsSync(status)).toBe(true);
+    await wasKilled(6, (options) => aws.run(RM, options));
+    expect([existsSync(join(aws.dir, 'clusters/prod.yaml')), existsSync(status)]).toEqual([false, false]);
+    expect(await aws.run(RM)).toMatchObject({ code: 0 });
+    expect(await aws.stackNames()).toEqual(['skep-account']);
+  });
+
   it("works from the stack's name alone, and spares another cluster whose name starts the same", async () => {
     const aws = await openEmptyAccount();
     await aws.create();

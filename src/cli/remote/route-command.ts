@@ -52,6 +52,8 @@ interface Flags extends PathFlags {
   readonly sync?: true;
   readonly file?: string;
   readonly observed?: string;
+  /** With it, `rm` needs no spec. */
+  readonly region?: string;
 }
 
 /** @param run runs the command on this computer, with the options that `command` has at that time */
@@ -82,7 +84,12 @@ export async function routeCommand(
   const installed = await installedClusters(paths.specs, context);
   const isLocal = LOCAL.includes(name) && !isTemporaryScale;
   const [first] = command.processedArgs as readonly unknown[];
-  if (!isLocal && typeof first === 'string' && installed.every((each) => each.name !== first))
+  if (
+    !isLocal &&
+    flags.region === undefined &&
+    typeof first === 'string' &&
+    installed.every((each) => each.name !== first)
+  )
     await assertNotMisrouted(first, paths, context);
   if (NEEDS_CURRENT_STATUS.includes(name))
     await checkStatusIsCurrent(typeof first === 'string' ? first : undefined, paths, context);
