@@ -8,6 +8,7 @@ import type { StackStepExecutorOptions } from './execute.ts';
 import { parseImageName } from './registry/images.ts';
 import { encodeRelease } from './saved-release.ts';
 import { stackServices } from './stack-services.ts';
+import { failed, renderedAs } from './step-result.ts';
 
 /** Executes a stack step in a simulated swarm. */
 export async function executeSimulatedStackStep(
@@ -21,9 +22,8 @@ export async function executeSimulatedStackStep(
   if (step.kind === 'renew-login') return { problem: null };
   if (step.kind === 'unpin-services') return resultOf(await stacks.unpin(cluster, step.versions, signal));
   if (step.kind === 'remove-deployment') return resultOf(await stacks.remove(cluster, step.stack, null, signal));
-  const rendered = await render(ref, step.stack, signal);
-  if (!rendered?.ok) return { problem: rendered?.problem ?? 'the stack is no longer in the cluster spec' };
-  if (rendered.value.desired.hash !== step.hash) return { problem: 'the stack files changed during the deployment' };
+  const rendered = renderedAs(step.hash, await render(ref, step.stack, signal));
+  if (!rendered.ok) return failed(rendered.problem);
   if (step.kind === 'check-deployment') return { problem: null, pulled: pull(step.pulls) };
   if (step.kind === 'clean-deployment') {
     const { stack, hash, keep = [] } = step;

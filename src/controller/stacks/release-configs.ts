@@ -1,20 +1,53 @@
 import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { RELEASE_KIND, STACK_LABEL } from '../../model/stack.ts';
+import { EngineError } from '../../docker/engine-error.ts';
+import type { ClusterName } from '../../model/ids.ts';
+import { RELEASE_KIND, STACK_LABEL, type WorkResult } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
+import type { Provider } from '../../providers/provider.ts';
 import { listStackResources } from './clean.ts';
-import { decodeRelease, releaseNameOf } from './saved-release.ts';
+import { managerEngineOf } from './manager-client.ts';
+import type { RenderedStack } from './render.ts';
+import { decodeRelease, encodeRelease, releaseNameOf } from './saved-release.ts';
 import { namesIn } from './stack-file.ts';
+import { SUCCEEDED } from './step-result.ts';
 
 /** Stores releases as Docker configs of their stack, so that `docker stack rm` removes them too. */
 
-export async function saveRelease(engine: Engine, stack: string, hash: string, data: string, signal: AbortSignal) {
+/** A reconciliation waits for this request. */
+const FETCH_TIMEOUT_MS = 10_000;
+
+/** A release that Docker rejects, because it is too large for a config, is only a warning. */
+export async function saveRelease(
+  engine: Engine,
+  stack: string,
+  rendered: RenderedStack,
+  signal: AbortSignal,
+): Promise<WorkResult> {
   const body = {
-    Name: releaseNameOf(stack, hash),
+    Name: releaseNameOf(stack, rendered.desired.hash),
     Labels: { [STACK_LABEL]: stack, [LABEL.kind]: RELEASE_KIND },
-    Data: data,
+    Data: encodeRelease(stack, rendered),
   };
-  await engine.call({ method: 'POST', path: '/configs/create', body }, signal).catch(ignoreStatus(409));
+  try {
+    await engine.call({ method: 'POST', path: '/configs/create', body }, signal).catch(ignoreStatus(409));
+    return SUCCEEDED;
+  } catch (error) {
+    if (!(error instanceof EngineError && error.status === 400)) throw error;
+    return { ...SUCCEEDED, notices: [`this deployment could not be saved for rollbacks: ${error.message}`] };
+  }
+}
+
+/** Returns the data of a saved release, or null if the swarm does not have it. Rejects if no manager responds. */
+export async function fetchRelease(
+  cluster: ClusterName,
+  provider: Pick<Provider, 'dial'>,
+  { stack, hash }: { readonly stack: string; readonly hash: string },
+  signal: AbortSignal,
+): Promise<string | null> {
+  const engine = managerEngineOf(cluster, provider, FETCH_TIMEOUT_MS);
+  const [data = null] = (await readReleases(engine, stack, [hash], signal).finally(() => engine.close())).values();
+  return data;
 }
 
 /** The data of those of these releases that exist, by the names of their configs. */

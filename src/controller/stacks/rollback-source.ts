@@ -26,7 +26,7 @@ export async function loadRelease(
 
   async function readData(): Promise<string | null> {
     if (!provider.stacks)
-      return (await import('./execute.ts')).fetchRelease(cluster, provider, { stack, hash }, signal);
+      return (await import('./release-configs.ts')).fetchRelease(cluster, provider, { stack, hash }, signal);
     const result = await provider.stacks.readRelease(cluster, stack, hash, signal);
     if (!result.ok) throw new Error(describeProblem(result.problem));
     return result.value;

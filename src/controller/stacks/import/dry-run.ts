@@ -1,5 +1,4 @@
-import { access, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { RunProgram } from '../../../base/run-program.ts';
@@ -7,6 +6,7 @@ import { dialFakeManager } from '../../../docker/fake-manager.ts';
 import { stacksSchema } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { ClusterRef } from '../../../providers/refs.ts';
 import { createStackStepExecutor } from '../execute.ts';
+import { inMemoryTempRoot } from '../manager-client.ts';
 import { createRenderer, type RenderedStack } from '../render.ts';
 import type { LiveNetwork, LiveSecretOrConfig, LiveService, LiveSwarm, ServiceSpec } from './live-swarm.ts';
 
@@ -41,7 +41,7 @@ export async function dryRunDeploy(
   const parsed = stacksSchema.safeParse([{ name, compose: ['compose.yaml'], env: texts.env === null ? null : 'env' }]);
   const [stack] = parsed.data ?? [];
   if (!stack) return fail(`invalid stack name: expected ${parsed.error?.issues[0]?.message ?? 'a different name'}`);
-  const directory = await mkdtemp(join(await secretTempDir(), 'skep-'));
+  const directory = await mkdtemp(join(await inMemoryTempRoot(), 'skep-'));
   try {
     await writeFile(join(directory, 'compose.yaml'), texts.compose);
     if (texts.env !== null) await writeFile(join(directory, 'env'), texts.env, { mode: 0o600 });
@@ -80,13 +80,6 @@ export async function dryRunRendered(
   );
   return problem === null ? ok({ hash, services: fakeSwarm.services, created: fakeSwarm.created }) : fail(problem);
 }
-
-/** Prefers a tmpfs, because the files contain secrets. */
-const secretTempDir = (): Promise<string> =>
-  access('/dev/shm').then(
-    () => '/dev/shm',
-    () => tmpdir(),
-  );
 
 function createFakeSwarm(
   swarm: LiveSwarm,
