@@ -115,6 +115,17 @@ describe('an outage', () => {
     expect(told(...repeated<Period>(10, down, failing, [80, {}]))).toEqual(['120: ServiceDown web']);
   });
 
+  it('that recurs every few minutes is one alert, which the crashes neither repeat nor resolve', () => {
+    const subject = { kind: 'Service', name: 'web' } as const;
+    const running: Fields = { notices: [{ kind: 'RecurringCrashes', subject, what: 'it crashes', cure: 'fix it' }] };
+    const crashed = { ...running, ...withServices(service('web', { cause: CRASHED })) };
+    expect(told(...repeated<Period>(5, [290, running], [10, crashed]), [300, crashed], [200, {}])).toEqual([
+      '120: RecurringCrashes web',
+      '1610: ServiceDown web',
+      '1920: prod is no longer unhealthy',
+    ]);
+  });
+
   it('is notified again when a degraded service goes down', () => {
     const degraded = withServices(service('web', { running: 1, declared: 2 }));
     expect(told([300, degraded], [300, withServices(service('web'))], [300, degraded])).toEqual([

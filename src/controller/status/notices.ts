@@ -10,6 +10,7 @@ import type { Observed } from '../../model/observed.ts';
 import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
+import { diagnose } from '../../model/service/diagnosis.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { engineBugOf } from '../../model/swarm/engine-bugs.ts';
 import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
@@ -42,6 +43,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...engineBugNotices(observed, desired),
     ...disconnectedNodeNotices(observed, desired),
     ...networkNotices(observed),
+    ...recurringCrashNotices(observed),
     ...unknownHashNotices(observed, desired, record),
     ...outdatedAgentNotices(observed),
     ...leftoverDiskNotices(observed, desired),
@@ -160,6 +162,16 @@ function engineBugNotices(observed: Observed, desired: Desired | null): Notice[]
       ? `spec.local.image: docker:${recommendedVersion}-dind`
       : `spec.engine.version: ${recommendedVersion}`;
     return [{ kind: 'HarmfulEngine', what: message, cure: `set ${remediation}, or a newer version` }];
+  });
+}
+
+function recurringCrashNotices(observed: Observed): Notice[] {
+  const { services = [], members = [] } = swarmOf(observed) ?? {};
+  return services.flatMap(({ name, recurringCrash }): Notice[] => {
+    if (!recurringCrash) return [];
+    const { message, nextStep } = diagnose(recurringCrash, members);
+    const what = `service ${name} keeps crashing, each time after less than an hour: ${message}`;
+    return [{ kind: 'RecurringCrashes', subject: serviceSubject(name), what, cure: nextStep }];
   });
 }
 

@@ -103,6 +103,7 @@ type NetworkNotice = (typeof NETWORK_NOTICES)[number];
 
 /** The kinds of `status.notices`. */
 const NOTICE_ROWS = {
+  RecurringCrashes: { ...WARNING, title: 'Recurring crashes' },
   NoMargin: { ...QUIET_WARNING, title: 'No manager fault tolerance' },
   RootCertificate: { ...WARNING, title: 'Root certificate expires' },
   Autolock: { ...ADVICE, title: 'Autolock is enabled' },
@@ -145,6 +146,7 @@ const NOTICE_ROWS = {
   SubnetOverlap: { ...WARNING, title: "An overlay subnet overlaps the servers' network" },
   GossipPortBlocked: { ...WARNING, title: 'TCP 7946 is blocked between servers' },
   PortLost: { ...ERROR, title: 'A published port no longer answers on any server' },
+  PortShadowed: { ...WARNING, title: 'A published port takes the clients of a process on a server' },
   CheckSkipped: { ...ADVICE, title: 'Checks that cannot run' },
   NoLeader: { ...ERROR, title: 'No leading controller' },
   StandbyUnavailable: { ...WARNING, title: 'Standby controller unavailable' },

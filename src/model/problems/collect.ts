@@ -5,7 +5,7 @@ import { isProblemReason, PROBLEM_REASONS, SEVERITIES } from './catalog.ts';
 import { type ClusterProblem, clusterProblem } from './cluster-problem.ts';
 import { type DataInputs, dataProblemsOf } from './data-problems.ts';
 import { nodeProblemsOf } from './node-problems.ts';
-import { type ServiceInputs, serviceProblemsOf } from './service-problems.ts';
+import { type ServiceInputs, serviceProblemsOf, tasksProblemId } from './service-problems.ts';
 
 /**
  * Every problem and recommendation of a cluster, worst first. It reads only the status, so it also evaluates files that
@@ -75,7 +75,8 @@ export function workloadProblemsOf(status: WorkloadInputs): readonly ClusterProb
 function noticeProblem({ kind, what, cure, subject, condition }: Notice): ClusterProblem {
   const reason = condition !== undefined && isProblemReason(condition) ? condition : kind;
   const notification = { reason, text: `${what}: ${cure}` };
-  return clusterProblem(reason, { source: 'notice', subject, message: what, remedy: cure, notification });
+  const id = kind === 'RecurringCrashes' && subject && { id: tasksProblemId(subject.name) };
+  return clusterProblem(reason, { source: 'notice', subject, message: what, remedy: cure, notification, ...id });
 }
 
 /** Links a problem of a node, or of a service that ran there, to the loss of that node. */

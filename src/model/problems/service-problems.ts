@@ -35,10 +35,11 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
   ];
 }
 
-const tasksOf = (name: string) => {
-  const subject = serviceSubject(name);
-  return { source: 'service', subject, id: problemId('Tasks', subject) } as const;
-};
+/** One ID for all problems of a service's tasks, so that they share an alert. */
+export const tasksProblemId = (service: string): string => problemId('Tasks', serviceSubject(service));
+
+const tasksOf = (name: string) =>
+  ({ source: 'service', subject: serviceSubject(name), id: tasksProblemId(name) }) as const;
 
 const isInStack = (service: string, stack: Stack, { services = [] }: ServiceInputs): boolean => {
   const label = services.find(({ name }) => name === service)?.stack;

@@ -6,6 +6,11 @@ import { isContainerLost, type TaskFailure } from './task-failure.ts';
 
 /** A replica that failed twice within this time is in a crash loop, until it has not failed for this long. */
 export const CRASH_LOOP_MS = 120_000;
+/**
+ * A replica that runs for longer than `CRASH_LOOP_MS` each time, but has crashed this often, each time within `ms` of the
+ * next crash, keeps crashing until it has run for that long. Docker's default history retains four exited tasks.
+ */
+export const RECURRING_CRASHES = { count: 3, ms: 3_600_000 } as const;
 export const SIGKILL_EXIT_CODE = 137;
 /** Docker's default task history for one replica. */
 const MAX_COMPARED_KILLS = 5;
@@ -46,6 +51,28 @@ const hasFailed = (service: Subject['service'], { state, unhealthy }: TaskDetail
  */
 const hasCrashed = (service: Subject['service'], task: TaskDetail): boolean =>
   hasFailed(service, task) && (task.unhealthy === true || (task.exitCode !== null && task.exitCode !== 0));
+
+/** The last crash of a replica that keeps crashing, although too rarely for a crash loop. Null if there is none. */
+export function recurringCrashOf(
+  { service, tasks }: Pick<Subject, 'service' | 'tasks'>,
+  now: number,
+): TaskDetail | null {
+  if (isJobService(service)) return null;
+  const replicas = [...groupedBy(newestFirst(tasks), ({ name }) => name).values()];
+  const lastCrashes = replicas
+    .filter((replica) => replica.some(isDesired))
+    .flatMap((replica) => {
+      const crashes = replica
+        .filter((task) => task.isCurrentSpec && hasCrashed(service, task))
+        .filter(({ createdAt, changedAt }) => changedAt - createdAt >= CRASH_LOOP_MS)
+        .slice(0, RECURRING_CRASHES.count);
+      const isRecurring =
+        crashes.length === RECURRING_CRASHES.count &&
+        crashes.every(({ changedAt }, i) => (crashes[i - 1]?.changedAt ?? now) - changedAt < RECURRING_CRASHES.ms);
+      return isRecurring ? crashes.slice(0, 1) : [];
+    });
+  return newestFirst(lastCrashes)[0] ?? null;
+}
 
 const isDesired = (task: TaskDetail): boolean => task.desired !== 'shutdown' && !hasExited(task);
 

@@ -157,6 +157,8 @@ export interface ServiceView {
   readonly deployment?: StackFacts;
   /** The task that explains why the service is failing. Omitted if there is none, and by older agents. */
   readonly failure?: TaskFailure;
+  /** See `recurringCrashOf`. Omitted if there is none, and by older agents. */
+  readonly recurringCrash?: TaskFailure;
   /** For a service outside a stack: the replicas that exited successfully and are not restarted. Omitted if none. */
   readonly done?: number;
   /**

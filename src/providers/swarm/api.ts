@@ -129,7 +129,8 @@ export interface ApiService {
   };
   /** Every update of a Docker job increments the iteration, and runs the job again. Docker omits an index of 0. */
   readonly JobStatus?: { readonly JobIteration?: { readonly Index?: number } } | null;
-  readonly UpdateStatus?: { readonly State?: string; readonly Message?: string } | null;
+  readonly UpdateStatus?: { readonly State?: string; readonly Message?: string; readonly CompletedAt?: string } | null;
+  readonly CreatedAt?: string;
 }
 
 export interface ApiTask {

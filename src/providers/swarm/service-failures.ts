@@ -2,11 +2,13 @@ import {
   CRASH_LOOP_MS,
   failingTaskOf,
   killedLike,
+  RECURRING_CRASHES,
+  recurringCrashOf,
   SIGKILL_EXIT_CODE,
   toTaskFailure,
 } from '../../model/service/failure.ts';
 import { type TaskDetail, withContainerState } from '../../model/service/inspection.ts';
-import type { TaskFailure } from '../../model/service/task-failure.ts';
+import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiNode, ApiService, ApiTask } from './api.ts';
 import type { ExitHealthByTask } from './exit-health.ts';
 import { parseService } from './service-view.ts';
@@ -29,16 +31,57 @@ interface SwarmObjects {
 export const recentlyStartedServiceIds = (desired: readonly ApiTask[], now: number): readonly string[] =>
   desired.flatMap(({ ServiceID, CreatedAt }) => (now - Date.parse(CreatedAt) < CRASH_LOOP_MS ? ServiceID : []));
 
+/** The IDs of the services with a task that is neither one of their first, nor from an update, and so may follow a crash. */
+export const restartedServiceIds = (
+  services: readonly ApiService[],
+  desired: readonly ApiTask[],
+  now: number,
+): readonly string[] => {
+  const settledAt = new Map(
+    services.map(({ ID, CreatedAt = '', UpdateStatus }) => [
+      ID,
+      Date.parse(UpdateStatus?.CompletedAt ?? CreatedAt) + CRASH_LOOP_MS,
+    ]),
+  );
+  return desired.flatMap(({ ServiceID, CreatedAt }) => {
+    const createdAt = Date.parse(CreatedAt);
+    return createdAt > (settledAt.get(ServiceID) ?? now) && now - createdAt < RECURRING_CRASHES.ms ? ServiceID : [];
+  });
+};
+
 /** By service ID. */
-export function failuresOf(objects: SwarmObjects, health: ExitHealthByTask | null): ReadonlyMap<string, TaskFailure> {
-  return new Map([...failingTasksOf(objects, health)].map(([id, task]) => [id, toTaskFailure(task)]));
+export function failuresOf(
+  objects: SwarmObjects,
+  health: ExitHealthByTask | null,
+): ReadonlyMap<string, Pick<ServiceView, 'failure' | 'recurringCrash'>> {
+  const { services, tasks, nodes, now } = objects;
+  const withHealth = (task: TaskDetail): TaskDetail => {
+    const { status, oomKilled = false } = health?.get(task.id) ?? {};
+    return withContainerState(task, { oomKilled, unhealthy: status === 'unhealthy' });
+  };
+  return new Map(
+    services.map((service) => {
+      const own = parseTaskDetails(service, tasks, nodes).map(withHealth);
+      const failing = findFailingTask(service, own, objects);
+      const crashed = recurringCrashOf({ service: parseService(service), tasks: own }, now);
+      return [
+        service.ID,
+        {
+          ...(failing && { failure: toTaskFailure(failing) }),
+          ...(crashed && { recurringCrash: toTaskFailure(crashed) }),
+        },
+      ];
+    }),
+  );
 }
 
 /** The failing tasks that may have run out of memory, or were stopped as unhealthy, which only their nodes know. */
 export function ambiguousExits(objects: SwarmObjects): readonly ApiTask[] {
   const ids = objects.services.flatMap((service) => {
     const tasks = parseTaskDetails(service, objects.tasks, objects.nodes);
-    const failing = findFailingTask(service, tasks, objects);
+    const failing =
+      findFailingTask(service, tasks, objects) ??
+      recurringCrashOf({ service: parseService(service), tasks }, objects.now);
     if (failing?.exitCode === SIGKILL_EXIT_CODE) return [failing, ...killedLike(failing, tasks)].map(({ id }) => id);
     if (!failing || failing.exitCode === null) return [];
     return failing.exitCode === 0 || failing.memoryLimitBytes !== null ? [failing.id] : [];
@@ -51,19 +94,4 @@ function findFailingTask(service: ApiService, tasks: readonly TaskDetail[], { no
   // A service outside a stack has no declared version, so after a rollback it runs what it should.
   const update = state === 'rolled-back' && !isStackService(service) ? null : state;
   return failingTaskOf({ service: parseService(service), update, tasks, nodes: nodes.map(parseMember) }, now);
-}
-
-function failingTasksOf(objects: SwarmObjects, health: ExitHealthByTask | null): ReadonlyMap<string, TaskDetail> {
-  const { services, tasks, nodes } = objects;
-  const withHealth = (task: TaskDetail): TaskDetail => {
-    const { status, oomKilled = false } = health?.get(task.id) ?? {};
-    return withContainerState(task, { oomKilled, unhealthy: status === 'unhealthy' });
-  };
-  return new Map(
-    services.flatMap((service) => {
-      const own = parseTaskDetails(service, tasks, nodes).map(withHealth);
-      const failing = findFailingTask(service, own, objects);
-      return failing ? [[service.ID, failing] as const] : [];
-    }),
-  );
 }

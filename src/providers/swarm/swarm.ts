@@ -16,7 +16,7 @@ import { type ApiNetwork, lacksAddress, withFullNetworks } from './full-networks
 import { nodesWithoutNetworks } from './lost-networks.ts';
 import { createMembership } from './membership.ts';
 import { createNodeUpdates } from './node-updates.ts';
-import { ambiguousExits, failuresOf, recentlyStartedServiceIds } from './service-failures.ts';
+import { ambiguousExits, failuresOf, recentlyStartedServiceIds, restartedServiceIds } from './service-failures.ts';
 import { createServiceUpdates } from './service-updates.ts';
 import { parseService, runningImagesOf } from './service-view.ts';
 import {
@@ -145,8 +145,9 @@ async function readSwarmView(
     Spec.TaskTemplate?.RestartPolicy?.MaxAttempts ? [ID] : [],
   );
   const needingHistory = [...new Set([...degradedServiceIds(services, desired), ...restartLimited])];
-  const started = new Set(recentlyStartedServiceIds(desired, now));
-  const suspects = services.filter(({ ID }) => needingHistory.includes(ID) || started.has(ID));
+  const unsettled = new Set([...needingHistory, ...recentlyStartedServiceIds(desired, now)]);
+  const restarted = new Set(restartedServiceIds(services, desired, now));
+  const suspects = services.filter(({ ID }) => unsettled.has(ID) || restarted.has(ID));
   const history =
     suspects.length > 0
       ? await get<readonly ApiTask[]>('/tasks', {
@@ -163,10 +164,10 @@ async function readSwarmView(
   const health = readExitHealth && unknownHealth.length > 0 ? await readExitHealth(unknownHealth, signal) : null;
   const failures = failuresOf(degraded, health);
   const views = services.map((service) => {
-    const failure = failures.get(service.ID);
-    const view = { ...parseService(service), ...runningImagesOf(service, desired), ...(failure && { failure }) };
+    const view = { ...parseService(service), ...runningImagesOf(service, desired), ...failures.get(service.ID) };
     const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health);
-    if (deployment) return { ...view, deployment: { ...deployment, ...crashesOf(service, history) } };
+    const crashes = unsettled.has(service.ID) && crashesOf(service, history);
+    if (deployment) return { ...view, deployment: { ...deployment, ...crashes } };
     const done = completedReplicasOf(service, [...desired, ...exited], schedulableNodes);
     return { ...view, ...(done > 0 && { done }) };
   });

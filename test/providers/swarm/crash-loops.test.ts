@@ -15,13 +15,15 @@ const service = {
   Spec: { Name: 'web', Mode: { Replicated: { Replicas: 1 } }, TaskTemplate: Spec },
 };
 
+type Crashes = readonly [number, ...number[]];
+
 /** Observes a service whose one task is running. Its predecessors crashed this many seconds ago, newest first. */
-async function observe(crashes: readonly [number, ...number[]], exit: object = CRASH, more: object = {}) {
+async function observeService(crashes: Crashes, exit: object, more: object, ranSeconds: number) {
   const common = { ServiceID: 'web', NodeID: 'n1', Slot: 1, Spec };
   const Status = { State: 'running', Timestamp: ago(crashes[0] - 5) };
   const running = { ...common, ID: 'running', CreatedAt: ago(crashes[0]), DesiredState: 'running', Status };
   const exited = crashes.map((seconds) => ({
-    ...{ ...common, ID: `crash-${seconds}`, CreatedAt: ago(seconds + 40), DesiredState: 'shutdown' },
+    ...{ ...common, ID: `crash-${seconds}`, CreatedAt: ago(seconds + ranSeconds), DesiredState: 'shutdown' },
     Status: { ...exit, Timestamp: ago(seconds) },
   }));
   let historyReads = 0;
@@ -39,7 +41,13 @@ async function observe(crashes: readonly [number, ...number[]], exit: object = C
     'm1' as MachineId,
     signal,
   );
-  return { exitCode: swarm.ok ? swarm.value.services[0]?.failure?.exitCode : swarm.problem, historyReads };
+  if (!swarm.ok) throw new Error(JSON.stringify(swarm.problem));
+  return { ...swarm.value.services[0], historyReads };
+}
+
+async function observe(crashes: Crashes, exit: object = CRASH, more: object = {}) {
+  const { failure, historyReads } = await observeService(crashes, exit, more, 40);
+  return { exitCode: failure?.exitCode, historyReads };
 }
 
 describe('a service whose task is running', () => {
@@ -69,4 +77,36 @@ describe('a service whose task is running', () => {
 
   it('costs no further request once the task is two minutes old', async () =>
     expect(await observe([120, 165])).toEqual({ exitCode: undefined, historyReads: 0 }));
+});
+
+describe('a service that crashes less often than every two minutes', () => {
+  const old = { CreatedAt: ago(86_400) };
+  const recurringCrash = async (crashes: Crashes, { exit = CRASH as object, more = {}, ranSeconds = 170 } = {}) =>
+    (await observeService(crashes, exit, { ...old, ...more }, ranSeconds)).recurringCrash?.exitCode;
+
+  it('is reported from its third crash, until it has run for an hour', async () => {
+    expect(await recurringCrash([10, 190])).toBeUndefined();
+    expect(await recurringCrash([10, 190, 370])).toBe(3);
+    expect(await recurringCrash([3_590, 7_000, 10_000])).toBe(3);
+    expect(await recurringCrash([3_600, 7_000, 10_000])).toBeUndefined();
+    expect(await recurringCrash([10, 190, 3_800])).toBeUndefined();
+  });
+
+  it('has no failure, so its stack stays healthy between the crashes', async () =>
+    expect(await observeService([150, 330, 510], CRASH, old, 170)).not.toHaveProperty('failure'));
+
+  it('is not reported after a crash loop that is over, for exits with 0, or for an earlier version', async () => {
+    expect(await recurringCrash([200, 250, 300, 350], { ranSeconds: 40 })).toBeUndefined();
+    expect(await recurringCrash([10, 190, 370], { exit: { State: 'complete' } })).toBeUndefined();
+    const more = { Spec: { ...service.Spec, TaskTemplate: { ContainerSpec: { Image: 'web:2' } } } };
+    expect(await recurringCrash([10, 190, 370], { more })).toBeUndefined();
+  });
+
+  it('costs no request if its task dates from its creation or its last update', async () => {
+    for (const more of [
+      { CreatedAt: ago(610) },
+      { ...old, UpdateStatus: { State: 'completed', CompletedAt: ago(590) } },
+    ])
+      expect(await observeService([600], CRASH, more, 170)).toMatchObject({ historyReads: 0 });
+  });
 });
