@@ -10,7 +10,7 @@ import type { ClusterRecord } from '../model/record.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { ClusterRef } from '../providers/refs.ts';
-import { withLastKnownState } from './last-known-state.ts';
+import { lastNetworkIn, withLastKnownState } from './last-known-state.ts';
 import { findRecord, observe } from './observe.ts';
 import { persistIntents } from './persist-intents.ts';
 import { effectiveSpec } from './plan/lifecycle/effective-spec.ts';
@@ -67,7 +67,13 @@ export async function gatherInputs(
     ref && hasStacks && (await reconciliation.stacks?.observe({ ...ref, retriedAt, provider }, recordedStacks, signal));
   const observed =
     provider && ref
-      ? await observe(ref, record, provider, reconciliation.clock, signal)
+      ? await observe(
+          { ...ref, lastNetwork: lastNetworkIn(previousStatus) },
+          record,
+          provider,
+          reconciliation.clock,
+          signal,
+        )
       : emptyObservation(cluster, record, reconciliation.clock.now());
   const data = provider && ref ? await observeDataWork(ref, currentRecord, provider, reconciliation) : undefined;
   const combined = { ...observed, ...(stacks && { stacks }), ...(data && { data }) };

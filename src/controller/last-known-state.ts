@@ -1,3 +1,4 @@
+import type { NetworkView } from '../model/network/watch.ts';
 import type { InfrastructureView, Observed } from '../model/observed.ts';
 import { lastDiskContentsIn } from '../model/status/last-disk-contents.ts';
 import { lastSecurity } from '../model/status/last-security.ts';
@@ -6,6 +7,13 @@ import type { StatusFile } from '../model/status/status.ts';
 /** Fills in state from the previous status when an engine or swarm is unreachable, or was lost with its machines. */
 export function withLastKnownState(observed: Observed, previousStatus: StatusFile | null): Observed {
   return withLastDiskContents(withSecurity(observed, previousStatus), previousStatus);
+}
+
+/** Undefined if that observation failed, ran no network checks, or has a format that this version does not know. */
+export function lastNetworkIn(file: StatusFile | null): NetworkView | undefined {
+  type Stored = { readonly infrastructure?: { readonly value?: Pick<InfrastructureView, 'network'> } };
+  const network = (file?.status.observation as Stored | null)?.infrastructure?.value?.network;
+  return Array.isArray(network?.faults) ? network : undefined;
 }
 
 /**

@@ -130,6 +130,10 @@ export interface NetworkFindings {
   /** The servers whose gossip port did not reply, so that `ports` has no results for them. */
   readonly withoutGossip?: readonly { readonly to: NodeId; readonly hasOtherReplies: boolean }[];
   readonly dataPlane?: DataPlane;
+  /** The entries of the connection tracking table, and its size. Omitted if the kernel tracks no connections. */
+  readonly conntrack?: { readonly count: number; readonly max: number };
+  /** The TCP ports on which a process other than dockerd accepts connections from other hosts, if any. */
+  readonly hostListeners?: readonly number[];
   /** Neighbor entries that a repair wrote, and whose addresses do not respond. */
   readonly repairedEntries?: readonly {
     readonly network: string;
@@ -223,6 +227,8 @@ export const NETWORK_NOTICES = [
   'GossipPortBlocked',
   /** A published port that has answered before answers on no server, and no fault explains it. */
   'PortLost',
+  /** A process on a server listens on a port of the routing mesh, which takes its clients. */
+  'PortShadowed',
 ] as const;
 
 export const isNetworkNotice = (kind: NetworkFault['kind']): kind is (typeof NETWORK_NOTICES)[number] =>

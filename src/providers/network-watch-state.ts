@@ -1,8 +1,15 @@
+import type { Clock } from '../base/clock.ts';
 import { NETWORK_CHECKS, type SkippedCheck, skipAll } from '../model/hosts/skipped-check.ts';
 import type { MachineId, NodeId } from '../model/ids.ts';
 import type { LowNetwork } from '../model/network/low-networks.ts';
-import type { NetworkView, TrackedFault } from '../model/network/watch.ts';
-import type { NetworkFindings, NetworkProbeRequest, PortStatus, SwarmNetworks } from '../model/network.ts';
+import { isFaultConfirmed, type NetworkView, type TrackedFault } from '../model/network/watch.ts';
+import {
+  NETWORK_FAULTS,
+  type NetworkFindings,
+  type NetworkProbeRequest,
+  type PortStatus,
+  type SwarmNetworks,
+} from '../model/network.ts';
 import type { Machine } from '../model/observed.ts';
 
 /**
@@ -23,8 +30,7 @@ export interface WatchState {
   faults: readonly TrackedFault[];
   lowNetworks: readonly LowNetwork[];
   ports: readonly PortStatus[];
-  /** The published ports that have answered since this controller started, by `portKeyOf`. */
-  readonly answeredPorts: Set<string>;
+  answeredPorts: readonly string[];
   /** By server that skep has drained: how many rounds must still probe it once it is active again. */
   drained: ReadonlyMap<NodeId, number>;
   /** The number of consecutive rounds for which the managers could not be queried. */
@@ -61,13 +67,13 @@ const engineStateKey = ({ engine, restart }: Machine): string =>
   engine === null ? 'away' : `${engine.version} ${restart && restart.is !== 'over' ? restart.is : ''}`;
 
 /** @param now by the monotonic clock */
-export const initialState = (now: number): WatchState => ({
+const initialState = (now: number): WatchState => ({
   results: new Map(),
   probed: new Set(),
   faults: [],
   lowNetworks: [],
   ports: [],
-  answeredPorts: new Set(),
+  answeredPorts: [],
   drained: new Map(),
   failedRounds: 0,
   machines: [],
@@ -84,8 +90,25 @@ export const initialState = (now: number): WatchState => ({
   restarted: new Set(),
 });
 
+/**
+ * Continues from the view of an earlier controller, so that a restart resolves no fault. Until a probe has found a fault
+ * again, it is not repaired.
+ */
+export function resumedState(last: NetworkView | undefined, clock: Pick<Clock, 'now' | 'monotonic'>): WatchState {
+  const { faults = [], answeredPorts = [] } = last ?? {};
+  const confirmed = faults.filter(
+    (fault) => NETWORK_FAULTS.includes(fault.kind) && isFaultConfirmed(fault, clock.now()),
+  );
+  const state: WatchState = {
+    ...initialState(clock.monotonic()),
+    faults: confirmed.map((fault) => ({ ...fault, isUnheard: true })),
+    answeredPorts,
+  };
+  return { ...state, view: viewOf(state) };
+}
+
 export function viewOf(state: WatchState): NetworkView {
-  const { probed, faults, lowNetworks } = state;
+  const { probed, faults, lowNetworks, answeredPorts } = state;
   const skipped = [...state.skips].flatMap(([id, { checks, probeCount }]) => {
     const persistent = checks.filter((check) => probeCount >= MAX_MISSED_PROBES || !isTransient(check));
     return persistent.length > 0 ? [[id, persistent] as const] : [];
@@ -95,6 +118,7 @@ export function viewOf(state: WatchState): NetworkView {
     asked: [...probed].sort(),
     faults,
     ...(ports.length > 0 && { ports }),
+    ...(answeredPorts.length > 0 && { answeredPorts }),
     ...(state.drained.size > 0 && { drained: [...state.drained.keys()].sort() }),
     ...(isRetrying(state) && { isRetrying: true }),
     ...(lowNetworks.length > 0 && { low: lowNetworks }),

@@ -6,7 +6,7 @@ import type { ClusterName, MachineId, NodeId } from '../model/ids.ts';
 import { canDetect } from '../model/network/can-detect.ts';
 import { diagnoseNetwork } from '../model/network/diagnose.ts';
 import { lowNetworks } from '../model/network/low-networks.ts';
-import { portKeyOf } from '../model/network/ports.ts';
+import { answeredPortsAfter } from '../model/network/ports.ts';
 import { probeRequestFor, suspectServers } from '../model/network/probe-requests.ts';
 import { hasChanged, quickRequestOf } from '../model/network/quick-probe.ts';
 import {
@@ -24,12 +24,12 @@ import {
   drainedAfter,
   forgetChanged,
   hasUnconfirmedSkip,
-  initialState,
   isRetrying,
   isTransient,
   type ProbeResults,
   recordFailedRound,
   recordMissedProbe,
+  resumedState,
   skipsAfter,
   viewOf,
   type WatchState,
@@ -62,8 +62,9 @@ export interface NetworkWatch {
   /**
    * Returns the current view without waiting, and starts the next probe if it is due. Undefined if nothing listens for
    * the result, as in a one-shot command.
+   * @param last the view in the cluster's previous status, from which a new watch continues
    */
-  of(cluster: ClusterName, machines: readonly Machine[]): NetworkView | undefined;
+  of(cluster: ClusterName, machines: readonly Machine[], last?: NetworkView): NetworkView | undefined;
   /** Each server's result from the last probe. */
   findingsOf(cluster: ClusterName): ReadonlyMap<NodeId, NetworkFindings>;
   /** Makes the next probe due immediately, after a repair. */
@@ -82,8 +83,8 @@ export function createNetworkWatch({
   const states = new Map<ClusterName, WatchState>();
   if (background) setMaxListeners(0, background); // there is one listener for each cluster
 
-  function stateOf(cluster: ClusterName): WatchState {
-    const state = states.get(cluster) ?? initialState(clock.monotonic());
+  function stateOf(cluster: ClusterName, last?: NetworkView): WatchState {
+    const state = states.get(cluster) ?? resumedState(last, clock);
     states.set(cluster, state);
     return state;
   }
@@ -137,7 +138,7 @@ export function createNetworkWatch({
     const findingsByNode = byNode(results);
     const probeRound = { swarm: networks, findings: findingsByNode, now, answeredPorts: state.answeredPorts };
     const { faults, ports } = diagnoseNetwork(probeRound);
-    for (const status of ports) if (status.isAnswering) state.answeredPorts.add(portKeyOf(status));
+    state.answeredPorts = answeredPortsAfter(probeRound, ports);
     state.faults = updateTrackedFaults(remainingFaults, faults, new Set(findingsByNode.keys()), now, (fault) =>
       canDetect(fault, probeRound),
     );
@@ -216,9 +217,9 @@ export function createNetworkWatch({
   }
 
   return {
-    of(cluster, machines) {
+    of(cluster, machines, last) {
       if (!hints.hasSubscribers()) return undefined;
-      const state = stateOf(cluster);
+      const state = stateOf(cluster, last);
       Object.assign(state, { machines, observedAt: clock.monotonic() });
       forgetChanged(state, machines, clock.monotonic());
       if (!state.isProbing && clock.monotonic() >= state.dueAt) void startProbe(cluster, state, machines);

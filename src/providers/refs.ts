@@ -1,5 +1,6 @@
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import type { ClusterName, SwarmId } from '../model/ids.ts';
+import type { NetworkView } from '../model/network/watch.ts';
 import type { ClusterRecord, LostManager } from '../model/record.ts';
 
 /** A cluster, and the term under which skep writes to it. */
@@ -29,6 +30,8 @@ export interface ClusterRef extends SwarmRef {
   readonly swarm?: SwarmId | null;
   /** True while the cluster is being deleted, so that all its remaining resources are included, wherever they are. */
   readonly isGoing?: boolean;
+  /** The result of the network checks in the previous status, from which a new controller continues. */
+  readonly lastNetwork?: NetworkView | undefined;
 }
 
 /** A spec and its file. See `ClusterRef`. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createVirtualClock } from '../../src/base/virtual-clock.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
+import type { NetworkView } from '../../src/model/network/watch.ts';
 import {
   type NetworkFindings,
   type NetworkProbeRequest,
@@ -56,6 +57,21 @@ describe('the background network check', () => {
     expect(await live(5_000)).toEqual({ asked: NAMES, faults: [] });
     expect(asked).toEqual(['m1 0', 'w1 0', 'w2 0', 'm1 2', 'w1 2', 'w2 2']);
     expect(news).toHaveLength(1);
+  });
+
+  it("continues from an earlier controller's view, and repairs nothing that it has not seen itself", async () => {
+    const full: Say = (machine) => (machine === 'w1' ? { conntrack: { count: 256, max: 256 } } : {});
+    const last = { ...(await aWatch(full).live(60_000)), answeredPorts: ['web 80'] } as NetworkView;
+    const resume = async (say: Say) => {
+      const { clock, watch, machines, live } = aWatch(say);
+      await clock.step(60_000);
+      const faults = [{ ...last.faults[0], isUnheard: true }];
+      expect(watch.of(shop, machines, last)).toEqual({ asked: [], faults, answeredPorts: ['web 80'] });
+      return (await live(5_000))?.faults;
+    };
+    expect(last.faults).toMatchObject([{ kind: 'ConntrackFull', looks: 3 }]);
+    expect(await resume(full)).toEqual(last.faults);
+    expect(await resume(() => ({ conntrack: { count: 1, max: 256 } }))).toEqual([]);
   });
 
   it('runs with each routine reconciliation while the network is healthy, even an early one', async () => {

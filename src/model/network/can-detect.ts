@@ -39,7 +39,9 @@ export function canDetect(fault: NetworkFault, round: ProbeRound): boolean {
       return servers.some(hasRules);
     case 'ConntrackFull':
     case 'ConntrackLow':
+      return servers.some((server) => findings.get(server)?.conntrack !== undefined);
     case 'SubnetOverlap':
+    case 'PortShadowed':
     case 'IpvsUnavailable':
     case 'ForwardingDisabled':
     case 'FirewallFlushesRules':

@@ -13,8 +13,6 @@ export interface DataPlane {
   readonly firewall?: HostFirewall;
   /** Omitted unless a restart or reload of nftables would remove Docker's rules. */
   readonly flush?: NftablesFlush;
-  /** The entries of the connection tracking table, and its size. Omitted if the kernel tracks no connections. */
-  readonly conntrack?: { readonly count: number; readonly max: number };
   /** The host's IPv4 routes, except the default route. */
   readonly routes?: readonly Route[];
   /** One for each inspected network whose namespace exists. */

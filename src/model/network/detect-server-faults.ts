@@ -1,17 +1,17 @@
 import { ON_SERVER } from '../commands.ts';
 import { GOSSIP_PORT, isPathFault, type NetworkFault, type NetworkServer } from '../network.ts';
-import { inspectedServers, isConntrackFull, type ProbeRound } from './server-state.ts';
+import { conntrackLevelOf, isConntrackFull, type ProbeRound } from './server-state.ts';
 
 /** Finds servers that drop new connections on all ports. Pure. */
 
-/** The share of the conntrack table above which a burst of connections fills it. */
-const CONNTRACK_LOW = 0.8;
 /** The kernel's default for a server with more than 4 GB of memory. An entry takes about 300 bytes. */
 const MIN_SUGGESTED_ENTRIES = 262_144;
 
 export const detectConntrackFaults = (round: ProbeRound): readonly NetworkFault[] =>
-  inspectedServers(round).flatMap(({ id, name, dataPlane: { conntrack } }): readonly NetworkFault[] => {
-    if (!conntrack || conntrack.count < conntrack.max * CONNTRACK_LOW) return [];
+  round.swarm.servers.flatMap(({ id, name }): readonly NetworkFault[] => {
+    const findings = round.findings.get(id);
+    const [conntrack, level] = [findings?.conntrack, conntrackLevelOf(findings)];
+    if (!conntrack || level === 'normal') return [];
     const table = `the connection tracking (conntrack) table of ${name}, which has ${conntrack.max} entries,`;
     const fixes = [
       {
@@ -22,7 +22,7 @@ export const detectConntrackFaults = (round: ProbeRound): readonly NetworkFault[
       { description: 'then make the setting permanent in /etc/sysctl.d, and find out what opens so many connections' },
     ];
     const common = { servers: [id], fixes };
-    if (!isConntrackFull(round.findings.get(id))) {
+    if (level === 'low') {
       const effect = 'Once it is full, the kernel drops new connections.';
       return [{ ...common, kind: 'ConntrackLow', key: `ConntrackLow ${id}`, saw: `${table} is nearly full`, effect }];
     }

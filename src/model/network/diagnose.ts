@@ -6,7 +6,7 @@ import { detectNetworkFaults, formatList } from './detect-faults.ts';
 import { detectFirewallFaults } from './detect-firewall-faults.ts';
 import { detectConntrackFaults, detectSilentServers } from './detect-server-faults.ts';
 import { detectSubnetOverlaps } from './detect-subnet-overlaps.ts';
-import { evaluatePorts } from './ports.ts';
+import { detectShadowedPorts, evaluatePorts } from './ports.ts';
 import { ingressOf, isConntrackFull, type ProbeRound } from './server-state.ts';
 
 /** The result of one round of probes. No fault in it is confirmed yet. */
@@ -45,7 +45,10 @@ export function diagnoseNetwork(probed: ProbeRound): Diagnosis {
         : undefined),
   );
   const faults = [...conntrack, ...firewall, ...overlay, ...balancers, ...detectSilentServers(round, overlay)];
-  return { faults: [...faults, ...overlaps, ...notices, ...leftoverEntries(round)], ports };
+  return {
+    faults: [...faults, ...overlaps, ...notices, ...detectShadowedPorts(round), ...leftoverEntries(round)],
+    ports,
+  };
 }
 
 /** A full conntrack table drops every new connection from and to its server, so those probes show no other fault. */

@@ -81,7 +81,8 @@ export function evaluatePorts(
     noticeFor(key, group, round).map((notice): NetworkFault => {
       const [portKey = ''] = group.map(portKeyOf);
       const isLost =
-        answeredPorts?.has(portKey) && ports.filter((status) => portKeyOf(status) === portKey).length === group.length;
+        answeredPorts?.includes(portKey) &&
+        !ports.some((status) => status.isAnswering && portKeyOf(status) === portKey);
       return isLost
         ? { ...notice, kind: 'PortLost', saw: `${notice.saw}. It answered earlier, and now answers on no server` }
         : notice;
@@ -90,7 +91,39 @@ export function evaluatePorts(
   return { ports, notices };
 }
 
-export const portKeyOf = ({ service, port }: PortStatus): string => `${service.id} ${port}`;
+const portKeyOf = ({ service, port }: Pick<PortStatus, 'service' | 'port'>): string => `${service.id} ${port}`;
+
+/** The ports that have ever answered, after a round with these results. Forgets those that are no longer probed. */
+export const answeredPortsAfter = ({ swarm, answeredPorts = [] }: ProbeRound, results: readonly PortStatus[]) => {
+  const answered = new Set([...answeredPorts, ...results.filter(({ isAnswering }) => isAnswering).map(portKeyOf)]);
+  return swarm.services
+    .flatMap(({ ports = [], ...service }) =>
+      service.isProbeDisabled ? [] : ports.map(({ port }) => portKeyOf({ service, port })),
+    )
+    .filter((key) => answered.has(key))
+    .sort();
+};
+
+/** Docker publishes an ingress port even if it is in use on a server, and then diverts that port's clients. Pure. */
+export const detectShadowedPorts = ({ swarm, findings }: ProbeRound): readonly NetworkFault[] =>
+  swarm.services.flatMap(({ id, name, ports = [] }) =>
+    ports.flatMap(({ port, mode }): readonly NetworkFault[] => {
+      const servers = swarm.servers.filter((server) => findings.get(server.id)?.hostListeners?.includes(port));
+      if (mode !== 'ingress' || servers.length === 0) return [];
+      const names = formatList(servers.map((server) => server.name).sort());
+      return [
+        {
+          kind: 'PortShadowed',
+          key: `PortShadowed ${id} ${port}`,
+          servers: servers.map((server) => server.id).sort(),
+          service: { id, name },
+          saw: `a process on ${names} listens on port ${port}, but the routing mesh sends that port's clients to ${name}`,
+          effect: 'Clients on other hosts no longer reach that process.',
+          fixes: [{ description: `publish another port for ${name}, or stop that process or move it to another port` }],
+        },
+      ];
+    }),
+  );
 
 const resultKey = ({ to, port }: Pick<PortProbeResult, 'to' | 'port'>): string => `${to} ${port}`;
 

@@ -11,8 +11,8 @@ export interface ProbeRound {
   readonly findings: ReadonlyMap<NodeId, NetworkFindings>;
   /** In ms since the epoch. */
   readonly now: number;
-  /** The published ports that answered in an earlier round, by `portKeyOf`. */
-  readonly answeredPorts?: ReadonlySet<string>;
+  /** The published ports that answered in an earlier round, from `answeredPortsAfter`. */
+  readonly answeredPorts?: readonly string[];
 }
 
 /** A server whose data plane was read. */
@@ -47,10 +47,17 @@ export const virtualServiceOf = (
 export const ingressOf = ({ networks }: SwarmNetworks): string | undefined =>
   networks.find(({ isIngress }) => isIngress)?.id;
 
-/** The kernel evicts entries from a full table as it drops packets, so the count stays just below the limit. */
-const CONNTRACK_FULL = 0.98;
+/**
+ * In percent of the table. Above `low`, a burst of connections fills it. The kernel evicts entries from a full table as it
+ * drops packets, so the count stays just below the limit.
+ */
+export const CONNTRACK_PERCENT = { low: 80, full: 98 } as const;
 
-export function isConntrackFull(findings: NetworkFindings | undefined): boolean {
-  const { count = 0, max = Number.POSITIVE_INFINITY } = findings?.dataPlane?.conntrack ?? {};
-  return count >= max * CONNTRACK_FULL;
+export function conntrackLevelOf(findings: NetworkFindings | undefined): 'normal' | 'low' | 'full' {
+  const { count = 0, max = Number.POSITIVE_INFINITY } = findings?.conntrack ?? {};
+  if (count * 100 >= max * CONNTRACK_PERCENT.full) return 'full';
+  return count * 100 >= max * CONNTRACK_PERCENT.low ? 'low' : 'normal';
 }
+
+export const isConntrackFull = (findings: NetworkFindings | undefined): boolean =>
+  conntrackLevelOf(findings) === 'full';

@@ -13,6 +13,8 @@ export interface NetworkView {
   readonly faults: readonly TrackedFault[];
   /** The last result for each published port of each server in `asked`. A port without an entry is unknown there. */
   readonly ports?: readonly PortStatus[];
+  /** The published ports that have ever answered, if any: see `answeredPortsAfter`. */
+  readonly answeredPorts?: readonly string[];
   /**
    * The servers that were last probed while skep had them drained. Some faults, such as unencrypted traffic, show only
    * on a server with tasks. Omits servers that cannot run the probes.

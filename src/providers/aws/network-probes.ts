@@ -64,7 +64,7 @@ export function withNetworkProbes(
         observed.set(ref.cluster, { ref, machines });
         const isWatched = ref.spec.spec.care?.network !== 'Off' && !ref.isGoing;
         if (!isWatched) networks.stop(ref.cluster);
-        const network = isWatched ? networks.of(ref.cluster, machines) : undefined;
+        const network = isWatched ? networks.of(ref.cluster, machines, ref.lastNetwork) : undefined;
         return network ? ok({ ...view.value, network }) : view;
       },
       hints(onHint, signal) {

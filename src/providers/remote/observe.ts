@@ -252,7 +252,7 @@ export function createObserve(options: ObserveOptions) {
       .filter(({ id }) => !reportedIds.has(id) && sshMachines.find(cluster, id)?.isDeclared);
     const isWatched = spec.spec.care?.network !== 'Off';
     if (!isWatched) networks.stop(cluster);
-    const network = isWatched ? networks.of(cluster, machines) : undefined;
+    const network = isWatched ? networks.of(cluster, machines, ref.lastNetwork) : undefined;
     return {
       ...view,
       ...(recentRefusals.length > 0 && { refused: [...refused, ...recentRefusals] }),

@@ -4,7 +4,7 @@ import { ON_SERVER } from '../../../src/model/commands.ts';
 import { skipAll } from '../../../src/model/hosts/skipped-check.ts';
 import { canDetect } from '../../../src/model/network/can-detect.ts';
 import { diagnoseNetwork } from '../../../src/model/network/diagnose.ts';
-import { portsToProbe } from '../../../src/model/network/ports.ts';
+import { answeredPortsAfter, portsToProbe } from '../../../src/model/network/ports.ts';
 import { networkRemediationsOf } from '../../../src/model/network/remediations.ts';
 import type { ProbeRound } from '../../../src/model/network/server-state.ts';
 import type { NetworkService } from '../../../src/model/network.ts';
@@ -90,11 +90,35 @@ describe('a published port', () => {
 
   it('is lost if it answered earlier, and now answers on no server', () => {
     const web = recorded('healthy').swarm.services.find(({ name }) => name === 'web');
-    const answeredPorts = new Set([`${web?.id} 8080`]);
+    const answeredPorts = [`${web?.id} 8080`];
     const everywhere = recorded('healthy', replacing(ANY, /reply \S+ 8080 .*/g, ''));
     expect(summarize(everywhere).faults).toEqual(['PortFiltered vm1 vm2 vm3']);
     expect(summarize({ ...everywhere, answeredPorts }).faults).toEqual(['PortLost vm1 vm2 vm3']);
     expect(summarize({ ...withReply(''), answeredPorts }).faults).toEqual(['PortFiltered vm2']);
+  });
+
+  it('stays lost while one server is too busy to tell', () => {
+    const answeredPorts = answeredPortsAfter(recorded('healthy'), diagnoseNetwork(recorded('healthy')).ports);
+    const round = recorded('healthy', (output, guest) =>
+      output.replace(/reply \S+ 8080 .*/g, guest === 'vm3' ? 'busy' : ''),
+    );
+    expect(summarize({ ...round, answeredPorts }).faults).toEqual(['PortLost vm1 vm2']);
+  });
+
+  it('is remembered as having answered until its service is no longer probed', () => {
+    const round = recorded('healthy');
+    const answeredPorts = answeredPortsAfter(round, diagnoseNetwork(round).ports);
+    expect(answeredPortsAfter({ ...round, answeredPorts }, [])).toHaveLength(2);
+    const optedOut = withService({ ...round, answeredPorts }, 'web', { isProbeDisabled: true });
+    expect(answeredPortsAfter(optedOut, [])).toEqual([expect.stringMatching(/ 8081$/)]);
+  });
+
+  it('of the routing mesh is reported if a process on a server listens on it too', () => {
+    const listening = (port: number) =>
+      recorded('healthy', (output, guest) => (guest === 'vm2' ? `${output}\nlistens ${port.toString(16)}` : output));
+    expect(summarize(listening(8080)).faults).toEqual(['PortShadowed vm2']);
+    // In host mode, the listener is docker-proxy.
+    expect(summarize(listening(8081)).faults).toEqual([]);
   });
 
   it('gives no notice while its service is updated, or while Docker on that server is not readable', () => {
@@ -436,7 +460,7 @@ describe('a server that drops connections', () => {
   });
 
   it('has a full conntrack table, and neither a firewall nor its load is blamed', () => {
-    const round = withClosedPaths(dropping('\\d+', 'state host conntrack 255 256', 'busy'));
+    const round = withClosedPaths(dropping('\\d+', 'conntrack 255 256', 'busy'));
     expect(summarize(round).faults).toEqual(['ConntrackFull vm2']);
     expect(faultOf(round, 'ConntrackFull')?.fixes?.[0]).toMatchObject({ command: ON_SERVER.resizeConntrack(262_144) });
   });
@@ -445,7 +469,7 @@ describe('a server that drops connections', () => {
     [209_715, []],
     [209_716, ['ConntrackLow vm2']],
   ])('is announced at 80%% of the table: %i entries give %j', (count, faults) =>
-    expect(summarize(dropping('none', `state host conntrack ${count} 262144`)).faults).toEqual(faults),
+    expect(summarize(dropping('none', `conntrack ${count} 262144`)).faults).toEqual(faults),
   );
 
   it('is a fault if it answers on no port and cannot be probed itself', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { NETWORK_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
+import { hasChanged, quickRequestOf } from '../../../src/model/network/quick-probe.ts';
 import { type NetworkProbeRequest, noFindings } from '../../../src/model/network.ts';
 import { dnsQuestions, QUESTION_BYTES } from '../../../src/providers/swarm/network/dns-questions.ts';
 import { networkScript } from '../../../src/providers/swarm/network/network-script.ts';
@@ -132,7 +133,36 @@ describe('the network check script', () => {
     );
   });
 
-  it('reads the conntrack table and the routes of the host', () => {
+  it('reads the conntrack table in every check, and sends no probe while it is full', () => {
+    const table = (count: number) => ({
+      '../proc/sys/net/netfilter/nf_conntrack_count': `${count}`,
+      '../proc/sys/net/netfilter/nf_conntrack_max': '256',
+    });
+    const [normal, low] = [ask(table(10)), ask(table(210), quickRequestOf(QUESTION))];
+    expect(low).toMatchObject({ conntrack: { count: 210, max: 256 }, ways: [{ is: 'open' }, { is: 'open' }] });
+    expect([hasChanged(normal, low), hasChanged(low, low)]).toEqual([true, false]);
+    expect(ask(table(255))).toMatchObject({ addresses: normal.addresses, ways: [], names: [], unknown: [] });
+  });
+
+  it("lists the ports on which other hosts reach a process that is not Docker's", () => {
+    const row = (address: string, inode: number, state = '0A') => `0: ${address} 0:0 ${state} 0:0 0:0 0 0 0 ${inode} 1`;
+    const files = {
+      '../var/run/docker.pid': '7',
+      '../proc/net/tcp': [
+        'sl local_address',
+        row('00000000:0050', 1),
+        row('0100007F:0051', 2),
+        row('00000000:1F90', 3),
+        row('0B00000A:0053', 4, '01'),
+      ].join('\n'),
+      '../proc/net/tcp6': ['sl', row(`${'0'.repeat(32)}:01BB`, 5), row(`${'0'.repeat(24)}01000000:0054`, 6)].join('\n'),
+    };
+    const ls = `case "$*" in *7/fd) echo 'lrwx------ 1 root root 64 Jan 1 00:00 9 -> socket:[3]' ;; esac`;
+    expect(ask(files, QUESTION, { ...SERVER, ls }).hostListeners).toEqual([80, 443]);
+    expect(ask(files).hostListeners).toBeUndefined();
+  });
+
+  it('reads the routes of the host', () => {
     const routes = [
       'default via 192.0.2.1 dev eth0',
       '10.0.0.0/16 via 10.0.0.1 dev eth1',
@@ -141,13 +171,10 @@ describe('the network check script', () => {
     const files = {
       routes: routes.join('\n'),
       '../proc/sys/net/ipv4/ip_forward': '1',
-      '../proc/sys/net/netfilter/nf_conntrack_count': '255',
-      '../proc/sys/net/netfilter/nf_conntrack_max': '256',
     };
     const ip = `[ "$*" != '-4 route show' ] || cat /run/routes\n${SERVER.ip}`;
     const commands = { ...SERVER, ip, modprobe: '', 'iptables-save': '' };
     expect(ask(files, { ...QUESTION, loadBalancers: [] }, commands).dataPlane).toMatchObject({
-      conntrack: { count: 255, max: 256 },
       routes: [
         { destination: '10.0.0.0/16', isDirect: false },
         { destination: '10.0.0.1/32', isDirect: true },

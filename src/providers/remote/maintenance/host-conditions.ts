@@ -56,7 +56,7 @@ interface ConditionState {
   /** When either check last started, by the monotonic clock. */
   disksCheckedAt: number;
   isCheckingDisks: boolean;
-  /** Consecutive failures. */
+  /** Consecutive failures of either check. */
   failedDiskChecks: number;
   /** The directory of Docker's images, if they are on a separate disk. */
   imagesAt?: string | undefined;
@@ -108,6 +108,7 @@ export function createHostConditionMonitor(
     };
     const text = await gate(() => run(target, host, hostConditionsScript(), CHECK_TIMEOUT_MS), closing).catch(
       (error: unknown) => {
+        host.failedDiskChecks += 1;
         if (!closing.aborted && updateSkipped(skipAll(HOST_CHECKS, 'no-result'))) hints.notify(cluster);
         throw error;
       },
@@ -123,7 +124,8 @@ export function createHostConditionMonitor(
       ? host.conditions.filter(({ sign }) => !conditions.some((found) => found.sign === sign))
       : [];
     const hasChanged = [updateSkipped(skipped), updateConditions(host, [...conditions, ...kept])].includes(true);
-    if (!isCutShort) Object.assign(host, { failedDiskChecks: 0, imagesAt: parseDiskSpace(text)?.imagesAt });
+    if (isCutShort) host.failedDiskChecks += 1;
+    else Object.assign(host, { failedDiskChecks: 0, imagesAt: parseDiskSpace(text)?.imagesAt });
     if (hasChanged) hints.notify(cluster);
     return text;
   }

@@ -59,13 +59,13 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
   const machines = createHostMachines(options, sshMachines, clock);
   const unsupported = async () => refused('this is not supported on a host');
   const infrastructure: Omit<Infrastructure, 'hints'> = {
-    async observe({ cluster, spec, swarm = null, lost = [] }) {
+    async observe({ cluster, spec, swarm = null, lost = [], lastNetwork }) {
       if (spec.spec.hosts) sshMachines.declare(cluster, spec.spec.hosts);
       const world = worlds.read(cluster);
       if (!world) return ok({ machines: [], shared: NOTHING_SHARED, strangers: [] });
       const view = observeSimulatedHosts(world, { owner, sshMachines: sshMachines.of(cluster), spec, swarm, lost });
       sshMachines.recordNodeIds(cluster, view.machines);
-      const network = spec.spec.care?.network === 'Off' ? undefined : watch.of(cluster, view.machines);
+      const network = spec.spec.care?.network === 'Off' ? undefined : watch.of(cluster, view.machines, lastNetwork);
       return ok(network ? { ...view, network } : view);
     },
     ensure: async () => ok(undefined),

@@ -1,5 +1,5 @@
 /**
- * Shell functions that print a server's forwarding settings, routes, conntrack usage, iptables rules and IPVS tables, for `parseDataPlane`. Each
+ * Shell functions that print a server's forwarding settings, routes, iptables rules and IPVS tables, for `parseDataPlane`. Each
  * line starts with `state` and its namespace. Read-only.
  */
 export const DATA_PLANE_PROBE = String.raw`
@@ -23,7 +23,6 @@ host_state() {
       grep -lE '^(install|blacklist) +ip_vs( |$)' /etc/modprobe.d/*.conf | sed 's/^/blocked-by /'
       modprobe --show-depends ip_vs | tail -n 1 | sed -n 's/^insmod .*/ipvs-loadable/p'
     fi
-    read -r count </proc/sys/net/netfilter/nf_conntrack_count && read -r max </proc/sys/net/netfilter/nf_conntrack_max && echo conntrack "$count" "$max"
     ip -4 route show | head -n 500 | sed 's/^/route /'
     ! has ipvsadm || echo ipvsadm
     host_rules

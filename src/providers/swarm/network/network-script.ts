@@ -1,6 +1,7 @@
 import { REPAIRED_ENTRY_PROTOCOL } from '../../../model/commands.ts';
 import { NETWORK_CHECKS } from '../../../model/hosts/skipped-check.ts';
 import { namespaceOf } from '../../../model/network/data-plane.ts';
+import { CONNTRACK_PERCENT } from '../../../model/network/server-state.ts';
 import type { NetworkProbeRequest } from '../../../model/network.ts';
 import { DATA_PLANE_PROBE } from './data-plane-script.ts';
 import { dnsQuestions, QUESTION_BYTES } from './dns-questions.ts';
@@ -54,16 +55,38 @@ timed() { read_uptime; started=$ticks; "$@"; read_uptime; [ $((ticks - started))
 loopback() { if [ -n "$tcp" ]; then responds 127.0.0.1 1 inside "$1"; else pings "$1" 127.0.0.1 100; fi; }
 `;
 
+/** With a full table, every probe would wait for its timeout, and together they would exceed the script's. */
+const CONNTRACK_PROBE = `
+conntrack_or_exit() {
+  { read -r count </proc/sys/net/netfilter/nf_conntrack_count && read -r max </proc/sys/net/netfilter/nf_conntrack_max; } 2>/dev/null || return 0
+  echo conntrack "$count" "$max"
+  [ "$max" = 0 ] || [ $((count * 100)) -lt $((max * ${CONNTRACK_PERCENT.full})) ] || { times; exit 0; }
+}
+`;
+
 /**
- * VXLAN packets go to a node's `--data-path-addr`, which no API reports. Docker stores it in `docker-state.json`, and the engine's open
- * files show where that is. Prints `data` alone if the node has no separate address, and nothing if the file cannot be read.
+ * What the engine's open files show.
+ *
+ * VXLAN packets go to a node's `--data-path-addr`, which no API reports. Docker stores it in `docker-state.json`, next to
+ * a file that it keeps open. Prints `data` alone if the node has no separate address, and nothing if the file cannot be read.
+ *
+ * Also prints the port, in hexadecimal, of each listening socket that is neither dockerd's nor bound to loopback. The
+ * kernel lists listening sockets first, so the connections are not read.
  */
-const DATA_ADDRESS = String.raw`
-data_address() {
+const ENGINE_FILES = String.raw`
+engine_files() {
   read -r pid 2>/dev/null </var/run/docker.pid
-  swarm=$(ls -l "/proc/$pid/fd" 2>/dev/null | sed -n 's|.* -> \(.*\)/worker/tasks.db$|\1|p' | head -n 1)
+  files=$(ls -l "/proc/$pid/fd" 2>/dev/null)
+  swarm=$(echo "$files" | sed -n 's|.* -> \(.*\)/worker/tasks.db$|\1|p' | head -n 1)
   [ -n "$swarm" ] || swarm=/var/lib/docker/swarm
   awk -F '"DataPathAddr":"' 'NF > 1 { sub(/".*/, "", $2); print "data", $2 }' "$swarm/docker-state.json" 2>/dev/null
+  echo "$files" | awk 'function others(file) {
+      getline <file
+      while ((getline <file) > 0 && $4 == "0A")
+        if (!(("socket:[" $10 "]") in own) && $2 !~ /^(......7F|0+01000000|0+FFFF0000......7F):/) print "listens", substr($2, index($2, ":") + 1)
+    }
+    $NF ~ /^socket:/ { own[$NF]; isKnown = 1 }
+    END { if (isKnown) { others("/proc/net/tcp"); others("/proc/net/tcp6") } }' 2>/dev/null
 }
 `;
 
@@ -183,8 +206,9 @@ export function networkScript(request: NetworkProbeRequest): string {
     ...(loadBalancers
       ? [['host_state'], ...loadBalancers.map((network) => ['balancer_state', namespaceOf(network)])]
       : []),
-    ...(isQuick ? [] : [['data_address'], ['timed', 'select_tcp_tool']]),
-    ...(isQuick ? [] : networks.map(({ id }) => ['own', id, namespaceFor(id)])),
+    ...(isQuick ? [] : [['engine_files'], ...networks.map(({ id }) => ['own', id, namespaceFor(id)])]),
+    ['conntrack_or_exit'],
+    ...(isQuick ? [] : [['timed', 'select_tcp_tool']]),
     ...(ports.length > 0 ? [['ports', ...portProbeArguments(ports), '&']] : []),
     ...ways.map(({ network, address }, i) => [isQuick ? 'quick_way' : 'way', i, namespaceFor(network), address, '&']),
     ...(isQuick ? [] : networks.map(({ id }) => ['repaired', id, namespaceFor(id), id.slice(0, 9)])),
@@ -208,7 +232,8 @@ export function networkScript(request: NetworkProbeRequest): string {
     line.every((word) => /^([\w.:+/=-]+|&|<<END)$/.test(`${word}`));
   return [
     START,
-    DATA_ADDRESS,
+    ENGINE_FILES,
+    CONNTRACK_PROBE,
     TCP_PROBE,
     LOAD_PROBE,
     PATH_PROBE,

@@ -32,7 +32,6 @@ export function parseDataPlane(
   const [forward] = captures(host, /^forward (\d+)$/);
   if (forward === undefined) return undefined;
   const flush = parseFlush(host);
-  const [count = 0, max = 0] = captures(host, /^conntrack (\d+ \d+)$/).flatMap((pair) => pair.split(' ').map(Number));
   const routes = captures(host, /^route (\d.*)$/).map(parseRoute);
   return {
     isForwarding: forward !== '0',
@@ -42,7 +41,6 @@ export function parseDataPlane(
     hasIpvsadm: host.includes('ipvsadm'),
     ...(host.includes('rules-read') && { firewall: parseFirewall(host) }),
     ...(flush && { flush }),
-    ...(max > 0 && { conntrack: { count, max } }),
     ...(routes.length > 0 && { routes }),
     loadBalancers: networks.flatMap((network): readonly LoadBalancer[] => {
       const namespace = namespaceOf(network);

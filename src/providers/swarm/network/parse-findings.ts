@@ -28,6 +28,8 @@ export function parseFindings(text: string, request: NetworkProbeRequest): Netwo
     ([, minutes, seconds]) => Number(minutes) * 60 + Number(seconds),
   );
   const dataPlane = loadBalancers && parseDataPlane(text, loadBalancers);
+  const [count = 0, max = 0] = linesOf('conntrack').flat().map(Number);
+  const hostListeners = [...new Set(linesOf('listens').map(([port = '']) => Number.parseInt(port, 16)))];
   const isProbed = linesOf('probed').length > 0;
   const withoutGossip = isProbed ? serversWithoutGossip(linesOf('reply'), ports) : [];
   const repairedEntries = linesOf('repaired').flatMap(([network = '', namespace = '', address = '']) =>
@@ -64,15 +66,17 @@ export function parseFindings(text: string, request: NetworkProbeRequest): Netwo
     ...(isProbed && { ports: parsePortReplies(linesOf('reply'), ports) }),
     ...(withoutGossip.length > 0 && { withoutGossip }),
     ...(dataPlane && { dataPlane }),
+    ...(max > 0 && { conntrack: { count, max } }),
+    ...(hostListeners.length > 0 && { hostListeners }),
     ...(repairedEntries.length > 0 && { repairedEntries }),
     ...(resolved.length > 0 && { resolved }),
     ...(unknown.length > 0 && { unknown }),
     ...(linesOf('early').length > 0 && { isEarly: true as const }),
     ...(cpuSeconds.length > 0 && { cpuMs: Math.round(cpuSeconds.reduce((sum, seconds) => sum + seconds, 0) * 1_000) }),
   };
-  // The fault explains why probes time out, including the test that selects the tool for TCP probes.
+  // The fault explains why the script sent no probes.
   if (isConntrackFull(findings))
-    return { ...findings, unknown: unknown.filter(({ check }) => check !== 'connections') };
+    return { ...findings, unknown: unknown.filter(({ reason }) => reason !== 'no-result') };
   return linesOf('busy').length > 0 ? withoutTimingFailures(findings) : findings;
 }
 
