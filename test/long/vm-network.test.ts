@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parseDocument } from 'yaml';
 import { ON_SERVER, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
@@ -16,6 +15,9 @@ import {
   type Guest,
   on,
   openLab,
+  PORT_RULE,
+  plant,
+  plantPortRule,
   responds,
   startSkepInLab,
   vmLab,
@@ -26,7 +28,6 @@ import {
  * runs a single case in minutes. SKEP_TEST_RECORD=1 also replaces the recordings in test/support/vm-lab/recorded.
  */
 
-const QUIET_MINUTES = Number(process.env.SKEP_TEST_QUIET_MINUTES ?? 30);
 const TIMEOUT_MS = 120_000;
 const INGRESS = 'nsenter --net=/var/run/docker/netns/ingress_sbox';
 
@@ -90,12 +91,6 @@ async function setCare(network: 'Report' | 'Mend'): Promise<void> {
   await workspace.commit('lab.yaml', `${spec}`);
 }
 
-/** Runs a script in a guest, and the second one when the test ends, so that a failure leaves the lab healthy. */
-async function plant(guest: Guest, script: string, undo: string): Promise<void> {
-  onTestFinished(async () => void (await on(guest)(`${undo}\ntrue`)), TIMEOUT_MS);
-  await on(guest)(`set -e\n${script}`);
-}
-
 /** The IPVS service of `web` in the routing mesh. */
 async function meshServiceOn(guest: Guest) {
   const table = await on(guest)(`${INGRESS} ipvsadm -ln`);
@@ -113,10 +108,6 @@ async function plantBackendFaults(stale: Guest, missing: Guest) {
 
 const plantNoForwarding = (guest: Guest, prefix = '') =>
   plant(guest, `${prefix} sysctl -w net.ipv4.ip_forward=0`, `${prefix} sysctl -w net.ipv4.ip_forward=1`);
-
-const PORT_RULE = '-o docker_gwbridge -p tcp -m tcp --dport 8080 -j DROP';
-const plantPortRule = (guest: Guest) =>
-  plant(guest, `iptables -I DOCKER-USER ${PORT_RULE}`, `iptables -D DOCKER-USER ${PORT_RULE}`);
 
 beforeAll(async () => {
   workspace = await createWorkspace();
@@ -309,89 +300,5 @@ describe('skep on real kernels', () => {
     expect(await tasks()).toBe(before);
     await on('vm1')(ON_SERVER.deleteUserRule(PORT_RULE));
     await on('vm2')(ON_SERVER.enableForwarding());
-  });
-
-  it('names a full conntrack table on an idle server', async () => {
-    // The test's own SSH connections must still get through.
-    const untrackSsh = (how: string) =>
-      `iptables -t raw ${how} PREROUTING -p tcp --dport 22 -j NOTRACK; iptables -t raw ${how} OUTPUT -p tcp --sport 22 -j NOTRACK`;
-    const hold = `for i in {1..400}; do exec {fd}<>/dev/tcp/127.0.0.1/7946; done; sleep 600`;
-    const max = await on('vm2')('sysctl -n net.netfilter.nf_conntrack_max');
-    await plant(
-      'vm2',
-      `${untrackSsh('-I')}; sysctl -w net.netfilter.nf_conntrack_max=256; systemd-run --unit=hold-connections bash -c '${hold}'`,
-      `systemctl stop hold-connections; sysctl -w net.netfilter.nf_conntrack_max=${max}; ${untrackSsh('-D')}`,
-    );
-    const { status, advice } = await reported('ConntrackFull vm2');
-    expect([status.phase, await responds('vm2'), (await doctor()).code]).toEqual(['Degraded', false, 1]);
-    await runAdvice(advice, ON_SERVER.resizeConntrack(262_144), on('vm2'));
-    await untilHealthy();
-  });
-
-  it('names an ext4 file system that an error has stopped, although it is still listed as rw', async () => {
-    await plant(
-      'vm2',
-      `truncate -s 32M /var/tmp/fault.img; mkfs.ext4 -q /var/tmp/fault.img; mount -o loop,errors=remount-ro /var/tmp/fault.img /mnt
-      echo test >/sys/fs/ext4/$(basename "$(findmnt -no SOURCE /mnt)")/trigger_fs_error`,
-      'umount /mnt; rm /var/tmp/fault.img',
-    );
-    const { status } = await reported('HostSick vm2');
-    expect(status.notices).toContainEqual(expect.objectContaining({ condition: 'DiskReadOnly' }));
-    expect(await doctor()).toEqual({ code: 1, output: expect.stringContaining('/mnt is read-only') });
-  });
-
-  it('reports a server whose root file system has failed', { timeout: 900_000 }, async () => {
-    onTestFinished(async () => void (await vmLab(['off', 'vm3']).then(() => vmLab(['on', 'vm3']))), 600_000);
-    await on('vm3')(`mount -o remount,errors=remount-ro /
-      echo test >/sys/fs/ext4/$(basename "$(findmnt -no SOURCE /)")/trigger_fs_error`).catch(() => {});
-    const isReported = ({ notices = [] }: ClusterStatus) =>
-      notices.some(({ condition }) => condition === 'DiskReadOnly' || condition === 'HostChecksFail');
-    await workspace.until('lab', 'reported', ({ status }) => isReported(status), 2 * TIMEOUT_MS);
-  });
-
-  it("names an ingress subnet that overlaps a server's own network", async () => {
-    const address = `10.0.0.112/24 dev $(ip -o route get ${addressOf('vm1')} | awk '{ print $3 }')`;
-    await plant('vm2', `ip address add ${address}`, `ip address del ${address}`);
-    expect((await reported('SubnetOverlap vm2')).advice).toContain('--subnet 10.255.255.0/24');
-    expect((await doctor()).code).toBe(1);
-  });
-
-  it('names a blocked gossip port, and a port that answers nowhere any more', async () => {
-    const rule = 'INPUT -p tcp --dport 7946 -j DROP';
-    const peers = [addressOf('vm1'), addressOf('vm3')];
-    await plant(
-      'vm2',
-      `iptables -A ${rule}`,
-      `iptables -D ${rule}; iptables -D INPUT -s ${peers} -p tcp --dport 7946 -j ACCEPT`,
-    );
-    const { advice } = await reported('GossipPortBlocked vm2');
-    await runAdvice(advice, ON_SERVER.openPort(7946, 'tcp', peers), on('vm2'));
-    await untilHealthy();
-    await Promise.all(GUESTS.map(plantPortRule));
-    await reported('PortLost vm1');
-  });
-
-  it('raises no alarm on a healthy swarm, idle and then under load', {
-    timeout: (QUIET_MINUTES + 10) * 60_000,
-  }, async () => {
-    const halfMs = QUIET_MINUTES * 30_000;
-    const alarms = new Set<string>();
-    const skipped = new Set<string>();
-    async function watch(during: () => Promise<unknown>): Promise<void> {
-      for (const end = Date.now() + halfMs; Date.now() < end; await Promise.all([during(), sleep(1_000)])) {
-        const file = await workspace.statusOf('lab');
-        for (const alarm of file ? alarmsOf(file.status) : ['no status']) alarms.add(alarm);
-        for (const { kind, what } of file?.status.notices ?? []) if (kind === 'CheckSkipped') skipped.add(what);
-      }
-    }
-    await watch(async () => {});
-    await on('vm3')(`timeout ${halfMs / 1_000} sh -c 'while :; do :; done' >/dev/null 2>&1 </dev/null &`);
-    const results: boolean[] = [];
-    const paths = ['/large', '/cgi-bin/api', '/cgi-bin/vault'];
-    await watch(async () => results.push(...(await Promise.all(GUESTS.map((guest, i) => responds(guest, paths[i]))))));
-    log(
-      `${results.filter((isOk) => !isOk).length} of ${results.length} requests failed; skipped checks: ${[...skipped].join('; ')}`,
-    );
-    expect([...alarms]).toEqual([]);
   });
 });

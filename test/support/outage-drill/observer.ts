@@ -64,7 +64,8 @@ interface Body {
   };
 }
 
-export async function startReceiver() {
+/** @param socket a Unix socket to listen on, for a controller in another network namespace. Default: a port of loopback */
+export async function startReceiver(socket?: string) {
   const messages: Received[] = [];
   const server = createServer(async (request, response) => {
     const { type, data } = JSON.parse(await text(request)) as Body;
@@ -80,7 +81,7 @@ export async function startReceiver() {
     });
     response.end();
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(server.listen(socket ? { path: socket } : { port: 0, host: '127.0.0.1' }), 'listening');
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
     messages: messages as readonly Received[],

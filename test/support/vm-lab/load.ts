@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
 import { eventually } from '../engine/docker-oracle.ts';
 import { removeFolder } from '../remove-folder.ts';
-import { addressOf, GUESTS, type Guest } from './vm-lab.ts';
+import { addressOf, GUESTS, type Guest, startInLab } from './vm-lab.ts';
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 const BALANCER_URL = 'http://10.77.0.1/';
@@ -19,7 +18,7 @@ const timeOf = (ms: number): string => new Date(ms).toISOString().slice(11, 19);
 
 /** Starts a process on the lab's network, which is stopped at the end of the test. */
 export function spawnInLab(...command: readonly string[]) {
-  const child = spawn(pathOf('../../env/vm-lab.sh'), ['exec', ...command]);
+  const child = startInLab(...command);
   onTestFinished(() => void child.kill());
   return child;
 }

@@ -20,7 +20,7 @@ export const untilSucceeds = (guest: Guest, script: string): Promise<unknown> =>
 export type ManagedLab = Awaited<ReturnType<typeof manageLab>>;
 
 /** Adopts the lab's swarm as the cluster `lab`, starts a controller, and logs each change of the status. */
-export async function manageLab() {
+export async function manageLab(...runFlags: readonly string[]) {
   const workspace = await createWorkspace();
   const closeLab = await openLab();
   /** Runs a command, and returns its output. Rejects if it fails. */
@@ -30,7 +30,7 @@ export async function manageLab() {
     return output;
   }
   await skep('adopt', `root@${addressOf('vm1')}`, '--name', 'lab', '--yes-i-know', 'lab');
-  startSkepInLab(workspace, 'run');
+  let controller = startSkepInLab(workspace, 'run', ...runFlags);
   let last = '';
   const follower = setInterval(async () => {
     const { phase, because } = (await workspace.statusOf('lab'))?.status ?? {};
@@ -42,6 +42,11 @@ export async function manageLab() {
     skep,
     until: async (what: string, check: (status: ClusterStatus) => boolean, limitMs = 600_000) =>
       (await workspace.until('lab', what, ({ status }) => check(status), limitMs)).status,
+    async restartController(): Promise<void> {
+      controller.child.kill();
+      await controller.result;
+      controller = startSkepInLab(workspace, 'run', ...runFlags);
+    },
     /** Sets a field below `spec`. */
     async set(field: string, value: unknown): Promise<void> {
       const spec = parseDocument(readFileSync(join(workspace.specs, 'lab.yaml'), 'utf8'));

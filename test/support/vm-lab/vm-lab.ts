@@ -1,6 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { onTestFinished } from 'vitest';
 import type { Workspace } from '../real-cluster/controller-process.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../env/vm-lab.sh', import.meta.url));
@@ -28,8 +29,18 @@ export const on =
   (script: string): Promise<string> =>
     vmLab(['ssh', guest, 'sh'], script);
 
+/** Runs a script in a guest, and the second one when the test ends, so that a failure leaves the lab healthy. */
+export async function plant(guest: Guest, script: string, undo: string): Promise<void> {
+  onTestFinished(async () => void (await on(guest)(`${undo}\ntrue`)), 120_000);
+  await on(guest)(`set -e\n${script}`);
+}
+
+export const PORT_RULE = '-o docker_gwbridge -p tcp -m tcp --dport 8080 -j DROP';
+export const plantPortRule = (guest: Guest) =>
+  plant(guest, `iptables -I DOCKER-USER ${PORT_RULE}`, `iptables -D DOCKER-USER ${PORT_RULE}`);
+
 /** Whether an HTTP request from outside the swarm succeeds. */
-export const responds = (guest: Guest, path = '/', port = 8080): Promise<boolean> =>
+export const responds = (guest: Guest, path = '/', port = 8080, address = addressOf(guest)): Promise<boolean> =>
   vmLab([
     'exec',
     'curl',
@@ -40,7 +51,7 @@ export const responds = (guest: Guest, path = '/', port = 8080): Promise<boolean
     '10',
     '-o',
     '/dev/null',
-    `http://${addressOf(guest)}:${port}${path}`,
+    `http://${address}:${port}${path}`,
   ]).then(
     () => true,
     () => false,
@@ -60,6 +71,9 @@ export async function openLab(): Promise<() => Promise<void>> {
   await vmLab(['swarm']);
   return async () => void (await vmLab(['down']));
 }
+
+/** Starts a process on the lab's network. */
+export const startInLab = (...command: readonly string[]) => spawn(SCRIPT, ['exec', ...command]);
 
 /** Starts a skep command on the lab's network. `output` has both streams. */
 export function startSkepInLab(workspace: Workspace, command: string, ...args: readonly string[]) {
