@@ -156,7 +156,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       return findRegion(options, deps, stop.signal);
     },
     async simulate(rehearsal, onDone, signal) {
-      const { rehearse } = await import('./simulation/fault-tolerance/rehearse.ts');
+      const { rehearse } = await import('./simulation/fault-tolerance/simulate-cluster.ts');
       return rehearse(rehearsal, onDone, signal);
     },
   };

@@ -4,7 +4,7 @@ import { type EventSink, fanOut } from '../base/events.ts';
 import { runProgram } from '../base/run-program.ts';
 import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
-import { ownClusterOnly } from '../controller/installed/duty-limits.ts';
+import { ownClusterOnly } from '../controller/installed/mode-limits.ts';
 import { type ControllerEnd, type ControllerOptions, runController } from '../controller/loop/controller.ts';
 import { realFiles } from '../controller/loop/file-access.ts';
 import { type FileLedger, withCheckedSpec } from '../controller/loop/file-ledger.ts';

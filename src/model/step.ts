@@ -138,7 +138,7 @@ export type Step = { readonly why: string } & (
       /** Services of the stack that are removed first, since a new one needs their port. */
       readonly first: readonly string[];
       /** The `services` to force-restart, because Docker no longer starts their tasks by itself. */
-      readonly anew?: readonly string[];
+      readonly forceRestart?: readonly string[];
       /** The `services` that were deployed before and are now missing from the stack. */
       readonly missing?: readonly string[];
       /** Service → the image to restore, where the docker client would keep the running one. */

@@ -1,5 +1,5 @@
 import { groupedBy } from '../base/grouped-by.ts';
-import { idOf, isDeletion, isResolved, type TrackedAlert } from './troubles.ts';
+import { idOf, isDeletion, isResolved, type TrackedAlert } from './tracked-alerts.ts';
 
 /** Decides what the next message to a receiver reports. Pure. */
 

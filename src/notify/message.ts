@@ -8,7 +8,7 @@ import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
 import { type AlertChanges, isAnnounced } from './alert-changes.ts';
 import { problemLines, type ReportedProblem, reportedProblemsOf, truncate } from './problem-lines.ts';
-import { isDeletion, type TrackedAlert } from './troubles.ts';
+import { isDeletion, type TrackedAlert } from './tracked-alerts.ts';
 
 /** A notification, before it is formatted for a receiver. */
 export interface Message {

@@ -27,7 +27,7 @@ import {
   toSentAlert,
   updateAlerts,
   withSentAlert,
-} from './troubles.ts';
+} from './tracked-alerts.ts';
 import type { DeliveryReport } from './watchdog.ts';
 
 interface NotifyDeps {

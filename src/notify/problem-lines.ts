@@ -2,7 +2,7 @@ import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
 import type { Subject } from '../model/problems/subject.ts';
 import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
-import { idOf, type TrackedAlert } from './troubles.ts';
+import { idOf, type TrackedAlert } from './tracked-alerts.ts';
 
 /** Words the firing alerts of one cluster. */
 

@@ -7,7 +7,7 @@ import {
   POLL_INTERVAL_MS,
 } from '../notify/alert-changes.ts';
 import { type Message, messageOf } from '../notify/message.ts';
-import { isDeletion, type TrackedAlert, updateAlerts } from '../notify/troubles.ts';
+import { isDeletion, type TrackedAlert, updateAlerts } from '../notify/tracked-alerts.ts';
 import { PATHS } from './simulation.ts';
 import type { Status, Trace } from './trace.ts';
 

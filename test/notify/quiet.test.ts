@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { indexRowOf } from '../../src/model/status/index-row.ts';
 import { alertChangesOf } from '../../src/notify/alert-changes.ts';
-import { type TrackedAlert, updateAlerts } from '../../src/notify/troubles.ts';
+import { type TrackedAlert, updateAlerts } from '../../src/notify/tracked-alerts.ts';
 import { aCluster, one, type SimulatedController } from '../support/planner/healing.ts';
 
 const NEWER = { engine: { config: { debug: true } } };

@@ -62,7 +62,7 @@ export function createTermination(options: TerminationOptions): Termination {
   let notice: Notice | null = null;
   let hook: TerminationHook | null = null;
   /** The last action sent to the hook and when the next is due, in ms on the monotonic clock. */
-  let lastHookAction = { duty: '', until: 0 };
+  let lastHookAction = { action: '', until: 0 };
   const lastErrors = new Map<string, string>();
 
   /** Logs a failure once, until it changes. */
@@ -95,11 +95,11 @@ export function createTermination(options: TerminationOptions): Termination {
 
   async function notifyHook(engine: EngineView | null, signal: AbortSignal): Promise<void> {
     const action = hookActionFor(notice, engine);
-    if (!hook || !action || (lastHookAction.duty === action && clock.monotonic() < lastHookAction.until)) return;
+    if (!hook || !action || (lastHookAction.action === action && clock.monotonic() < lastHookAction.until)) return;
     const succeeded = logFailure(`${action} of the termination hook`, await hook[action](signal));
     if (succeeded && action === 'complete') sink.emit('SKP608', {});
     const delayMs = !succeeded ? HEARTBEAT_RETRY_MS : action === 'complete' ? Number.POSITIVE_INFINITY : HEARTBEAT_MS;
-    lastHookAction = { duty: action, until: clock.monotonic() + delayMs };
+    lastHookAction = { action, until: clock.monotonic() + delayMs };
   }
 
   return {

@@ -14,7 +14,7 @@ import type { Peer } from './peer-watch.ts';
 import type { DurableFlag } from './swarm-lease.ts';
 
 /** A period in which a copy runs the controller, as the leader or as an observer. */
-export interface Duty {
+export interface ControllerRun {
   /** An observer holds no lease, and has the term of the last leader. */
   readonly leadership: Leadership;
   readonly inbox: Inbox;
@@ -54,8 +54,8 @@ export interface CopyOptions {
   readonly isSole: DurableFlag;
   /** Resolves to why this copy cannot write its state, or to null. */
   readonly checkDisk: () => Promise<string | null>;
-  /** Runs the controller until the duty's signal aborts. */
-  readonly work: (duty: Duty) => Promise<void>;
+  /** Runs the controller until the run's signal aborts. */
+  readonly work: (run: ControllerRun) => Promise<void>;
   /** Called every second. */
   readonly onReport?: (report: CopyReport) => void;
   readonly clock: Clock;

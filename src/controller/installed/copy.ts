@@ -9,7 +9,7 @@ import { runLeader } from '../loop/lease.ts';
 import { sleepUnlessAborted } from '../loop/lease-times.ts';
 import { createAppointment } from './appointment.ts';
 import type { CopyOptions } from './copy-options.ts';
-import { createDuties } from './duties.ts';
+import { createSupervisor } from './supervisor.ts';
 import { type CopyFacts, exclusionOf, obstacleTo, otherLeaderOf } from './eligibility.ts';
 import { createFileSync } from './file-sync.ts';
 import { createLocalRecord } from './local-record.ts';
@@ -48,7 +48,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
     ...options,
     record: record.get,
     recordsOutdatedBefore: () => link.view().steadySince ?? startedAt,
-    cursorFor: (peer) => replica.cursorFor(peer, duties.role() === null),
+    cursorFor: (peer) => replica.cursorFor(peer, supervisor.role() === null),
     onBatch: replicate,
   });
   const facts = (): CopyFacts => ({
@@ -63,11 +63,11 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
     disk,
   });
   const appointment = createAppointment(facts, clock, sink);
-  const isLeading = (): boolean => duties.role() === 'leader';
+  const isLeading = (): boolean => supervisor.role() === 'leader';
   const fileSync = createFileSync({ machine, store: files, link, watch, isLeading, clock, sink });
   const replicated = () => replicating;
   const parts = { facts, problem, appointment, watch };
-  const duties = createDuties({ ...options, ...parts, sink, highestTerm, record, fileSync, replicated });
+  const supervisor = createSupervisor({ ...options, ...parts, sink, highestTerm, record, fileSync, replicated });
   const lease = createSwarmLease({
     ...options,
     link,
@@ -102,7 +102,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
       cluster,
       machine,
       version,
-      role: duties.role() ?? (exclusionOf(now) !== null ? 'excluded' : isStarting ? 'starting' : 'standby'),
+      role: supervisor.role() ?? (exclusionOf(now) !== null ? 'excluded' : isStarting ? 'starting' : 'standby'),
       leader: isLeading() ? machine : otherLeaderOf(now),
       term: highestTerm(),
       uptimeMs: Math.round(now.now - startedAt),
@@ -125,7 +125,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
     replicating = replicating
       .then(() => {
         const isSource = role === 'leader' || otherLeaderOf(facts()) === null;
-        const statuses = duties.role() !== null || !isSource ? 'never' : role === 'leader' ? 'always' : 'if-newer';
+        const statuses = supervisor.role() !== null || !isSource ? 'never' : role === 'leader' ? 'always' : 'if-newer';
         return replica.apply(peer, batch, statuses);
       })
       .catch((error) => sink.emit('SKP424', { what: `from ${peer}: ${describeError(error)}` }));
@@ -162,7 +162,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
       return highestTerm();
     };
     while (!signal.aborted) {
-      await runLeader({ ...election, highestTerm: readHighestTerm, onLeading: duties.lead }, signal);
+      await runLeader({ ...election, highestTerm: readHighestTerm, onLeading: supervisor.lead }, signal);
       await sleepUnlessAborted(clock, times.pollMs, signal);
     }
   }
@@ -178,13 +178,13 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
           repeat(inner, () => fileSync.follow(inner)),
           repeat(inner, () => {
             watch.tick(closing.signal);
-            duties.review(inner);
+            supervisor.review(inner);
             options.onReport?.(report());
           }),
         ]);
       } finally {
         closing.abort();
-        await duties.stopped();
+        await supervisor.stopped();
       }
     },
     async handle(request, signal) {
@@ -221,7 +221,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
           return fileSync.publish(request.request, signal);
         }
         case 'submit':
-          return submitIntent(request, { ...parts, cluster, inbox: duties.inbox, clock }, signal);
+          return submitIntent(request, { ...parts, cluster, inbox: supervisor.inbox, clock }, signal);
       }
     },
   };

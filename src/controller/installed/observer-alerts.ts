@@ -14,7 +14,7 @@ import { readJson } from '../store/status-reader.ts';
 export interface ObserverAlerts {
   /** The alerts that this copy and the reachable others offer. */
   pending(): readonly ObserverAlert[];
-  /** The status store for a duty. */
+  /** The status store for one run of the controller. */
   statusesFor(isObserver: boolean): StatusStore;
   /** Adds the handover to the replication. */
   extend(replica: StateReplica): StateReplica;

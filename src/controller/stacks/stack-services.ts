@@ -49,7 +49,7 @@ export function stackServices(
     stack,
     kept,
     services: names,
-    anew = [],
+    forceRestart = [],
     pinFirst = [],
     jobs = {},
   }: Extract<StackStep, { readonly kind: 'deploy' }>,
@@ -82,7 +82,7 @@ export function stackServices(
       updateOrder: update.order === 'start-first' ? 'start-first' : 'stop-first',
       rollsBack: update.failure_action === 'rollback',
       failure: FAILURES[simulatedFailureOf(image, labels) ?? '']?.(image) ?? null,
-      forceRestart: anew.includes(name),
+      forceRestart: forceRestart.includes(name),
       ...(jobs[name] !== undefined && { seenVersion: jobs[name] }),
       ...(pinFirst.includes(name) && { pinsFirst: true }),
     };

@@ -97,7 +97,7 @@ export async function submitServices(
   }
   const deployedServices = await listStackResources<RunningService>(engine, 'services', stack, signal);
   const notices = [...missingDigestWarnings(deployedServices), ...dockerWarningsIn(stderr, file)];
-  const restarted = step.anew?.filter((name) => names.includes(name)) ?? [];
+  const restarted = step.forceRestart?.filter((name) => names.includes(name)) ?? [];
   return { ...(await forceUpdateServices(restarted, client)), notices };
 }
 

@@ -86,9 +86,9 @@ export async function runInstalled(
       }
       return checkDisk();
     },
-    async work(duty) {
-      const { runDuty } = await import('./run-duty.ts');
-      await runDuty(duty, { ...deps, options, id, files, alerts, tunnels, sink, metrics }).finally(statusDisk.discard);
+    async work(run) {
+      const { runController } = await import('./run-controller.ts');
+      await runController(run, { ...deps, options, id, files, alerts, tunnels, sink, metrics }).finally(statusDisk.discard);
     },
     onReport: reportWriter(join(paths.status, COPY_REPORT_FILE), deps),
     clock,

@@ -92,7 +92,7 @@ function virtualIpsUnsupported(servers: readonly InspectedServer[]): readonly Ne
 }
 
 function ipvsUnavailable(server: InspectedServer, round: ProbeRound): NetworkFault {
-  const { id: on, name, dataPlane } = server;
+  const { id, name, dataPlane } = server;
   const services = servicesWithVirtualIps(round);
   const ports = [...new Set(portsOf(services, 'ingress'))].sort((a, b) => a - b);
   const cause = dataPlane.hasIpvs ? 'Docker has created no IPVS service' : 'the kernel module ip_vs is not loaded';
@@ -101,7 +101,7 @@ function ipvsUnavailable(server: InspectedServer, round: ProbeRound): NetworkFau
   return {
     kind: 'IpvsUnavailable',
     key: `IpvsUnavailable ${on}`,
-    servers: [on],
+    servers: [id],
     ports,
     saw: `${name} has no load balancer for ${affected}the virtual IPs of ${serviceNames(services)}: ${cause}`,
     effect: `${name} refuses connections to the routing mesh, and its containers cannot reach services by name.`,
@@ -109,13 +109,13 @@ function ipvsUnavailable(server: InspectedServer, round: ProbeRound): NetworkFau
       ...dataPlane.ipvsBlockedBy.map((file) => ({
         description: 'stop blocking the module',
         command: ON_SERVER.unblockIpvs(file),
-        on,
+        on: id,
       })),
-      ...(dataPlane.hasIpvs ? [] : [{ description: 'load the module', command: ON_SERVER.loadModule('ip_vs'), on }]),
+      ...(dataPlane.hasIpvs ? [] : [{ description: 'load the module', command: ON_SERVER.loadModule('ip_vs'), on: id }]),
       {
         description: "restart Docker and this server's tasks, one server at a time",
         command: ON_SERVER.restartEngine(),
-        on,
+        on: id,
       },
     ],
   };
@@ -165,9 +165,9 @@ function namespacesNotForwarding(server: InspectedServer, round: ProbeRound): re
 }
 
 function backendFaults(server: InspectedServer, round: ProbeRound, isExplained: IsExplained): readonly NetworkFault[] {
-  const { id: on, dataPlane } = server;
+  const { id, dataPlane } = server;
   // A busy server processes gossip late.
-  if (round.findings.get(on)?.isBusy) return [];
+  if (round.findings.get(id)?.isBusy) return [];
   return balancedServices(server, round).flatMap(({ balancer, service }): readonly NetworkFault[] => {
     const { network, namespace, hasRules } = balancer;
     if (!hasRules) return [];
@@ -178,7 +178,7 @@ function backendFaults(server: InspectedServer, round: ProbeRound, isExplained: 
     const stale = active.filter((address) => !known.some((addresses) => addresses[network] === address)).sort();
     // Gossip removes the tasks of a dead server before the managers notice.
     const missing = settledTasks(service, round.now)
-      .filter((task) => isResponsive(task.server, round) && !isExplained(on, service.id, task.server))
+      .filter((task) => isResponsive(task.server, round) && !isExplained(id, service.id, task.server))
       .flatMap(({ addresses }) => addresses[network] ?? [])
       .filter((address) => !active.includes(address))
       .sort();
@@ -193,8 +193,8 @@ function backendFaults(server: InspectedServer, round: ProbeRound, isExplained: 
     ) => ({
       kind,
       // Each set of addresses is confirmed on its own, so that a repair changes no backend at its first sighting.
-      key: [kind, on, service.id, network, ...addresses].join(' '),
-      servers: [on],
+      key: [kind, id, service.id, network, ...addresses].join(' '),
+      servers: [id],
       service: { id: service.id, name: service.name },
       ports: meshPortsOf(balancer, [service], round),
       ...(commands.length > 0 && { fixes: ipvsadmFixes(server, description, commands) }),
@@ -239,10 +239,10 @@ function isResponsive(server: NodeId, { findings }: ProbeRound): boolean {
 }
 
 const ipvsadmFixes = (
-  { id: on, name, dataPlane }: InspectedServer,
+  { id, name, dataPlane }: InspectedServer,
   description: string,
   commands: readonly string[],
 ): readonly NetworkRemediation[] => [
   ...(dataPlane.hasIpvsadm ? [] : [{ description: `install the package ipvsadm on ${name}` }]),
-  ...commands.map((command, index) => ({ description: index === 0 ? description : '', command, on })),
+  ...commands.map((command, index) => ({ description: index === 0 ? description : '', command, on: id })),
 ];

@@ -92,8 +92,8 @@ function leftoverEntries({ swarm, findings }: ProbeRound): readonly NetworkFault
     ]),
     ...[...findings.values()].map(({ addresses }) => addresses),
   ];
-  return swarm.servers.flatMap(({ id: on, name }): readonly NetworkFault[] => {
-    const leftovers = (findings.get(on)?.repairedEntries ?? []).filter(
+  return swarm.servers.flatMap(({ id, name }): readonly NetworkFault[] => {
+    const leftovers = (findings.get(id)?.repairedEntries ?? []).filter(
       ({ network, address }) => !inUse.some((addresses) => addresses[network] === address),
     );
     if (leftovers.length === 0) return [];
@@ -102,13 +102,13 @@ function leftoverEntries({ swarm, findings }: ProbeRound): readonly NetworkFault
       {
         kind: 'LeftoverEntry',
         key: `LeftoverEntry ${on}`,
-        servers: [on],
+        servers: [id],
         saw: `${name} still has a repaired neighbor entry for ${formatList(leftovers.map(({ address }) => address).sort())}, whose task has stopped`,
         effect: `With Docker 29, ${name} cannot reach the next task that gets this address.`,
         fixes: commands.map((command, index) => ({
           description: index === 0 ? 'delete the entry (no downtime)' : '',
           command,
-          on,
+          on: id,
         })),
         repair: commands,
       },

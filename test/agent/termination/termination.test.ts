@@ -32,8 +32,8 @@ describe('a termination hook', () => {
     ['locked', { ...engine, swarm: 'locked' } as const, 'heartbeat'],
     ['unreachable', null, 'heartbeat'],
     ['not in a swarm', left, 'complete'],
-  ])('gets the right action for the engine state: %s', (_, view, duty) => {
-    expect(hookActionFor(terminating, view)).toBe(duty);
+  ])('gets the right action for the engine state: %s', (_, view, action) => {
+    expect(hookActionFor(terminating, view)).toBe(action);
   });
 
   it('is ignored until the group terminates the instance', () => {
@@ -88,8 +88,8 @@ beforeEach(async () => {
 afterEach(() => service.close());
 
 const at = (): number => Math.round(clock.monotonic() / 1_000);
-const note = (duty: string) => async () => {
-  calls.push(`${at()} ${duty}`);
+const note = (action: string) => async () => {
+  calls.push(`${at()} ${action}`);
   return answer;
 };
 

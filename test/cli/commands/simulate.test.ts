@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { type SimulatedCluster, simulationReportSchema } from '../../../src/model/status/simulation-report.ts';
-import { rehearse } from '../../../src/simulation/fault-tolerance/rehearse.ts';
+import { rehearse } from '../../../src/simulation/fault-tolerance/simulate-cluster.ts';
 import { createCliBench } from '../support/cli-context.ts';
 import { put } from '../support/status-builder.ts';
 

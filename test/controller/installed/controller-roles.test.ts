@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { controllerRoles } from '../../../src/controller/installed/controller-roles.ts';
-import type { Duty } from '../../../src/controller/installed/copy-options.ts';
+import type { ControllerRun } from '../../../src/controller/installed/copy-options.ts';
 import type { Peer } from '../../../src/controller/installed/peer-watch.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { drawTree } from '../../../src/report/branch.ts';
@@ -15,7 +15,7 @@ const linesOf = (status: Parameters<typeof aStatus>[1]) =>
   drawTree([clusterBranch(aStatus('prod', status), NOW)], 200, noPaint);
 
 describe('the status of an installed cluster', () => {
-  it.each<[ReturnType<Duty['mode']>, Reports, string]>([
+  it.each<[ReturnType<ControllerRun['mode']>, Reports, string]>([
     ['manage', { m2: 'standby', m3: 'starting' }, 'leader: m1; standby: m2, m3'],
     ['manage', { m2: 'leader', m3: null }, 'leader: m1; standby: m2; unavailable: m3'],
     ['recover', { m2: 'excluded' }, 'leader: m1; no standby; unavailable: m2'],

@@ -156,7 +156,7 @@ it('tasks that Docker gave up on are restarted, because an identical deployment 
   };
   const deployer = createStacks({ specs, env: {}, run });
   const ended = new Promise((resolve) => deployer.hints(resolve, NEVER));
-  deployer.start(ref, engine.provider, { ...step(await wanted(deployer)), anew: ['shop_web'] }, NEVER);
+  deployer.start(ref, engine.provider, { ...step(await wanted(deployer)), forceRestart: ['shop_web'] }, NEVER);
   await ended;
   expect(asked.at(-1)).toMatch(/ service update --detach=true --force shop_web$/);
 });

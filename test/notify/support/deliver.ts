@@ -3,7 +3,7 @@ import { fitsReceiver } from '../../../src/notify/body.ts';
 import { type Message, messageOf } from '../../../src/notify/message.ts';
 import { parseReceivers, type Receiver } from '../../../src/notify/receivers.ts';
 import { send } from '../../../src/notify/send.ts';
-import { updateAlerts } from '../../../src/notify/troubles.ts';
+import { updateAlerts } from '../../../src/notify/tracked-alerts.ts';
 
 const receiverOf = (line: string) => parseReceivers(line).receivers[0] as Receiver;
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { seededRandom } from '../../../src/base/random.ts';
 import { createTable, type Table } from '../../../src/providers/aws/table/table.ts';
-import { DUTIES } from './duties.ts';
+import { ROLE_CALLS } from './role-calls.ts';
 import { allows, ROLES, type Try } from './policies.ts';
 import { RIGHTS } from './rights.ts';
 
@@ -47,7 +47,7 @@ interface Input {
 describe.each(ROLES)('the policy of a %s', (role) => {
   it('allows everything that the agent does, and nothing more', async () => {
     const { table, tries } = recorded();
-    await DUTIES[role](table);
+    await ROLE_CALLS[role](table);
     const refused: string[] = [];
     for (const attempt of tries)
       if (!(await allows(role, attempt))) refused.push(`${attempt.verb} ${attempt.partitions}`);

@@ -97,7 +97,7 @@ export async function tablePage(): Promise<string> {
   const writes = await tableWrites();
   return `# The items of the table
 
-Generated from what the program's functions send to DynamoDB when they are [called as each role does](duties.ts), from its
+Generated from what the program's functions send to DynamoDB when they are [called as each role does](role-calls.ts), from its
 schemas and its IAM policies; do not edit. What a cluster [that is made, grows and shrinks](table-writes.test.ts) changes in a table is
 compared with it. To write it anew:
 \`npx vitest run --project unit test/docs-generated --update\`.

@@ -2,7 +2,7 @@ import type { Condition } from '../../../src/providers/aws/table/condition.ts';
 import type { Key } from '../../../src/providers/aws/table/keys.ts';
 import type { Row } from '../../../src/providers/aws/table/row.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
-import { DUTIES } from './duties.ts';
+import { ROLE_CALLS } from './role-calls.ts';
 import { MACHINE } from './items.ts';
 import { ME, type Role } from './policies.ts';
 import { NEIGHBOUR, OTHER, SWARM } from './rights.ts';
@@ -40,7 +40,7 @@ export async function tableWrites(): Promise<readonly TableWrite[]> {
     const table = createMemoryTable();
     const note = (key: Key, row: Row | null, condition: Condition | null): void =>
       void writes.push({ role, row, item: nameOf(key), condition });
-    await DUTIES[role]({
+    await ROLE_CALLS[role]({
       ...table,
       write(key, row, condition, signal) {
         note(key, row, condition);

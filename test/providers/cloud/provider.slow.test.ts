@@ -20,7 +20,7 @@ import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
 const { signal } = new AbortController();
-const PROGRAM = fileURLToPath(new URL('../../support/cloud/paper-cloud.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../support/cloud/file-cloud.js', import.meta.url));
 const keys = mkdtempSync(join(tmpdir(), 'skep-keys-'));
 
 /** The real provider and a real program, whose cloud is a folder. */
@@ -40,7 +40,7 @@ const open = (owner = 'me', failpoint: Failpoint = noFailpoint): Provider =>
     env: {
       PATH: process.env.PATH,
       SKEP_PROGRAMS: at('programs'),
-      PAPER_CLOUD: folder,
+      FILE_CLOUD: folder,
       PAPER_ORDERS: at(owner, 'orders', 'prod.json'),
     },
     ...{ clock, random: seededRandom(1), failpoint },

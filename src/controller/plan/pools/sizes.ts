@@ -64,7 +64,7 @@ export function planSizes(situation: Situation, countedNodes: readonly Node[], i
   const scaleDownDelays = [...nextSizes].flatMap(([progress, { count, most, since }]) =>
     most < count ? [Math.max(0, since + idleMs(progress) - situation.now)] : [],
   );
-  const lookAgainMs = Math.min(
+  const nextCheckMs = Math.min(
     ...scaleDownDelays,
     situation.swarm.tasks.some(isUnscheduled) ? SCHEDULING_RECHECK_MS : Number.POSITIVE_INFINITY,
   );
@@ -79,7 +79,7 @@ export function planSizes(situation: Situation, countedNodes: readonly Node[], i
         }),
       ]),
     ),
-    requeueAfterMs: Number.isFinite(lookAgainMs) ? lookAgainMs : null,
+    requeueAfterMs: Number.isFinite(nextCheckMs) ? nextCheckMs : null,
   };
 }
 

@@ -87,7 +87,7 @@ export function deploy(
     first: undeclaredServicesOf({ desired, liveServices })
       .filter(({ ports = [] }) => ports.some((port) => desiredPorts.has(port)))
       .map(({ name }) => name),
-    ...(forceUpdated.length > 0 && { anew: forceUpdated.map(({ name }) => name) }),
+    ...(forceUpdated.length > 0 && { forceRestart: forceUpdated.map(({ name }) => name) }),
     ...(pinFirst.length > 0 && { pinFirst: pinFirst.map(({ name }) => name) }),
     ...(Object.keys(images).length > 0 && { images }),
     ...(missing.length > 0 && { missing }),

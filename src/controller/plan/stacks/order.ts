@@ -150,11 +150,11 @@ function limitTo(wave: readonly string[], step: StackStep, { desired, liveServic
   const ports = desired.services.flatMap((service) => (wave.includes(service.name) ? service.ports : []));
   const holdsPort = (name: string): boolean =>
     liveServices.some((service) => service.name === name && service.ports?.some((port) => ports.includes(port)));
-  const { services, anew, pinFirst, missing, first } = step;
+  const { services, forceRestart, pinFirst, missing, first } = step;
   return {
     ...step,
     services: inWave(services),
-    anew: inWave(anew),
+    forceRestart: inWave(forceRestart),
     pinFirst: inWave(pinFirst),
     missing: inWave(missing),
     first: first.filter(holdsPort),

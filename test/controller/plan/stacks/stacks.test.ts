@@ -267,7 +267,7 @@ describe('a compose stack', () => {
       const asked = { ...short, tasks, note: { ...NOTE, loginAt: START }, record: { intents: [retry] } };
       expect(kinds(plan(asked))).toEqual(['renew-login']);
       const services = [aStackService('shop_web', {}, { error, givenUp: 1 })];
-      expect(plan({ ...asked, services }).steps).toMatchObject([{ kind: 'deploy', anew: ['shop_web'] }]);
+      expect(plan({ ...asked, services }).steps).toMatchObject([{ kind: 'deploy', forceRestart: ['shop_web'] }]);
     });
 
     it.each([
@@ -419,9 +419,9 @@ describe('a compose stack', () => {
       expect(plan(failed).because).toContain('job shop_web failed (exit 1)');
       const [step] = plan({ ...failed, record: { intents: [retry] } }).steps;
       expect(step).toMatchObject({ kind: 'deploy', services: ['shop_web'] });
-      expect(step, 'a forced update would run a Docker job twice').not.toHaveProperty('anew');
+      expect(step, 'a forced update would run a Docker job twice').not.toHaveProperty('forceRestart');
       const services = job({ state: 'failed', why: 'exit 1', isService: true });
-      expect(plan({ services, tasks: [], record: { intents: [retry] } }).steps).toMatchObject([{ anew: ['shop_web'] }]);
+      expect(plan({ services, tasks: [], record: { intents: [retry] } }).steps).toMatchObject([{ forceRestart: ['shop_web'] }]);
     });
   });
 
@@ -502,7 +502,7 @@ describe('a compose stack', () => {
       expect(before).toMatchObject({ state: 'Degraded', steps: [] });
       expect(before.because).toMatch(/no such folder.*skep retry NAME starts them$/);
       const asked = plan({ services, tasks: [], note, look: { desired }, record });
-      expect(asked.steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'], anew: ['shop_web'] }]);
+      expect(asked.steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'], forceRestart: ['shop_web'] }]);
       const died = plan({ services, tasks: [], note: asked.note ?? null, look: { desired }, record });
       expect(died.steps, 'skep died before docker began').toEqual(asked.steps);
       const last = { kind: 'deploy', hash: 'h2', problem: null } as const;

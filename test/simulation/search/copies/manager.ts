@@ -148,8 +148,8 @@ export function createManager({ world, server, managerOf, checker, guard, clock,
         },
       },
       checkDisk: async () => (world.has(server, 'disk') ? 'the disk is full' : null),
-      work: (duty) =>
-        work(duty, { world, server, process, files, checker, revokesKeys: guard === 'keys', clock: process.clock }),
+      work: (run) =>
+        work(run, { world, server, process, files, checker, revokesKeys: guard === 'keys', clock: process.clock }),
       clock: process.clock,
       random,
       sink: { emit: (code, data) => sink.emit(code, { ...data, id }) },

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../src/base/clock.ts';
 import { fail, ok } from '../../../../src/base/result.ts';
-import type { Duty } from '../../../../src/controller/installed/copy-options.ts';
+import type { ControllerRun } from '../../../../src/controller/installed/copy-options.ts';
 import { createKeyFence } from '../../../../src/controller/installed/key-fence.ts';
 import { sleepUnlessAborted } from '../../../../src/controller/loop/lease-times.ts';
 import { persistIntents } from '../../../../src/controller/persist-intents.ts';
@@ -31,9 +31,9 @@ const sink = { emit: () => {} };
  * Stands in for the controller. It accepts requests and revokes keys with the code that ships, and otherwise only
  * takes a step every two seconds.
  */
-export async function work(duty: Duty, deps: WorkDeps): Promise<void> {
+export async function work(run: ControllerRun, deps: WorkDeps): Promise<void> {
   const { world, server, process, files, checker, clock } = deps;
-  const { leadership, inbox } = duty;
+  const { leadership, inbox } = run;
   const { signal, term, mayStart } = leadership;
   const writer = { term, writer: '0.7', owner: 'ops', keeper: { place: 'swarm', controller: process.id } };
   const fenceKeys = createKeyFence(
@@ -53,7 +53,7 @@ export async function work(duty: Duty, deps: WorkDeps): Promise<void> {
   const write = (seen: number, next: ClusterRecord): Promise<boolean | null> =>
     request(() => {
       const [before, hasQuorum] = [current(), world.hasQuorum(server)];
-      if (before.revision !== seen || !(hasQuorum || duty.mode() === 'recover')) return false;
+      if (before.revision !== seen || !(hasQuorum || run.mode() === 'recover')) return false;
       for (const { id } of next.intents.slice(before.intents.length)) checker.stored(id);
       if (hasQuorum) server.raft.record = next;
       world.copyRecord(server, next);
@@ -66,7 +66,7 @@ export async function work(duty: Duty, deps: WorkDeps): Promise<void> {
     const removes = record.intents.find(({ kind }) => kind === 'recover')?.recovery?.removes;
     const update = (change: Partial<ClusterRecord>) => write(record.revision, stamp({ ...record, ...change }, writer));
     if (removes === undefined) {
-      if (world.hasQuorum(server)) duty.noteRecovered();
+      if (world.hasQuorum(server)) run.noteRecovered();
       return;
     }
     checker.step(process.id, term, null);
@@ -78,11 +78,11 @@ export async function work(duty: Duty, deps: WorkDeps): Promise<void> {
 
   async function reconcile(): Promise<void> {
     const intents = await inbox.list();
-    const known = duty.record();
+    const known = run.record();
     if (known) await fenceKeys(known);
     const read = await request(current);
     if (read === null) return;
-    duty.noteRecord(read);
+    run.noteRecord(read);
     const context = { ...writer, intents, mayStart, sink, signal, takesOver: true };
     const inboxCalls = { claimIntent: inbox.claim, intentDone: inbox.remove };
     const reconciliation = { ...context, ...inboxCalls } as unknown as Reconciliation;
@@ -95,14 +95,14 @@ export async function work(duty: Duty, deps: WorkDeps): Promise<void> {
     );
     if (!stored.ok || stored.value === null || !mayStart()) return;
     const record = stored.value;
-    if (duty.mode() === 'recover') return recover(record);
+    if (run.mode() === 'recover') return recover(record);
     // A step does not wait for the record: Docker's own requests are not fenced by it.
     checker.step(process.id, term, files.active()?.sequence ?? 0);
     if (record.term < term) await write(record.revision, stamp(record, writer));
   }
 
   while (!signal.aborted) {
-    if (duty.mode() === 'observe') checker.reported();
+    if (run.mode() === 'observe') checker.reported();
     else await reconcile();
     await sleepUnlessAborted(clock, RECONCILE_MS, signal);
   }

@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { describeError, type EventSink } from '../../base/events.ts';
 import { controllerRoles } from '../../controller/installed/controller-roles.ts';
-import type { Duty } from '../../controller/installed/copy-options.ts';
-import { declaredFor, limitedPlanner, ownClusterOnly } from '../../controller/installed/duty-limits.ts';
-import { dutyNotices, type Notice } from '../../controller/installed/duty-notices.ts';
+import type { ControllerRun } from '../../controller/installed/copy-options.ts';
+import { declaredFor, limitedPlanner, ownClusterOnly } from '../../controller/installed/mode-limits.ts';
+import { copyNotices, type Notice } from '../../controller/installed/copy-notices.ts';
 import { createKeyFence, createRevocationCheck, type RevokeKeys } from '../../controller/installed/key-fence.ts';
 import type { ObserverAlerts } from '../../controller/installed/observer-alerts.ts';
 import { runGrantedTerm } from '../../controller/loop/controller.ts';
@@ -32,7 +32,7 @@ const REVOKE_TIMEOUT_MS = 15_000;
 /** Short, because a reconciliation waits for the check, and only a connection that is already open matters. */
 const REVOCATION_CHECK_TIMEOUT_MS = 3_000;
 
-export interface DutyDeps extends RunDeps, Installation {
+export interface ControllerRunDeps extends RunDeps, Installation {
   readonly options: RunOptions;
   readonly id: string;
   readonly files: FileSetStore;
@@ -42,14 +42,14 @@ export interface DutyDeps extends RunDeps, Installation {
   readonly metrics: Metrics | null;
 }
 
-/** Runs the controller for one duty. A standby never loads this module, nor the planner and provider that it needs. */
-export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
+/** Runs the controller until this copy loses its role. A standby never loads this module, nor the planner and provider that it needs. */
+export async function runController(run: ControllerRun, deps: ControllerRunDeps): Promise<void> {
   const { options, config, layout, files, tunnels, clock, sink } = deps;
-  const { leadership } = duty;
+  const { leadership } = run;
   const { owner, paths, notifyFile } = options;
-  const isObserver = duty.mode() === 'observe';
+  const isObserver = run.mode() === 'observe';
   const provider = await buildProvider('hosts', { ...deps, ...paths, owner, stateTable: undefined }, sink);
-  const known = duty.record();
+  const known = run.record();
   if (known) provider.registerSpec?.({ spec: known.spec, path: known.source.path });
   const taskNotices = new Map<string, Notice>();
   const revoke: RevokeKeys = async (machine, lost, record) => {
@@ -68,11 +68,11 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
     );
     return output.includes(KEY_REVOKED);
   }, clock);
-  const planner = limitedPlanner(PLANNER, duty);
+  const planner = limitedPlanner(PLANNER, run);
 
   async function notices(): Promise<Notice[]> {
     const hasHeartbeat = notifyFile !== undefined && (await readReceivers(notifyFile)).heartbeats.length > 0;
-    return [...dutyNotices(duty, config, hasHeartbeat), ...taskNotices.values()];
+    return [...copyNotices(run, config, hasHeartbeat), ...taskNotices.values()];
   }
 
   async function fileSet(): Promise<FileSet | null> {
@@ -81,7 +81,7 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
   }
   const target = fileSetTarget({
     cluster: config.cluster,
-    destination: { name: config.machine, read: fileSet, publish: duty.publish },
+    destination: { name: config.machine, read: fileSet, publish: run.publish },
     directory: join(layout.home, 'git'),
     key: join(layout.currentFiles, PUSHED_PATHS.gitKey),
     status: layout.status,
@@ -91,16 +91,16 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
 
   /** Background work that runs while a copy manages the cluster, but not while it observes or recovers it. */
   async function runLeaderTasks(signal: AbortSignal): Promise<void> {
-    if (duty.mode() !== 'manage') return;
+    if (run.mode() !== 'manage') return;
     const context: LeaderContext = {
       ...deps,
       provider,
-      mayStart: () => leadership.mayStart() && duty.mode() === 'manage',
-      record: duty.record,
-      peers: duty.peers,
+      mayStart: () => leadership.mayStart() && run.mode() === 'manage',
+      record: run.record,
+      peers: run.peers,
       fileSet,
       async runScript(machine, script, limitMs, input) {
-        const record = duty.record();
+        const record = run.record();
         if (record === null) throw new Error('the cluster record is not known yet');
         return tunnels.run(targetOn(machine, record), script, limitMs, signal, input);
       },
@@ -119,7 +119,7 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
     ...deps,
     providers: { [provider.kind]: provider },
     isInstalled: true,
-    diskProblem: duty.diskProblem,
+    diskProblem: run.diskProblem,
     git,
     activeFiles: files.active,
     whileLeading: runLeaderTasks,
@@ -133,14 +133,14 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
         {
           ...parts.loop,
           source: ownClusterOnly(parts.loop.source, config.cluster),
-          inbox: duty.inbox,
+          inbox: run.inbox,
           lease: { storeId: () => SWARM_LEASE_PLACE },
           async reconcile(cluster, context) {
-            const record = duty.record();
+            const record = run.record();
             if (record && !isObserver) {
               const revoker = await findRevoker(
                 record,
-                duty.peers().some(({ report }) => report === null),
+                run.peers().some(({ report }) => report === null),
               );
               if (revoker !== null)
                 throw new Error(`${config.machine} was declared lost: ${revoker} has revoked its key`);
@@ -148,16 +148,16 @@ export async function runDuty(duty: Duty, deps: DutyDeps): Promise<void> {
             }
             const pass = {
               ...context,
-              writer: duty.writer(),
+              writer: run.writer(),
               notices: await notices(),
-              controllers: controllerRoles(duty, config.machine),
-              declared: async (read) => declaredFor(duty, await context.declared(read), read),
+              controllers: controllerRoles(run, config.machine),
+              declared: async (read) => declaredFor(run, await context.declared(read), read),
               noteFound(found) {
-                if (found) duty.noteRecord(found);
+                if (found) run.noteRecord(found);
                 context.noteFound?.(found);
               },
               onRecordResult(left) {
-                if (left) duty.noteRecord(left);
+                if (left) run.noteRecord(left);
                 context.onRecordResult(left);
               },
             } satisfies Parameters<typeof parts.reconcile>[1];

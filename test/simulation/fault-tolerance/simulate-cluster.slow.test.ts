@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
-import { rehearse } from '../../../src/simulation/fault-tolerance/rehearse.ts';
+import { rehearse } from '../../../src/simulation/fault-tolerance/simulate-cluster.ts';
 import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { aSpec } from '../../support/planner/builders.ts';

@@ -4,7 +4,7 @@ import { formatTrace } from '../format-trace.ts';
 import { runScenario } from '../run-schedule.ts';
 import type { PlannerFunction } from '../simulation.ts';
 import type { Violation } from '../trace.ts';
-import { generateRehearsal, samplesFor } from './draw-rehearsal.ts';
+import { generateRehearsal, samplesFor } from './draw-schedule.ts';
 import { timelineOf } from './draw-timeline.ts';
 import { type Measurements, measure } from './measure.ts';
 import { type Sample, takeSamples } from './samples.ts';

@@ -2,25 +2,25 @@ import { ON_SERVER, withName } from '../../model/commands.ts';
 import type { InstalledConfig } from '../../model/installed/layout.ts';
 import { nodeSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import type { Duty } from './copy-options.ts';
+import type { ControllerRun } from './copy-options.ts';
 
 export type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Problems of the installed copies themselves, for the cluster's status. */
-export function dutyNotices(
-  duty: Pick<Duty, 'mode' | 'problem' | 'diskProblem' | 'peers' | 'copies'>,
+export function copyNotices(
+  run: Pick<ControllerRun, 'mode' | 'problem' | 'diskProblem' | 'peers' | 'copies'>,
   { cluster, machine }: Pick<InstalledConfig, 'cluster' | 'machine'>,
   hasHeartbeat: boolean,
 ): readonly Notice[] {
   const showLog = (name: string): string => `on ${name}: ${ON_SERVER.showControllerLog()}`;
-  if (duty.mode() === 'observe') {
-    const why = duty.problem() ?? 'no copy holds the lease';
+  if (run.mode() === 'observe') {
+    const why = run.problem() ?? 'no copy holds the lease';
     const what = `no copy of skep is leading, so the copy on ${machine} observes but changes nothing (${why})`;
     return [{ kind: 'NoLeader', what, cure: `resolve the holds above, if any; otherwise see ${showLog(machine)}` }];
   }
-  const unavailable = duty.peers().flatMap(({ machine: peer, error, report }): readonly Notice[] => {
+  const unavailable = run.peers().flatMap(({ machine: peer, error, report }): readonly Notice[] => {
     const why = error ?? (report?.role === 'excluded' ? report.problem : null);
-    if (why === null || !duty.copies().includes(peer)) return [];
+    if (why === null || !run.copies().includes(peer)) return [];
     const what = `the copy of skep on ${peer} cannot take over: ${withName(why, cluster)}`;
     return [
       {
@@ -32,8 +32,8 @@ export function dutyNotices(
     ];
   });
   const disks = [
-    { name: machine, problem: duty.diskProblem(), effect: 'leads, but its files and statuses are not stored' },
-    ...duty
+    { name: machine, problem: run.diskProblem(), effect: 'leads, but its files and statuses are not stored' },
+    ...run
       .peers()
       .map(({ machine: name, report }) => ({ name, problem: report?.diskProblem, effect: 'cannot take over' })),
   ].flatMap(({ name, problem, effect }): readonly Notice[] => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { IndexFile } from '../../src/model/status/fleet-status.ts';
 import { afterDelivery, alertChangesOf } from '../../src/notify/alert-changes.ts';
-import { type TrackedAlert, updateAlerts } from '../../src/notify/troubles.ts';
+import { type TrackedAlert, updateAlerts } from '../../src/notify/tracked-alerts.ts';
 
 const LOOK_MS = 10_000;
 

@@ -67,7 +67,7 @@ const anyNode = async (table: Table) => {
 };
 
 /** All that each role does with the table: every function that asks it something. */
-export const DUTIES: Readonly<Record<Role, (table: Table) => Promise<unknown>>> = {
+export const ROLE_CALLS: Readonly<Record<Role, (table: Table) => Promise<unknown>>> = {
   worker: anyNode,
   manager: async (table) => {
     await anyNode(table);

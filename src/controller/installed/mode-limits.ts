@@ -5,7 +5,7 @@ import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Source } from '../loop/source.ts';
 import type { Planner } from '../reconcile.ts';
-import type { Duty } from './copy-options.ts';
+import type { ControllerRun } from './copy-options.ts';
 
 /** How an installed copy restricts the controller. */
 
@@ -28,12 +28,12 @@ export function ownClusterOnly(source: Source, cluster: ClusterName): Source {
  * as an invalid one, because skep must never delete the swarm that it runs on.
  */
 export function declaredFor(
-  duty: Pick<Duty, 'mode' | 'record'>,
+  run: Pick<ControllerRun, 'mode' | 'record'>,
   listed: Declared,
   read: ClusterRecord | null,
 ): Declared {
-  const record = read ?? duty.record();
-  if (record && duty.mode() !== 'manage')
+  const record = read ?? run.record();
+  if (record && run.mode() !== 'manage')
     return { kind: 'document', desired: expand(record.spec, record.source, record.sizes) };
   const invalid = (message: string): Declared => ({
     kind: 'broken',
@@ -46,21 +46,21 @@ export function declaredFor(
   return listed;
 }
 
-/** Removes the steps that the duty's mode does not allow. */
-export function limitedPlanner(planner: Planner, duty: Pick<Duty, 'mode' | 'noteRecovered'>): Planner {
+/** Removes the steps that the run's mode does not allow. */
+export function limitedPlanner(planner: Planner, run: Pick<ControllerRun, 'mode' | 'noteRecovered'>): Planner {
   return {
     plan(declared, observed, facts) {
-      const mode = duty.mode();
+      const mode = run.mode();
       const record = observed.record.ok ? observed.record.value : null;
       const term = mode === 'observe' ? Math.max(facts.term, record?.term ?? 0) : facts.term;
       const plan = planner.plan(declared, observed, { ...facts, term });
       const isRecovering = record?.intents.some(({ kind }) => kind === 'recover') === true;
       if (mode === 'recover' && record && !isRecovering && observed.swarm.ok && observed.swarm.value)
-        duty.noteRecovered();
+        run.noteRecovered();
       // Without a record the cluster was released, and the plan would create it again.
       const mayAct = record !== null && (mode === 'manage' || (mode === 'recover' && isRecovering));
       return mayAct ? plan : { ...plan, batch: [] };
     },
-    forecast: (...args) => (duty.mode() === 'manage' ? planner.forecast(...args) : null),
+    forecast: (...args) => (run.mode() === 'manage' ? planner.forecast(...args) : null),
   };
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A cloud on paper, for tests of `provider: cloud`: a program whose machines are files in the folder PAPER_CLOUD. `faults.json` there says what goes wrong.
+// A fake cloud for tests of `provider: cloud`: a program whose machines are files in the folder FILE_CLOUD. `faults.json` there says what goes wrong.
 //   {"list": "empty" | "silent" | "denied", "hidden": ["a machine that the list lacks"], "create": "lost" | "silent" | "accepted" | "twice" | "half", "delete": "later", "full": ["a"], "soldOut": ["large"], "account": "other", "address": "127.0.0.1"}
 //   later: the deletion is accepted, and the machine runs on. lost: the machine is made, and its answer is not given. silent: the program dies before it does anything.
 //   accepted: the cloud says yes, and then makes nothing.
@@ -8,7 +8,7 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSyn
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 
-const at = (...names) => join(process.env.PAPER_CLOUD, ...names);
+const at = (...names) => join(process.env.FILE_CLOUD, ...names);
 const read = (path) => JSON.parse(readFileSync(path, 'utf8'));
 const faults = existsSync(at('faults.json')) ? read(at('faults.json')) : {};
 const request = await json(process.stdin);

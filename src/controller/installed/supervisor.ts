@@ -4,7 +4,7 @@ import { createWriterChoice, minorOf } from '../../model/installed/writer-versio
 import type { Leadership } from '../loop/lease.ts';
 import { sleepUnlessAborted } from '../loop/lease-times.ts';
 import type { Appointment } from './appointment.ts';
-import type { CopyOptions, Duty } from './copy-options.ts';
+import type { CopyOptions, ControllerRun } from './copy-options.ts';
 import { type CopyFacts, defersToObserver, exclusionOf, otherLeaderOf, reasonToResign } from './eligibility.ts';
 import type { FileSync } from './file-sync.ts';
 import type { LocalRecord } from './local-record.ts';
@@ -15,7 +15,7 @@ import { OBSERVE_AFTER_MS, PEER_POLL_MS, SWARM_LEASE_TIMES } from './times.ts';
 /** How long a leader that stops waits for the standbys to fetch its last statuses. Part of the failover time. */
 const HANDOVER_TIMEOUT_MS = 700;
 
-export interface DutiesOptions extends Pick<CopyOptions, 'machine' | 'version' | 'work' | 'clock' | 'sink'> {
+export interface SupervisorOptions extends Pick<CopyOptions, 'machine' | 'version' | 'work' | 'clock' | 'sink'> {
   readonly facts: () => CopyFacts;
   readonly problem: () => string | null;
   readonly highestTerm: () => number;
@@ -27,8 +27,8 @@ export interface DutiesOptions extends Pick<CopyOptions, 'machine' | 'version' |
   readonly replicated: () => Promise<void>;
 }
 
-/** Starts and stops the controller, so that at most one duty runs at a time. */
-export interface Duties {
+/** Starts and stops the controller, so that at most one runs at a time. */
+export interface Supervisor {
   role(): 'leader' | 'observer' | null;
   inbox(): TermInbox | null;
   /** Returns when the leadership ends, or when this copy must give it up. */
@@ -48,7 +48,7 @@ interface Term {
   recoveredAt: number | null;
 }
 
-export function createDuties(options: DutiesOptions): Duties {
+export function createSupervisor(options: SupervisorOptions): Supervisor {
   const { machine, version, facts, appointment, record, watch, clock, sink } = options;
   const chooseWriter = createWriterChoice();
   let leading: Term | null = null;
@@ -61,7 +61,7 @@ export function createDuties(options: DutiesOptions): Duties {
     return chooseWriter(record.get()?.writer ?? minorOf(version), versions, now);
   }
 
-  const dutyOf = (leadership: Leadership, inbox: TermInbox, mode: Duty['mode']): Duty => ({
+  const runOf = (leadership: Leadership, inbox: TermInbox, mode: ControllerRun['mode']): ControllerRun => ({
     leadership,
     inbox,
     mode,
@@ -117,7 +117,7 @@ export function createDuties(options: DutiesOptions): Duties {
       observing?.stop.abort();
       await Promise.all([observing?.done, options.replicated()]);
       const mode = () => (term.wasAppointed || appointment.isActive() ? 'recover' : 'manage');
-      await options.work(dutyOf(leadership, term.inbox, mode));
+      await options.work(runOf(leadership, term.inbox, mode));
     } finally {
       resign.abort();
       ended.abort();
@@ -141,7 +141,7 @@ export function createDuties(options: DutiesOptions): Duties {
     const leadership = { term, isFirst: false, signal, expired: signal, mayStart, stepDown: () => {} };
     try {
       await options.replicated();
-      await options.work(dutyOf(leadership, createTermInbox(clock, signal), () => 'observe'));
+      await options.work(runOf(leadership, createTermInbox(clock, signal), () => 'observe'));
     } catch (error) {
       sink.emit('SKP412', { what: describeError(error), stack: error instanceof Error ? error.stack : undefined });
       await sleepUnlessAborted(clock, PEER_POLL_MS, signal);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import type { Duty } from '../../../src/controller/installed/copy-options.ts';
-import { declaredFor, limitedPlanner, ownClusterOnly } from '../../../src/controller/installed/duty-limits.ts';
+import type { ControllerRun } from '../../../src/controller/installed/copy-options.ts';
+import { declaredFor, limitedPlanner, ownClusterOnly } from '../../../src/controller/installed/mode-limits.ts';
 import { createRevocationCheck } from '../../../src/controller/installed/key-fence.ts';
 import type { Source } from '../../../src/controller/loop/source.ts';
 import { assignedToManagers, otherWriter } from '../../../src/controller/plan/lifecycle/other-writer.ts';
@@ -12,7 +12,7 @@ import type { Plan } from '../../../src/model/plan.ts';
 import type { ClusterRecord, Intent } from '../../../src/model/record.ts';
 import { aDesired, anObserved, aRecord, aSwarm } from '../../support/planner/builders.ts';
 
-type Mode = ReturnType<Duty['mode']>;
+type Mode = ReturnType<ControllerRun['mode']>;
 const record = aRecord();
 const recovering = aRecord({ intents: [{ kind: 'recover' } as Intent] });
 
