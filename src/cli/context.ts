@@ -1,47 +1,35 @@
 import type { spawn } from 'node:child_process';
-import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { Disk } from '../controller/store/disk.ts';
+import type { OpenRegionOptions, Region } from '../local-aws/client/region.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
 import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
 import type { RunOptions } from '../model/run-options.ts';
 import type { InstanceRole } from '../model/self-test.ts';
 import type { SimulatedCluster, SimulationRequest } from '../model/status/simulation-report.ts';
+import type { PreviewDeps } from '../preview/deps.ts';
 import type { AwsAccount } from '../providers/aws-account.ts';
 import type { HostPreflight } from '../providers/host-preflight.ts';
-import type { NodeConnector, Provider } from '../providers/provider.ts';
+import type { NodeConnector } from '../providers/provider.ts';
 import type { ClusterDocument } from '../providers/refs.ts';
 import type { Servers } from '../providers/servers.ts';
 import type { Output } from '../report/output.ts';
-import type { OpenRegionOptions, Region } from './cloudformation/region.ts';
 
 /** The external dependencies of commands, provided by the composition root. */
-export interface CliContext {
+export interface CliContext extends PreviewDeps {
   readonly stdout: Output;
   readonly stderr: Pick<Output, 'write' | 'isTTY' | 'columns'>;
   /** Whether stdin is a terminal. */
   readonly isStdinTTY: boolean;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  /** Absolute. Relative paths in flags are resolved against this directory. */
-  readonly cwd: string;
-  readonly clock: Clock;
   readonly random: Random;
-  /** The version of skep, e.g. `0.1.0`. */
-  readonly version: string;
   readonly pid: number;
-  /** Aborted by the first SIGINT or SIGTERM. Commands then clean up and return; none calls `process.exit`. */
-  readonly signal: AbortSignal;
   readonly spawn: typeof spawn;
   /**
    * Prompts on stderr and returns the line that the operator types. Empty if the prompt was interrupted; null if stdin
    * is not a terminal.
    */
   ask(question: string): Promise<string | null>;
-  /** The owner when `--owner` is not given: a hash of the absolute specs and status paths. */
-  defaultOwner(paths: Pick<Paths, 'specs' | 'status'>): string;
-  /** Creates the provider on demand. The caller closes it. */
-  provider(kind: ProviderKind, owner: string, paths: Paths): Promise<Provider>;
   /** Loads faster than the provider. Null or undefined if there is no such shortcut. The caller closes it. */
   connector?(kind: ProviderKind, owner: string, paths: Paths): Promise<NodeConnector | null>;
   /** Shell access to the servers in a spec's `hosts` block. The caller closes it. */

@@ -5,10 +5,10 @@ import type { Output } from '../report/output.ts';
 import { paintFor, widthOf } from '../report/paint.ts';
 import type { Fleet } from '../report/status-files.ts';
 import { timeOfDay } from '../report/time.ts';
+import { watchFleet } from '../report/watch-fleet.ts';
 import type { CliContext } from './context.ts';
 import { describeChanges } from './live/changes.ts';
 import { createRedraw } from './live/redraw.ts';
-import { watchFleet } from './live/watch-fleet.ts';
 
 export interface LiveOptions {
   readonly statusDir: string;

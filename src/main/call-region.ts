@@ -1,5 +1,5 @@
 import { CliError } from '../base/exit.ts';
-import type { Region } from '../cli/cloudformation/region.ts';
+import type { Region } from '../local-aws/client/region.ts';
 
 /** The access key that commands send to the emulator. It is not valid on AWS. */
 export const ACCESS_KEY = 'skep';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { CliError } from '../base/exit.ts';
-import type { OpenRegionOptions, Region } from '../cli/cloudformation/region.ts';
+import type { OpenRegionOptions, Region } from '../local-aws/client/region.ts';
 import { ACCESS_KEY, cloudFormationCaller } from './call-region.ts';
 import { addressFile, type RegionDeps, serveRegion } from './run-region.ts';
 

@@ -7,7 +7,7 @@ import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
-import type { Region } from '../../src/cli/cloudformation/region.ts';
+import type { Region } from '../../src/local-aws/client/region.ts';
 import { findRegion } from '../../src/main/find-region.ts';
 
 /** A directory, and a Docker engine without any containers. */

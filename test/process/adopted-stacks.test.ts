@@ -3,8 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
-import { readDeclaredStacks } from '../../src/cli/plan/observe-cluster.ts';
-import { withTakeovers } from '../../src/cli/plan/takeovers.ts';
 import { serviceDifferences } from '../../src/controller/plan/stacks/differences.ts';
 import { findStacks } from '../../src/controller/stacks/import/find-stacks.ts';
 import type {
@@ -16,6 +14,8 @@ import type {
 import { dialFakeManager } from '../../src/docker/fake-manager.ts';
 import { openManagerSocket } from '../../src/docker/manager-socket.ts';
 import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
+import { readDeclaredStacks } from '../../src/preview/observe-cluster.ts';
+import { withTakeovers } from '../../src/preview/takeovers.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { ApiService } from '../../src/providers/swarm/api.ts';
 import { parseService } from '../../src/providers/swarm/service-view.ts';

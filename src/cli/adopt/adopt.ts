@@ -1,6 +1,7 @@
 import { dirname, join, relative } from 'node:path';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -24,7 +25,6 @@ import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 import { openProvider } from '../swarm/open-cluster.ts';
 import { adoptStacksOfManagedCluster } from './adopt-managed.ts';
 import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';

@@ -1,4 +1,5 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
@@ -9,7 +10,6 @@ import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 import type { Uninstallation } from '../install/uninstall.ts';
 import { changeRecord } from './change-record.ts';
 import { changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';

@@ -1,4 +1,5 @@
 import { badInput, EXIT } from '../../base/exit.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import { SKEP } from '../../model/commands.ts';
 import { fingerprint, isSameHostKey } from '../../model/hosts/host-key.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -9,7 +10,6 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 
 /** Tells the operator how to verify a host key on the server. */
 export const VERIFY_HOST_KEY_HINT =

@@ -1,5 +1,5 @@
+import type { ResourceChange } from '../../local-aws/client/region.ts';
 import { typeOf } from '../../local-aws/template/types.ts';
-import type { ResourceChange } from './region.ts';
 
 /** Describes one resource change of a change set. */
 export function changeLine(change: ResourceChange): string {

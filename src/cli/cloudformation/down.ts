@@ -1,4 +1,6 @@
 import { CliError, EXIT } from '../../base/exit.ts';
+import { requireStack, resourcesOf } from '../../local-aws/client/find-stack.ts';
+import type { Region } from '../../local-aws/client/region.ts';
 import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
@@ -6,8 +8,6 @@ import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { holdsData } from './changes.ts';
 import { followStack } from './events.ts';
-import { requireStack, resourcesOf } from './find-stack.ts';
-import type { Region } from './region.ts';
 
 /**
  * Deletes a stack and prints its events. Returns the exit code.

@@ -1,11 +1,11 @@
 import { CliError } from '../../base/exit.ts';
+import type { Region, StackEvent } from '../../local-aws/client/region.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { nameList } from '../../report/words.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import type { Region, StackEvent } from './region.ts';
 
 /** The region is local, so frequent polling is cheap. */
 const POLL_MS = 250;

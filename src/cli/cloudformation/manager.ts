@@ -1,6 +1,6 @@
+import type { StackResource } from '../../local-aws/client/region.ts';
 import type { CliContext } from '../context.ts';
 import { captureDocker } from '../swarm/docker-context.ts';
-import type { StackResource } from './region.ts';
 
 /**
  * Prints `manager` on a swarm manager, and otherwise nothing while the user data is running. After that, prints `ended`

@@ -1,5 +1,5 @@
+import type { ChangeSetInput, Region, ResourceChange } from '../../local-aws/client/region.ts';
 import type { CliContext } from '../context.ts';
-import type { ChangeSetInput, Region, ResourceChange } from './region.ts';
 
 /** A change set that has not been executed yet. */
 interface Proposal {

@@ -1,4 +1,6 @@
 import { EXIT } from '../../base/exit.ts';
+import { findStack, listStacks, resourcesOf } from '../../local-aws/client/find-stack.ts';
+import type { Region, Stack } from '../../local-aws/client/region.ts';
 import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
@@ -6,9 +8,7 @@ import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { drawTable } from '../render/table.ts';
 import type { OperationOutcome } from './events.ts';
-import { findStack, listStacks, resourcesOf } from './find-stack.ts';
 import { findManager } from './manager.ts';
-import type { Region, Stack } from './region.ts';
 
 /** A stack as `-o json` prints it. */
 const stackJson = ({ StackName, StackStatus, Outputs = [] }: Stack) => ({

@@ -1,5 +1,8 @@
 import { pathToFileURL } from 'node:url';
 import { badInput, CliError } from '../../base/exit.ts';
+import { findStack } from '../../local-aws/client/find-stack.ts';
+import { chooseParameters } from '../../local-aws/client/parameters.ts';
+import type { Region, Stack } from '../../local-aws/client/region.ts';
 import { imageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
@@ -7,10 +10,7 @@ import type { CliContext } from '../context.ts';
 import { changeLine, losesData } from './changes.ts';
 import { retainResourcesHint } from './down.ts';
 import { followStack, type OperationOutcome } from './events.ts';
-import { findStack } from './find-stack.ts';
-import { chooseParameters } from './parameters.ts';
 import { proposeChangeSet } from './propose.ts';
-import type { Region, Stack } from './region.ts';
 
 export interface UpOptions {
   readonly name: string;
@@ -119,7 +119,7 @@ async function withErrorLocations<T>(options: UpOptions, request: Promise<T>): P
     return await request;
   } catch (error) {
     if (!(error instanceof Error) || error.name !== 'ValidationError') throw error;
-    const { locateNestedErrors } = await import('./nested-template-errors.ts');
+    const { locateNestedErrors } = await import('../../local-aws/client/nested-template-errors.ts');
     throw badInput((await locateNestedErrors(error.message.split('\n'), options, options.text)).join('\n'));
   }
 }

@@ -5,7 +5,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
-import type { Region } from '../cloudformation/region.ts';
+import type { Region } from '../../local-aws/client/region.ts';
 import { type AddCommand, type CommandSetup, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
@@ -79,7 +79,7 @@ function addUp(group: Command, { context, action }: CommandSetup): void {
     action(async (template: string, pairs: readonly string[], flags: UpFlags) => {
       const [{ runStackUp }, { readPairs, readParameterFile }, { showResult }] = await Promise.all([
         import('../cloudformation/up.ts'),
-        import('../cloudformation/parameters.ts'),
+        import('../../local-aws/client/parameters.ts'),
         import('../cloudformation/result.ts'),
       ]);
       const {
@@ -172,7 +172,7 @@ function addEvents(group: Command, { context, action }: CommandSetup): void {
     action(async (name: string, flags: Flags) => {
       const [{ eventLine, eventsOf }, { requireStack }] = await Promise.all([
         import('../cloudformation/events.ts'),
-        import('../cloudformation/find-stack.ts'),
+        import('../../local-aws/client/find-stack.ts'),
       ]);
       return withRegion(flags, context, async (region) => {
         const { StackId } = await requireStack(name, region);

@@ -54,7 +54,7 @@ async function offerContext(name: string, socket: string, statusDir: string, con
  * command is interrupted.
  */
 async function untilDeleted(name: string, statusDir: string, { clock, signal }: CliContext): Promise<boolean> {
-  const { watchFleet } = await import('../live/watch-fleet.ts');
+  const { watchFleet } = await import('../../report/watch-fleet.ts');
   for await (const { clusters } of watchFleet({ statusDir, clock, signal })) {
     if (clusters.some((file) => file.metadata.name === name && file.status.phase === 'Deleted')) return true;
   }

@@ -35,7 +35,7 @@ export const addExec: AddCommand = ({ program, context, action }) => {
       if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, task, 'sh')}`);
       const [{ openNodes }, { logInEarly }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
-        import('../tasks/log-in-early.ts'),
+        import('../../tasks/log-in-early.ts'),
       ]);
       const { isStdinTTY, stdout } = context;
       const hasNoModeFlags = !flags.interactive && !flags.tty && !flags.detach;

@@ -18,7 +18,7 @@ export const addForward: AddCommand = ({ program, context, action }) => {
     action(async (name: string, task: string, ports: readonly string[], flags: PathFlags & { node?: string }) => {
       const [{ openNodes }, { forwardPort, PortUnavailableError, parsePair }, { createTaskDial }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
-        import('../tasks/forward-ports.ts'),
+        import('../../tasks/forward-ports.ts'),
         import('../tasks/dial-task.ts'),
       ]);
       const pairs = ports.map(parsePair);

@@ -2,6 +2,7 @@ import { EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { nodesReady } from '../../report/cluster-branch.ts';
+import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
@@ -14,7 +15,6 @@ import {
   type SpecFile,
 } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
-import { assertFleetComplete } from '../files/complete-fleet.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 import { drawTable } from '../render/table.ts';

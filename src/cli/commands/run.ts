@@ -1,11 +1,11 @@
 import { join, resolve, sep } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
+import { ownerToRunAs } from '../../controller/store/owner.ts';
 import { type FollowedBranch, LOG_LEVELS, type LogLevel, type RunOptions } from '../../model/run-options.ts';
 import type { WebAddress } from '../../model/web-address.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { ownerToRunAs } from '../files/owner.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import {
   parseAddress,

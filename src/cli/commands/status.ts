@@ -1,11 +1,11 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { branch, drawTree } from '../../report/branch.ts';
+import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { fleetTree } from '../../report/fleet-tree.ts';
 import { paintFor, tableWidthOf, widthOf } from '../../report/paint.ts';
 import { type Fleet, readFleet } from '../../report/status-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { assertFleetComplete } from '../files/complete-fleet.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 import { wideTables } from '../render/wide.ts';

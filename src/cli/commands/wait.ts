@@ -80,7 +80,7 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   const target = { for: flags.for, specHash };
   const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';
   if (!hasStacks || !name || !spec) return { name: name ?? '', target };
-  const { readDeclaredStacks } = await import('../plan/observe-cluster.ts');
+  const { readDeclaredStacks } = await import('../../preview/observe-cluster.ts');
   const declaredStacks = await readDeclaredStacks(
     { cluster: name, spec, path: file.path },
     {},

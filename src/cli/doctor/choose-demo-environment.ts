@@ -1,3 +1,4 @@
+import type { DemoEnvironment } from '../../demo/demo.ts';
 import { checkEngine, describeMembership } from '../../doctor/check-engine.ts';
 import { checkHost } from '../../doctor/check-host.ts';
 import { checkTestNode } from '../../doctor/check-node.ts';
@@ -5,7 +6,6 @@ import { SKEP } from '../../model/commands.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
-import type { DemoEnvironment } from '../demo.ts';
 import { demoLocalCluster } from './examine.ts';
 
 /** Measured: 1.6–2.3 GB for 40 idle nodes. A node's disk usage is that of its images and tasks. */

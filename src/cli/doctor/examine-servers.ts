@@ -1,11 +1,11 @@
 import { CliError, EXIT } from '../../base/exit.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import { checkFreeServers } from '../../doctor/check-free-servers.ts';
 import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 
 /** Checks whether these servers could form a swarm. Read-only. */
 export async function examineServers(

@@ -1,5 +1,6 @@
 import { CliError } from '../../base/exit.ts';
 import { ok, type Result } from '../../base/result.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import { checkRebuild } from '../../doctor/swarm/check-rebuild.ts';
 import { checkSwarm } from '../../doctor/swarm/check-swarm.ts';
 import { withCommandTargets } from '../../doctor/swarm/command-targets.ts';
@@ -16,7 +17,6 @@ import type { Provider } from '../../providers/provider.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 
 export interface ExaminedSwarm {
   readonly checkUp: SwarmInspection;

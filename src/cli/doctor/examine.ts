@@ -1,3 +1,4 @@
+import { ownerOf } from '../../controller/store/owner.ts';
 import { checkAddresses } from '../../doctor/check-addresses.ts';
 import { checkEngine } from '../../doctor/check-engine.ts';
 import { checkEnvironment } from '../../doctor/check-environment.ts';
@@ -12,7 +13,6 @@ import { traitsOf } from '../../model/provider-traits.ts';
 import type { HostPreflight } from '../../providers/host-preflight.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 
 /**
  * Checks whether this host can run these clusters. If `documents` is null, checks for the demo that `npm start`

@@ -1,3 +1,4 @@
+import { ownerOf } from '../../controller/store/owner.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -6,7 +7,6 @@ import { ASSUMPTIONS, type CheckResult } from '../../model/self-test.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 
 const LEVEL = { passed: 'ok', failed: 'trouble', 'not-checked': 'warning' } as const;
 

@@ -2,12 +2,12 @@ import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Level, levelsFrom } from '../../base/events.ts';
 import { CliError } from '../../base/exit.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import type { Paths } from '../../model/paths.ts';
+import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { readFleet } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { assertFleetComplete } from '../files/complete-fleet.ts';
-import { ownerOf } from '../files/owner.ts';
 
 /** A past event or change. */
 export interface LogEntry {

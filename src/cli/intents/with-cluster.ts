@@ -1,18 +1,18 @@
 import { badInput, CliError } from '../../base/exit.ts';
 import { withLastKnownState } from '../../controller/last-known-state.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterView, Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
+import { observeForCommand } from '../../preview/observe-cluster.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
-import { observeForCommand } from '../plan/observe-cluster.ts';
 
 /** An existing cluster, opened for a command such as a backup or a recovery. */
 export interface ClusterSession {

@@ -1,9 +1,9 @@
 import { type Disk, realDisk } from '../../controller/store/disk.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import type { Paths } from '../../model/paths.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 
 /** Calls `use` with the location of the controller's inbox: the state directory or the DynamoDB table. */
 export async function withInbox<T>(

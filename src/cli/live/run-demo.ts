@@ -1,5 +1,7 @@
 import { join, relative } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
+import { writeDemo } from '../../demo/demo.ts';
+import { findExistingClusters } from '../../demo/existing-clusters.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { RunOptions } from '../../model/run-options.ts';
 import { printable } from '../../report/printable.ts';
@@ -7,9 +9,7 @@ import { readFleet } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { writeDemo } from '../demo.ts';
 import { drawLive } from '../live.ts';
-import { findExistingClusters } from './existing-clusters.ts';
 
 /** `npm start`: reports which provider the demo uses, then runs the controller with a live view. */
 export async function runDemo(options: RunOptions, context: CliContext): Promise<number> {

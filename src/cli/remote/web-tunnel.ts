@@ -7,9 +7,9 @@ import { installedLayout } from '../../model/installed/layout.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ControllerInstance } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
+import { type Forwarding, forwardPort, PortUnavailableError } from '../../tasks/forward-ports.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { type Forwarding, forwardPort, PortUnavailableError } from '../tasks/forward-ports.ts';
 import { waitForCopy } from './find-leader.ts';
 
 /** Where every copy serves the web UI, on loopback. */

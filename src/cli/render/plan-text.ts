@@ -3,13 +3,13 @@ import type { Difference, ForecastHold, ForecastStep } from '../../model/plan.ts
 import { plannedCostText } from '../../model/planned-cost.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { describeStepPresent, type Step } from '../../model/step.ts';
+import type { Planned } from '../../preview/planned.ts';
 import { SIMULATED } from '../../report/cluster-branch.ts';
 import type { Paint, Tone } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { columnsOf, wrap } from '../../report/wrap.ts';
-import type { Planned } from '../plan/planned.ts';
 import { describeBatch, describeEstimate, describeLength } from './forecast-notes.ts';
 import { describeOutcome, NO_CHANGES } from './summary.ts';
 

@@ -1,12 +1,9 @@
+import type { SnapshotQuery } from '../../restore/choose-snapshot.ts';
 import type { WaitFlags } from '../backup/wait-flags.ts';
 
-export interface RestoreFlags extends WaitFlags {
-  /** In ms since the epoch. */
-  readonly at?: number;
+export interface RestoreFlags extends WaitFlags, SnapshotQuery {
   readonly to?: string;
   readonly lostNode?: string;
-  readonly fromCluster?: string;
-  readonly fromService?: string;
   readonly dropDatabases?: true;
   readonly ignoreErrors?: true;
   readonly exclude?: readonly string[];

@@ -3,9 +3,9 @@ import { SKEP } from '../../model/commands.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { ServiceBackup } from '../../report/service-backup.ts';
 import { ago } from '../../report/time.ts';
-import type { SnapshotChoice } from './choose-snapshot.ts';
+import type { SnapshotChoice } from '../../restore/choose-snapshot.ts';
+import type { RestoredMounts } from '../../restore/mounts.ts';
 import type { RestoreFlags } from './flags.ts';
-import type { RestoredMounts } from './mounts.ts';
 
 /** The steps that `skep restore` shows before it asks for confirmation. Pure. */
 

@@ -6,16 +6,16 @@ import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
 import { activeRestoreOf, findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
+import { chooseSnapshot } from '../../restore/choose-snapshot.ts';
+import { restoredMountsOf } from '../../restore/mounts.ts';
+import { covers, selectServices, targetNode, widestFirst } from '../../restore/select-services.ts';
 import { listSnapshots } from '../backup/list-snapshots.ts';
 import { type DataRequest, statusForRequest, submitRequests } from '../backup/requests.ts';
 import { printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { chooseSnapshot } from './choose-snapshot.ts';
 import type { RestoreFlags } from './flags.ts';
-import { restoredMountsOf } from './mounts.ts';
 import { emptySteps, type PlannedRestore, restoreSteps, undoSteps } from './prompt.ts';
-import { covers, selectServices, targetNode, widestFirst } from './select-services.ts';
 
 interface Proposal {
   readonly steps: readonly string[];

@@ -1,4 +1,5 @@
 import { badInput, CliError } from '../../base/exit.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
 import type { ProviderKind } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
@@ -6,14 +7,9 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { isReleased } from '../../model/status/summary.ts';
 import type { NodeConnector } from '../../providers/provider.ts';
 import { readStatus } from '../../report/status-files.ts';
+import type { OpenCluster } from '../../tasks/open-cluster.ts';
 import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
 import { installedClusters } from '../remote/installed-clusters.ts';
-
-export interface OpenCluster<P extends NodeConnector = NodeConnector> {
-  readonly provider: P;
-  readonly file: StatusFile;
-}
 
 export async function expectStatus(name: string, paths: Paths): Promise<StatusFile> {
   const status = await readStatus(paths.status, name);

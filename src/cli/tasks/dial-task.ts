@@ -2,12 +2,12 @@ import type { Duplex } from 'node:stream';
 import type { Engine } from '../../docker/engine.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';
+import { dialInside } from '../../tasks/dial-inside.ts';
+import type { OpenCluster } from '../../tasks/open-cluster.ts';
+import { addressOf, INSIDE } from '../../tasks/task-address.ts';
+import { engineOf, type TaskSelector } from '../../tasks/task-containers.ts';
 import type { CliContext } from '../context.ts';
-import type { OpenCluster } from '../swarm/open-cluster.ts';
-import { dialInside } from './dial-inside.ts';
 import { type FoundTask, findTask } from './find-task.ts';
-import { addressOf, INSIDE } from './task-address.ts';
-import { engineOf, type TaskSelector } from './task-containers.ts';
 
 export interface TaskDial {
   /** The task's current location. */

@@ -1,6 +1,6 @@
 import type { ClusterName, MachineId } from '../../model/ids.ts';
+import type { OpenCluster } from '../../tasks/open-cluster.ts';
 import type { CliContext } from '../context.ts';
-import type { OpenCluster } from '../swarm/open-cluster.ts';
 import { runDocker } from '../swarm/run-docker.ts';
 
 /** The client needs one connection for requests and one for the streams. They are opened while it starts. */

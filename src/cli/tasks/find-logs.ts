@@ -1,7 +1,6 @@
 import type { Problem } from '../../model/problem.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
-import type { CliContext } from '../context.ts';
-import type { OpenCluster } from '../swarm/open-cluster.ts';
+import type { OpenCluster } from '../../tasks/open-cluster.ts';
 import {
   listContainers,
   nodesFor,
@@ -9,7 +8,8 @@ import {
   type TaskContainer,
   type TaskSelector,
   taskNotFound,
-} from './task-containers.ts';
+} from '../../tasks/task-containers.ts';
+import type { CliContext } from '../context.ts';
 
 export interface LogsSelector extends TaskSelector {
   /** Only tasks that have exited. */

@@ -2,9 +2,8 @@ import { hedge } from '../../base/hedge.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
-import type { CliContext } from '../context.ts';
-import type { OpenCluster } from '../swarm/open-cluster.ts';
-import { likelyNodes } from './likely-nodes.ts';
+import { likelyNodes } from '../../tasks/likely-nodes.ts';
+import type { OpenCluster } from '../../tasks/open-cluster.ts';
 import {
   listContainers,
   nodesFor,
@@ -12,7 +11,8 @@ import {
   type TaskContainer,
   type TaskSelector,
   taskNotFound,
-} from './task-containers.ts';
+} from '../../tasks/task-containers.ts';
+import type { CliContext } from '../context.ts';
 
 /** After this time, the next node with a task of the service is queried too. */
 const HEDGE_DELAY_MS = 2_000;

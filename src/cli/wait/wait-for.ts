@@ -1,5 +1,6 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
+import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { printable } from '../../report/printable.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
@@ -9,7 +10,6 @@ import { evaluateStability, INITIAL_STABILITY } from '../../wait/evaluate-stabil
 import { evaluateWait, type WaitResult, type WaitTarget } from '../../wait/evaluate-wait.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { assertFleetComplete } from '../files/complete-fleet.ts';
 
 export interface WaitOptions {
   readonly name: string;

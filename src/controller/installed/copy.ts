@@ -9,7 +9,6 @@ import { runLeader } from '../loop/lease.ts';
 import { sleepUnlessAborted } from '../loop/lease-times.ts';
 import { createAppointment } from './appointment.ts';
 import type { CopyOptions } from './copy-options.ts';
-import { createSupervisor } from './supervisor.ts';
 import { type CopyFacts, exclusionOf, obstacleTo, otherLeaderOf } from './eligibility.ts';
 import { createFileSync } from './file-sync.ts';
 import { createLocalRecord } from './local-record.ts';
@@ -17,6 +16,7 @@ import { createPeerWatch } from './peer-watch.ts';
 import { createRaftLink, hasQuorum } from './raft-link.ts';
 import { withRegistration } from './registration.ts';
 import { submitIntent } from './submit.ts';
+import { createSupervisor } from './supervisor.ts';
 import { createSwarmLease } from './swarm-lease.ts';
 import { DISK_CHECK_MS, SWARM_LEASE_TIMES } from './times.ts';
 

@@ -4,7 +4,7 @@ import { createWriterChoice, minorOf } from '../../model/installed/writer-versio
 import type { Leadership } from '../loop/lease.ts';
 import { sleepUnlessAborted } from '../loop/lease-times.ts';
 import type { Appointment } from './appointment.ts';
-import type { CopyOptions, ControllerRun } from './copy-options.ts';
+import type { ControllerRun, CopyOptions } from './copy-options.ts';
 import { type CopyFacts, defersToObserver, exclusionOf, otherLeaderOf, reasonToResign } from './eligibility.ts';
 import type { FileSync } from './file-sync.ts';
 import type { LocalRecord } from './local-record.ts';

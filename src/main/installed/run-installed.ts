@@ -88,7 +88,9 @@ export async function runInstalled(
     },
     async work(run) {
       const { runController } = await import('./run-controller.ts');
-      await runController(run, { ...deps, options, id, files, alerts, tunnels, sink, metrics }).finally(statusDisk.discard);
+      await runController(run, { ...deps, options, id, files, alerts, tunnels, sink, metrics }).finally(
+        statusDisk.discard,
+      );
     },
     onReport: reportWriter(join(paths.status, COPY_REPORT_FILE), deps),
     clock,

@@ -100,7 +100,7 @@ function ipvsUnavailable(server: InspectedServer, round: ProbeRound): NetworkFau
     ports.length === 0 ? '' : `${ports.length === 1 ? 'port' : 'ports'} ${formatList(ports.map(String))} and `;
   return {
     kind: 'IpvsUnavailable',
-    key: `IpvsUnavailable ${on}`,
+    key: `IpvsUnavailable ${id}`,
     servers: [id],
     ports,
     saw: `${name} has no load balancer for ${affected}the virtual IPs of ${serviceNames(services)}: ${cause}`,
@@ -111,7 +111,9 @@ function ipvsUnavailable(server: InspectedServer, round: ProbeRound): NetworkFau
         command: ON_SERVER.unblockIpvs(file),
         on: id,
       })),
-      ...(dataPlane.hasIpvs ? [] : [{ description: 'load the module', command: ON_SERVER.loadModule('ip_vs'), on: id }]),
+      ...(dataPlane.hasIpvs
+        ? []
+        : [{ description: 'load the module', command: ON_SERVER.loadModule('ip_vs'), on: id }]),
       {
         description: "restart Docker and this server's tasks, one server at a time",
         command: ON_SERVER.restartEngine(),

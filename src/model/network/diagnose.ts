@@ -101,7 +101,7 @@ function leftoverEntries({ swarm, findings }: ProbeRound): readonly NetworkFault
     return [
       {
         kind: 'LeftoverEntry',
-        key: `LeftoverEntry ${on}`,
+        key: `LeftoverEntry ${id}`,
         servers: [id],
         saw: `${name} still has a repaired neighbor entry for ${formatList(leftovers.map(({ address }) => address).sort())}, whose task has stopped`,
         effect: `With Docker 29, ${name} cannot reach the next task that gets this address.`,

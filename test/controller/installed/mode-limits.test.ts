@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import type { ControllerRun } from '../../../src/controller/installed/copy-options.ts';
-import { declaredFor, limitedPlanner, ownClusterOnly } from '../../../src/controller/installed/mode-limits.ts';
 import { createRevocationCheck } from '../../../src/controller/installed/key-fence.ts';
+import { declaredFor, limitedPlanner, ownClusterOnly } from '../../../src/controller/installed/mode-limits.ts';
 import type { Source } from '../../../src/controller/loop/source.ts';
 import { assignedToManagers, otherWriter } from '../../../src/controller/plan/lifecycle/other-writer.ts';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { seededRandom } from '../../../src/base/random.ts';
 import { createTable, type Table } from '../../../src/providers/aws/table/table.ts';
-import { ROLE_CALLS } from './role-calls.ts';
 import { allows, ROLES, type Try } from './policies.ts';
 import { RIGHTS } from './rights.ts';
+import { ROLE_CALLS } from './role-calls.ts';
 
 /** What the code really asks of DynamoDB: verbs with their partitions. The table is empty, or takes everything. */
 function recorded(): { readonly table: Table; readonly tries: Try[] } {

@@ -2,10 +2,10 @@ import type { Condition } from '../../../src/providers/aws/table/condition.ts';
 import type { Key } from '../../../src/providers/aws/table/keys.ts';
 import type { Row } from '../../../src/providers/aws/table/row.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
-import { ROLE_CALLS } from './role-calls.ts';
 import { MACHINE } from './items.ts';
 import { ME, type Role } from './policies.ts';
 import { NEIGHBOUR, OTHER, SWARM } from './rights.ts';
+import { ROLE_CALLS } from './role-calls.ts';
 
 /** One way in which a role changes one kind of item. */
 export interface TableWrite {

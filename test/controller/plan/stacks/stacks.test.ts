@@ -421,7 +421,9 @@ describe('a compose stack', () => {
       expect(step).toMatchObject({ kind: 'deploy', services: ['shop_web'] });
       expect(step, 'a forced update would run a Docker job twice').not.toHaveProperty('forceRestart');
       const services = job({ state: 'failed', why: 'exit 1', isService: true });
-      expect(plan({ services, tasks: [], record: { intents: [retry] } }).steps).toMatchObject([{ forceRestart: ['shop_web'] }]);
+      expect(plan({ services, tasks: [], record: { intents: [retry] } }).steps).toMatchObject([
+        { forceRestart: ['shop_web'] },
+      ]);
     });
   });
 

@@ -1,16 +1,17 @@
 import { resolve, sep } from 'node:path';
-import { badInput } from '../../base/exit.ts';
-import type { PlanFacts } from '../../controller/plan/situation.ts';
-import { SKEP } from '../../model/commands.ts';
-import type { Declared } from '../../model/declared.ts';
-import type { ClusterName } from '../../model/ids.ts';
-import type { Observed } from '../../model/observed.ts';
-import type { Paths } from '../../model/paths.ts';
-import { describeProblem } from '../../model/problem.ts';
-import { usesExistingMachines } from '../../model/provider-traits.ts';
-import { pendingDeletionMessage } from '../../model/status/pending-deletion.ts';
-import type { SpecValidationError } from '../../model/validation-error.ts';
-import { readFleet } from '../../report/status-files.ts';
+import { badInput } from '../base/exit.ts';
+import type { PlanFacts } from '../controller/plan/situation.ts';
+import { SKEP } from '../model/commands.ts';
+import type { Declared } from '../model/declared.ts';
+import type { ClusterName } from '../model/ids.ts';
+import type { Observed } from '../model/observed.ts';
+import type { Paths } from '../model/paths.ts';
+import { describeProblem } from '../model/problem.ts';
+import { usesExistingMachines } from '../model/provider-traits.ts';
+import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
+import type { SpecValidationError } from '../model/validation-error.ts';
+import { assertFleetComplete } from '../report/complete-fleet.ts';
+import { readFleet } from '../report/status-files.ts';
 import {
   allLocatedSpecs,
   describeSpecLocation,
@@ -20,10 +21,9 @@ import {
   readSpecDirectory,
   type SpecFile,
   validationErrorsIn,
-} from '../../spec-files/spec-files.ts';
-import type { CliContext } from '../context.ts';
-import { assertFleetComplete } from '../files/complete-fleet.ts';
-import { declaredAsAbsent } from './gone.ts';
+} from '../spec-files/spec-files.ts';
+import { declaredAsAbsent } from './absent-spec.ts';
+import type { PreviewDeps } from './deps.ts';
 import { createLiveSource, createSavedSource, type ObservationSource, type PlanSubject } from './observation-source.ts';
 import { observationErrors, recordOf } from './observe-cluster.ts';
 import type { Planned } from './planned.ts';
@@ -44,11 +44,11 @@ export interface CollectedPlans {
 }
 
 /** Plans all requested clusters. Read-only. */
-export async function collectPlans(options: PlanOptions, paths: Paths, context: CliContext): Promise<CollectedPlans> {
-  const files = await readAll(options.files, paths, context);
+export async function collectPlans(options: PlanOptions, paths: Paths, deps: PreviewDeps): Promise<CollectedPlans> {
+  const files = await readAll(options.files, paths, deps);
   const locatedSpecs = [...allLocatedSpecs(files), ...(await findDuplicateSpecs(files, options.files, paths))];
   const subjects = subjectsOf(locatedSpecs);
-  const saved = options.observed === null ? null : await readSavedObservations(resolve(context.cwd, options.observed));
+  const saved = options.observed === null ? null : await readSavedObservations(resolve(deps.cwd, options.observed));
   if (options.files.length === 0) {
     // Deletions come first, because they cannot be undone.
     subjects.unshift(
@@ -66,11 +66,11 @@ export async function collectPlans(options: PlanOptions, paths: Paths, context: 
     );
   }
   const errors = [...files.flatMap(validationErrorsIn), ...duplicateNameErrors(locatedSpecs)];
-  const source = saved === null ? createLiveSource(paths, context) : createSavedSource(saved, paths, context);
+  const source = saved === null ? createLiveSource(paths, deps) : createSavedSource(saved, paths, deps);
   try {
     const plans: Planned[] = [];
     for (const subject of selected) {
-      const plan = await planOne(subject, source, options, context);
+      const plan = await planOne(subject, source, options, deps);
       if (plan !== null) plans.push(plan);
     }
     return { plans, complaints: errors };
@@ -82,7 +82,7 @@ export async function collectPlans(options: PlanOptions, paths: Paths, context: 
 async function readAll(
   requestedPaths: readonly string[],
   { specs }: Paths,
-  { cwd }: CliContext,
+  { cwd }: PreviewDeps,
 ): Promise<readonly SpecFile[]> {
   if (requestedPaths.length === 0) return readSpecArgument(specs, cwd, specs);
   const files: SpecFile[] = [];
@@ -144,13 +144,13 @@ async function planOne(
   subject: PlanSubject,
   source: ObservationSource,
   { changeSets = false }: PlanOptions,
-  context: CliContext,
+  deps: PreviewDeps,
 ): Promise<Planned | null> {
   const [{ makeForecast }, { asAdopted }, { expand }, { plannedCost }] = await Promise.all([
-    import('../../controller/plan/forecast/forecast.ts'),
-    import('../../controller/plan/lifecycle/adoption.ts'),
-    import('../../model/desired.ts'),
-    import('../../model/planned-cost.ts'),
+    import('../controller/plan/forecast/forecast.ts'),
+    import('../controller/plan/lifecycle/adoption.ts'),
+    import('../model/desired.ts'),
+    import('../model/planned-cost.ts'),
   ]);
   const input = await source.observe(subject);
   if (input === null) return null;
@@ -163,7 +163,7 @@ async function planOne(
     : duplicates.length > 0
       ? { kind: 'conflict', places: [located, ...duplicates].map(sourceOf) }
       : { kind: 'document', desired: expand(located.document.spec, sourceOf(located)) };
-  const facts = factsOf(observed, owner, context);
+  const facts = factsOf(observed, owner, deps);
   const adopted = unmanaged && declared.kind === 'document' ? asAdopted(declared.desired, unmanaged, facts) : null;
   const forecast = makeForecast(declared, adopted ?? observed, facts);
   const deletesSwarm =
@@ -172,7 +172,7 @@ async function planOne(
     ...(deletesSwarm ? [swarmDeletionWarning(name)] : []),
     pendingDeletionMessage(status),
   ].filter((text) => text !== null);
-  const changes = changeSets && located !== null ? await source.preview?.(subject, observed, context.signal) : null;
+  const changes = changeSets && located !== null ? await source.preview?.(subject, observed, deps.signal) : null;
   const { infrastructure } = observed;
   const cost = infrastructure.ok ? plannedCost(forecast, infrastructure.value, spec.spec.cloud) : null;
   return {
@@ -215,7 +215,7 @@ const stackNoticesOf = ({ stacks = [] }: Observed): readonly string[] =>
 const sourceOf = ({ file, document }: LocatedSpec) => ({ path: file.shown, line: document.line, commit: null });
 
 /** The facts that the cluster's current controller would plan with. */
-function factsOf(observed: Observed, owner: string, { version }: CliContext): PlanFacts {
+function factsOf(observed: Observed, owner: string, { version }: PreviewDeps): PlanFacts {
   const writer = version.split('.').slice(0, 2).join('.');
   const term = recordOf(observed)?.term ?? 1;
   return { owner, term, writer, listedAt: observed.now, deletionsLastHour: 0, maxDeletions: 1, unreachableSince: null };

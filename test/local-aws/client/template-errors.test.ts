@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { locateTemplateErrors } from '../../../src/cli/cloudformation/template-errors.ts';
+import { locateTemplateErrors } from '../../../src/local-aws/client/template-errors.ts';
 
 const TEMPLATE = `Parameters:
   Size: {Type: Number}

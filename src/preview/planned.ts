@@ -1,7 +1,7 @@
-import type { ProviderKind } from '../../model/ids.ts';
-import type { Forecast } from '../../model/plan.ts';
-import type { PlannedCost } from '../../model/planned-cost.ts';
-import { visibleForecast } from '../../report/shown-forecast.ts';
+import type { ProviderKind } from '../model/ids.ts';
+import type { Forecast } from '../model/plan.ts';
+import type { PlannedCost } from '../model/planned-cost.ts';
+import { visibleForecast } from '../report/shown-forecast.ts';
 
 /** One cluster's plan, with the context needed to display it. */
 export interface Planned {

@@ -1,6 +1,6 @@
-import type { Declared, Suspicion } from '../../model/declared.ts';
-import { withoutLegacyDeleteAdvice } from '../../model/status/legacy-text.ts';
-import type { StatusFile } from '../../model/status/status.ts';
+import type { Declared, Suspicion } from '../model/declared.ts';
+import { withoutLegacyDeleteAdvice } from '../model/status/legacy-text.ts';
+import type { StatusFile } from '../model/status/status.ts';
 
 /** Treats a cluster without a spec as if its deletion grace period had expired, because a plan looks ahead. */
 export const declaredAsAbsent = (file: StatusFile | null): Declared => ({

@@ -6,16 +6,21 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { readController } from '../../report/status-files.ts';
-import type { CliContext } from '../context.ts';
+
+export interface OwnerDeps {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The owner when `--owner` is not given: a hash of the absolute specs and status paths. */
+  defaultOwner(paths: Pick<Paths, 'specs' | 'status'>): string;
+}
 
 /**
  * A cluster's owner: from its status, else from the local controller's status, else the owner that a local controller
  * would use.
  */
-export async function ownerOf(status: StatusFile | null, paths: Paths, context: CliContext): Promise<string> {
+export async function ownerOf(status: StatusFile | null, paths: Paths, deps: OwnerDeps): Promise<string> {
   const recordedOwner = status?.status.controller?.owner ?? (await readController(paths.status))?.owner;
   const [instanceOwner] = paths.table === undefined ? [] : Object.keys(paths.instances ?? {});
-  return instanceOwner ?? recordedOwner ?? (context.env.SKEP_OWNER || ownerByPaths(paths, context));
+  return instanceOwner ?? recordedOwner ?? (deps.env.SKEP_OWNER || ownerByPaths(paths, deps));
 }
 
 /**
@@ -24,11 +29,11 @@ export async function ownerOf(status: StatusFile | null, paths: Paths, context: 
  * running.
  * @param ownerFlag the value of `--owner`
  */
-export async function ownerToRunAs(ownerFlag: string | undefined, paths: Paths, context: CliContext): Promise<string> {
-  const owner = ownerFlag || context.env.SKEP_OWNER;
+export async function ownerToRunAs(ownerFlag: string | undefined, paths: Paths, deps: OwnerDeps): Promise<string> {
+  const owner = ownerFlag || deps.env.SKEP_OWNER;
   // With a shared table, the owner must be specified every time.
-  if (paths.table !== undefined) return owner || ownerByPaths(paths, context);
-  const defaultOwner = ownerByPaths(paths, context);
+  if (paths.table !== undefined) return owner || ownerByPaths(paths, deps);
+  const defaultOwner = ownerByPaths(paths, deps);
   const ownerFile = join(paths.state, 'owner');
   if (ownerFlag) await replaceFile(ownerFile, `${defaultOwner}\n${ownerFlag}\n`);
   if (owner) return owner;
@@ -37,8 +42,8 @@ export async function ownerToRunAs(ownerFlag: string | undefined, paths: Paths, 
 }
 
 /** The default owner. Hosts that share a table may have different paths, so there the operator must name the owner. */
-function ownerByPaths(paths: Paths, context: CliContext): string {
+function ownerByPaths(paths: Paths, deps: OwnerDeps): string {
   if (paths.table !== undefined)
     throw badInput(`--state dynamodb:// requires an owner name: set SKEP_OWNER, or use ${SKEP.runAs()}`);
-  return context.defaultOwner(paths);
+  return deps.defaultOwner(paths);
 }

@@ -1,16 +1,16 @@
-import type { Clock } from '../../base/clock.ts';
-import { badInput, CliError } from '../../base/exit.ts';
-import { ok, type Result } from '../../base/result.ts';
-import { createEngine, type Engine } from '../../docker/engine.ts';
-import { tryEngineCall } from '../../docker/problems.ts';
-import { nearest } from '../../model/cluster-spec/suggest.ts';
-import { SKEP } from '../../model/commands.ts';
-import type { ClusterName, MachineId } from '../../model/ids.ts';
-import { describeProblem, detailOf, type Problem } from '../../model/problem.ts';
-import type { NodeStatus } from '../../model/status/node-status.ts';
-import type { StatusFile } from '../../model/status/status.ts';
-import type { NodeConnector } from '../../providers/provider.ts';
-import type { OpenCluster } from '../swarm/open-cluster.ts';
+import type { Clock } from '../base/clock.ts';
+import { badInput, CliError } from '../base/exit.ts';
+import { ok, type Result } from '../base/result.ts';
+import { createEngine, type Engine } from '../docker/engine.ts';
+import { tryEngineCall } from '../docker/problems.ts';
+import { nearest } from '../model/cluster-spec/suggest.ts';
+import { SKEP } from '../model/commands.ts';
+import type { ClusterName, MachineId } from '../model/ids.ts';
+import { describeProblem, detailOf, type Problem } from '../model/problem.ts';
+import type { NodeStatus } from '../model/status/node-status.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import type { NodeConnector } from '../providers/provider.ts';
+import type { OpenCluster } from './open-cluster.ts';
 
 /** Time limit for an ssh login and one request. A node that takes longer counts as unreachable. */
 export const NODE_TIMEOUT_MS = 20_000;

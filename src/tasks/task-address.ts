@@ -1,5 +1,5 @@
-import { type Engine, segment } from '../../docker/engine.ts';
-import { isStatus } from '../../docker/problems.ts';
+import { type Engine, segment } from '../docker/engine.ts';
+import { isStatus } from '../docker/problems.ts';
 import { NODE_TIMEOUT_MS } from './task-containers.ts';
 
 interface Container {

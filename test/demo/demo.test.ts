@@ -3,15 +3,15 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../src/base/result.ts';
-import { type DemoEnvironment, writeDemo } from '../../src/cli/demo.ts';
+import { type DemoEnvironment, writeDemo } from '../../src/demo/demo.ts';
 import { parseFile } from '../../src/model/cluster-spec/parse.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { Records } from '../../src/providers/records.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
+import { anExam } from '../cli/support/host-exam.ts';
+import { aStatus, put } from '../cli/support/status-builder.ts';
 import { aRecord } from '../support/planner/builders.ts';
-import { createCliBench } from './support/cli-context.ts';
-import { anExam } from './support/host-exam.ts';
-import { aStatus, put } from './support/status-builder.ts';
 
 const local: DemoEnvironment = {
   provider: 'local',

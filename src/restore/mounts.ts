@@ -1,9 +1,9 @@
-import { badInput } from '../../base/exit.ts';
-import { isSystemPath } from '../../model/data/admission.ts';
-import { changedSourcesOf, sourcesOf, without } from '../../model/data/sources.ts';
-import type { Observed } from '../../model/observed.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
-import type { ServiceView } from '../../model/swarm/swarm-view.ts';
+import { badInput } from '../base/exit.ts';
+import { isSystemPath } from '../model/data/admission.ts';
+import { changedSourcesOf, sourcesOf, without } from '../model/data/sources.ts';
+import type { Observed } from '../model/observed.ts';
+import type { ClusterStatus } from '../model/status/status.ts';
+import type { ServiceView } from '../model/swarm/swarm-view.ts';
 
 /** The volumes and host paths of a service that a restore changes, and those that it leaves. Pure. */
 export interface RestoredMounts {

@@ -5,7 +5,7 @@ import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
 import { readSpecDirectory } from '../spec-files/spec-files.ts';
 import { DATABASE_SERVICE, type DemoStack, LOCAL_STACKS, SIMULATED_STACKS, WEB_SERVICE } from './demo-stacks.ts';
-import type { ExistingClusters } from './live/existing-clusters.ts';
+import type { ExistingClusters } from './existing-clusters.ts';
 
 export type DemoEnvironment =
   | {

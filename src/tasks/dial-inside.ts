@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import type { Engine } from '../../docker/engine.ts';
-import { execIn } from '../../docker/exec-in.ts';
-import { createExecStream } from '../../docker/exec-stream.ts';
+import type { Engine } from '../docker/engine.ts';
+import { execIn } from '../docker/exec-in.ts';
+import { createExecStream } from '../docker/exec-stream.ts';
 
 /**
  * Relays stdio to a port of the container that it runs in. Unlike nc, bash cannot half-close, so it closes the

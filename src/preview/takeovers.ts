@@ -1,15 +1,15 @@
-import { ok } from '../../base/result.ts';
-import { runProgram } from '../../base/run-program.ts';
-import { dryRunRendered } from '../../controller/stacks/import/dry-run.ts';
-import { fetchLiveSwarm } from '../../controller/stacks/import/live-swarm.ts';
-import { specDifferences } from '../../controller/stacks/import/spec-differences.ts';
-import { createRenderer } from '../../controller/stacks/render.ts';
-import { createSopsDecryptor } from '../../controller/stacks/sops.ts';
-import type { ObservedStack } from '../../model/stack.ts';
-import { composeNameOf } from '../../model/swarm/spec-fields.ts';
-import type { Provider } from '../../providers/provider.ts';
-import type { ClusterRef } from '../../providers/refs.ts';
-import type { CliContext } from '../context.ts';
+import { ok } from '../base/result.ts';
+import { runProgram } from '../base/run-program.ts';
+import { dryRunRendered } from '../controller/stacks/import/dry-run.ts';
+import { fetchLiveSwarm } from '../controller/stacks/import/live-swarm.ts';
+import { specDifferences } from '../controller/stacks/import/spec-differences.ts';
+import { createRenderer } from '../controller/stacks/render.ts';
+import { createSopsDecryptor } from '../controller/stacks/sops.ts';
+import type { ObservedStack } from '../model/stack.ts';
+import { composeNameOf } from '../model/swarm/spec-fields.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { ClusterRef } from '../providers/refs.ts';
+import type { PreviewDeps } from './deps.ts';
 
 /**
  * Determines which task fields would change when skep takes over stacks that it did not deploy. Uses a dry run against
@@ -23,7 +23,7 @@ export async function withTakeovers(
   ref: ClusterRef,
   provider: Pick<Provider, 'dial'>,
   specs: string,
-  { clock, env, signal }: CliContext,
+  { clock, env, signal }: PreviewDeps,
 ): Promise<readonly ObservedStack[]> {
   const liveSwarm = await fetchLiveSwarm(ref.cluster, provider, clock, signal).catch(() => null);
   const renderer = createRenderer(specs, runProgram, createSopsDecryptor(runProgram, env));

@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
-import { typeOf } from '../../local-aws/template/types.ts';
 import { nearest } from '../../model/cluster-spec/suggest.ts';
+import { typeOf } from '../template/types.ts';
 import type { ParameterInput, TemplateParameter } from './region.ts';
 
 type Values = ReadonlyMap<string, string>;

@@ -1,9 +1,9 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { badInput } from '../../base/exit.ts';
-import type { ClusterName } from '../../model/ids.ts';
-import type { Observed } from '../../model/observed.ts';
-import { readFleet } from '../../report/status-files.ts';
+import { badInput } from '../base/exit.ts';
+import type { ClusterName } from '../model/ids.ts';
+import type { Observed } from '../model/observed.ts';
+import { readFleet } from '../report/status-files.ts';
 import { readObserved } from './observe-cluster.ts';
 
 /** Observations saved in status files. */

@@ -1,9 +1,9 @@
-import { badInput, CliError } from '../../base/exit.ts';
-import { SKEP } from '../../model/commands.ts';
-import { filledSourcesOf } from '../../model/data/sources.ts';
-import type { NodeStatus } from '../../model/status/node-status.ts';
-import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
-import { backedUpServices, findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
+import { badInput, CliError } from '../base/exit.ts';
+import { SKEP } from '../model/commands.ts';
+import { filledSourcesOf } from '../model/data/sources.ts';
+import type { NodeStatus } from '../model/status/node-status.ts';
+import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
+import { backedUpServices, findServiceBackup, type ServiceBackup } from '../report/service-backup.ts';
 import { observedServices } from './mounts.ts';
 
 /** Decides which services `skep restore` applies to, and on which node. Pure. */

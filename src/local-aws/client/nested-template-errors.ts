@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { searchPathsOf } from '../../local-aws/template/bundle.ts';
+import { searchPathsOf } from '../template/bundle.ts';
 import { locateTemplateErrors } from './template-errors.ts';
 
 interface RootTemplate {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { fail } from '../../../src/base/result.ts';
-import { observeForCommand } from '../../../src/cli/plan/observe-cluster.ts';
-import type { ClusterName } from '../../../src/model/ids.ts';
-import type { Provider } from '../../../src/providers/provider.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { fail } from '../../src/base/result.ts';
+import type { ClusterName } from '../../src/model/ids.ts';
+import { observeForCommand } from '../../src/preview/observe-cluster.ts';
+import type { Provider } from '../../src/providers/provider.ts';
+import { createCliBench } from '../cli/support/cli-context.ts';
 
 it('a record that cannot be read is reported as that, and not as a cluster that does not exist', async () => {
   const timeout = fail({ kind: 'unreachable', what: 'the record of prod', detail: 'the request to AWS timed out' });

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { OpenCluster } from '../swarm/open-cluster.ts';
+import type { ClusterName, MachineId } from '../model/ids.ts';
 import { likelyNodes } from './likely-nodes.ts';
+import type { OpenCluster } from './open-cluster.ts';
 import type { TaskSelector } from './task-containers.ts';
 
 /** Enough to start ssh. Loading a module blocks this process, so ssh must be running by then. */

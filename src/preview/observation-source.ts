@@ -1,19 +1,19 @@
-import { fail, type Result } from '../../base/result.ts';
-import { NO_CLIENT } from '../../base/run-program.ts';
-import type { ClusterName, ProviderKind } from '../../model/ids.ts';
-import type { Observed } from '../../model/observed.ts';
-import type { Paths } from '../../model/paths.ts';
-import type { Problem } from '../../model/problem.ts';
-import { isSimulated } from '../../model/provider-traits.ts';
-import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
-import type { StatusFile } from '../../model/status/status.ts';
-import { LABEL } from '../../model/swarm/labels.ts';
-import type { Provider } from '../../providers/provider.ts';
-import type { ClusterRef } from '../../providers/refs.ts';
-import { readStatus } from '../../report/status-files.ts';
-import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import type { CliContext } from '../context.ts';
-import { ownerOf } from '../files/owner.ts';
+import { fail, type Result } from '../base/result.ts';
+import { NO_CLIENT } from '../base/run-program.ts';
+import { ownerOf } from '../controller/store/owner.ts';
+import type { ClusterName, ProviderKind } from '../model/ids.ts';
+import type { Observed } from '../model/observed.ts';
+import type { Paths } from '../model/paths.ts';
+import type { Problem } from '../model/problem.ts';
+import { isSimulated } from '../model/provider-traits.ts';
+import { type ObservedStack, STACK_LABEL } from '../model/stack.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import { LABEL } from '../model/swarm/labels.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { ClusterRef } from '../providers/refs.ts';
+import { readStatus } from '../report/status-files.ts';
+import type { LocatedSpec } from '../spec-files/spec-files.ts';
+import type { PreviewDeps } from './deps.ts';
 import { observeForCommand, observeUnmanagedSwarm, readDeclaredStacks, recordOf } from './observe-cluster.ts';
 import { emptyObservation, type SavedObservations } from './saved-observations.ts';
 
@@ -54,12 +54,12 @@ export interface ObservationSource {
 export function createSavedSource(
   { observations }: SavedObservations,
   { specs }: Paths,
-  context: CliContext,
+  deps: PreviewDeps,
 ): ObservationSource {
   return {
     async observe({ name, located }) {
-      const observed = observations.get(name) ?? emptyObservation(name, context.clock.now());
-      const declared = await stacksOf(name, located, observed, specs, context);
+      const observed = observations.get(name) ?? emptyObservation(name, deps.clock.now());
+      const declared = await stacksOf(name, located, observed, specs, deps);
       // A pipeline may have no docker client. The plan for the nodes is still valid.
       const stacks = declared.map((stack) =>
         stack.desired?.ok === false && stack.desired.problem === NO_CLIENT
@@ -73,11 +73,11 @@ export function createSavedSource(
 }
 
 /** Observes through the providers, creating each on first use. */
-export function createLiveSource(paths: Paths, context: CliContext): ObservationSource {
+export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSource {
   const providers = new Map<string, Promise<Provider>>();
   const providerFor = (kind: ProviderKind, owner: string): Promise<Provider> => {
     const key = `${kind} ${owner}`;
-    const provider = providers.get(key) ?? context.provider(kind, owner, paths);
+    const provider = providers.get(key) ?? deps.provider(kind, owner, paths);
     providers.set(key, provider);
     return provider;
   };
@@ -86,13 +86,13 @@ export function createLiveSource(paths: Paths, context: CliContext): Observation
       const status = await readStatus(paths.status, name);
       const kind = located?.document.spec?.spec.provider ?? status?.status.provider;
       if (!kind) return null;
-      const owner = await ownerOf(status, paths, context);
+      const owner = await ownerOf(status, paths, deps);
       const [document, provider] = [validSpecOf(located), await providerFor(kind, owner)];
-      const observed = await observeForCommand(name, document, provider, context);
+      const observed = await observeForCommand(name, document, provider, deps);
       if (observed === null) return null;
-      const unmanaged = document && (await observeUnmanagedSwarm(name, document, observed, provider, context));
-      const { withLastKnownState } = await import('../../controller/last-known-state.ts');
-      const declared = await stacksOf(name, located, observed, paths.specs, context);
+      const unmanaged = document && (await observeUnmanagedSwarm(name, document, observed, provider, deps));
+      const { withLastKnownState } = await import('../controller/last-known-state.ts');
+      const declared = await stacksOf(name, located, observed, paths.specs, deps);
       const foreignStacks = stacksDeployedByOthers(declared, observed);
       const stacks =
         document && foreignStacks.length > 0 && !isSimulated(kind)
@@ -102,7 +102,7 @@ export function createLiveSource(paths: Paths, context: CliContext): Observation
               { cluster: name, ...document },
               provider,
               paths.specs,
-              context,
+              deps,
             )
           : declared;
       return { observed: { ...withLastKnownState(observed, status), stacks }, owner, status, unmanaged };
@@ -110,7 +110,7 @@ export function createLiveSource(paths: Paths, context: CliContext): Observation
     async preview({ name, located }, observed, signal) {
       const document = validSpecOf(located);
       if (!document) return null;
-      const owner = await ownerOf(await readStatus(paths.status, name), paths, context);
+      const owner = await ownerOf(await readStatus(paths.status, name), paths, deps);
       const { infrastructure } = await providerFor(document.spec.spec.provider, owner);
       const images = recordOf(observed)?.images ?? {};
       return infrastructure.preview?.({ cluster: name, ...document, images }, signal) ?? null;
@@ -144,12 +144,12 @@ async function stacksOf(
   located: LocatedSpec | null,
   observed: Observed,
   specs: string,
-  context: CliContext,
+  deps: PreviewDeps,
 ): Promise<readonly ObservedStack[]> {
   const record = recordOf(observed);
   const { spec, path } = validSpecOf(located) ?? { spec: record?.spec, path: record?.source.path ?? '' };
   if (!spec) return [];
-  const stacks = await readDeclaredStacks({ cluster, spec, path }, record?.deployments ?? {}, specs, context);
+  const stacks = await readDeclaredStacks({ cluster, spec, path }, record?.deployments ?? {}, specs, deps);
   return stacks.map((stack) => (lacksValues(stack) ? { ...stack, desired: fail(VALUES_MISSING) } : stack));
 }
 

@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { badInput } from '../../base/exit.ts';
+import { badInput } from '../base/exit.ts';
 
 /** A local port and the task port that it forwards to. */
 export interface PortPair {

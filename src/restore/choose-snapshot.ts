@@ -1,8 +1,14 @@
-import { fail, ok, type Result } from '../../base/result.ts';
-import { defaultSnapshot, goodSnapshots, isRestorable, type Snapshot } from '../../model/data/snapshot.ts';
-import { formatUtcTime } from '../../model/iso-time.ts';
-import type { ServiceBackup } from '../../report/service-backup.ts';
-import type { RestoreFlags } from './flags.ts';
+import { fail, ok, type Result } from '../base/result.ts';
+import { defaultSnapshot, goodSnapshots, isRestorable, type Snapshot } from '../model/data/snapshot.ts';
+import { formatUtcTime } from '../model/iso-time.ts';
+import type { ServiceBackup } from '../report/service-backup.ts';
+
+export interface SnapshotQuery {
+  /** Selects the latest snapshot up to this time, in ms since the epoch. */
+  readonly at?: number;
+  readonly fromCluster?: string;
+  readonly fromService?: string;
+}
 
 export interface SnapshotChoice {
   readonly snapshot: Snapshot;
@@ -16,7 +22,7 @@ export interface SnapshotChoice {
  */
 export async function chooseSnapshot(
   { service, way, snapshot: lastGood, notRestored, renamedFrom }: ServiceBackup,
-  { at, fromCluster, fromService }: RestoreFlags,
+  { at, fromCluster, fromService }: SnapshotQuery,
   list: () => Promise<readonly Snapshot[]>,
 ): Promise<Result<SnapshotChoice, string>> {
   const latest = notRestored ?? lastGood;

@@ -1,6 +1,6 @@
 import { type FSWatcher, watch } from 'node:fs';
-import type { Clock } from '../../base/clock.ts';
-import { type Fleet, readFleet } from '../../report/status-files.ts';
+import type { Clock } from '../base/clock.ts';
+import { type Fleet, readFleet } from './status-files.ts';
 
 export interface WatchFleetOptions {
   readonly statusDir: string;

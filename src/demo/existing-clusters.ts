@@ -1,11 +1,11 @@
 import { access } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PROVIDER_KINDS } from '../../model/ids.ts';
-import { describeProblem, type Problem } from '../../model/problem.ts';
-import { TRAITS } from '../../model/provider-traits.ts';
-import type { RunOptions } from '../../model/run-options.ts';
-import { readFleet } from '../../report/status-files.ts';
-import type { CliContext } from '../context.ts';
+import { PROVIDER_KINDS } from '../model/ids.ts';
+import { describeProblem, type Problem } from '../model/problem.ts';
+import { TRAITS } from '../model/provider-traits.ts';
+import type { RunOptions } from '../model/run-options.ts';
+import type { PreviewDeps } from '../preview/deps.ts';
+import { readFleet } from '../report/status-files.ts';
 
 /** The clusters known to exist. */
 export interface ExistingClusters {
@@ -18,18 +18,15 @@ export interface ExistingClusters {
  * Uses the status files. If there are none, for example after their mount was lost, lists the records that providers
  * store with the clusters.
  */
-export async function findExistingClusters(
-  { paths, owner }: RunOptions,
-  context: CliContext,
-): Promise<ExistingClusters> {
+export async function findExistingClusters({ paths, owner }: RunOptions, deps: PreviewDeps): Promise<ExistingClusters> {
   const { clusters } = await readFleet(paths.status);
   const fromStatus = clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
   if (fromStatus.length > 0) return { clusters: fromStatus, listError: null };
   const lists = await Promise.all(
     PROVIDER_KINDS.map(async (kind) => {
-      const provider = await context.provider(kind, owner, paths);
+      const provider = await deps.provider(kind, owner, paths);
       try {
-        return { kind, list: await provider.records.list(context.signal) };
+        return { kind, list: await provider.records.list(deps.signal) };
       } finally {
         await provider.close();
       }
@@ -40,7 +37,7 @@ export async function findExistingClusters(
     TRAITS[kind].usesLocalEngine && !list.ok ? [list.problem] : [],
   )[0];
   const isUncertain =
-    problem !== undefined && ((await hadClusters(paths.state)) || !isNoEngine(problem, context.env.DOCKER_HOST));
+    problem !== undefined && ((await hadClusters(paths.state)) || !isNoEngine(problem, deps.env.DOCKER_HOST));
   return { clusters: recorded, listError: isUncertain ? describeProblem(problem) : null };
 }
 

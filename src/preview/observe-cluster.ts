@@ -1,21 +1,21 @@
 import { stat } from 'node:fs/promises';
-import { badInput } from '../../base/exit.ts';
-import { ok } from '../../base/result.ts';
-import type { RecordedStacks } from '../../controller/stacks/stacks.ts';
-import { lostManagersIn } from '../../model/hosts/lost.ts';
-import type { ClusterName } from '../../model/ids.ts';
-import type { Observed } from '../../model/observed.ts';
-import { describeProblem } from '../../model/problem.ts';
-import { readRecord } from '../../model/read-record.ts';
-import type { ClusterRecord } from '../../model/record.ts';
-import type { ObservedStack } from '../../model/stack.ts';
-import type { StatusFile } from '../../model/status/status.ts';
-import { fromStoredInfrastructure, type StoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
-import { readSwarmView } from '../../model/swarm/read-swarm-view.ts';
-import type { Provider } from '../../providers/provider.ts';
-import type { ClusterRef } from '../../providers/refs.ts';
-import { readStatusFile } from '../../report/status-files.ts';
-import type { CliContext } from '../context.ts';
+import { badInput } from '../base/exit.ts';
+import { ok } from '../base/result.ts';
+import type { RecordedStacks } from '../controller/stacks/stacks.ts';
+import { lostManagersIn } from '../model/hosts/lost.ts';
+import type { ClusterName } from '../model/ids.ts';
+import type { Observed } from '../model/observed.ts';
+import { describeProblem } from '../model/problem.ts';
+import { readRecord } from '../model/read-record.ts';
+import type { ClusterRecord } from '../model/record.ts';
+import type { ObservedStack } from '../model/stack.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import { fromStoredInfrastructure, type StoredInfrastructure } from '../model/status/stored-infrastructure.ts';
+import { readSwarmView } from '../model/swarm/read-swarm-view.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { ClusterRef } from '../providers/refs.ts';
+import { readStatusFile } from '../report/status-files.ts';
+import type { PreviewDeps } from './deps.ts';
 
 /**
  * Observes a cluster through its provider. Read-only. Null if there is neither a spec nor a record, and so nothing to
@@ -26,10 +26,10 @@ export async function observeForCommand(
   cluster: ClusterName,
   document: Pick<ClusterRef, 'spec' | 'path'> | null,
   provider: Provider,
-  { clock, signal }: CliContext,
+  { clock, signal }: PreviewDeps,
   options: Pick<ClusterRef, 'asksNodes'> = {},
 ): Promise<Observed | null> {
-  const { observe } = await import('../../controller/observe.ts');
+  const { observe } = await import('../controller/observe.ts');
   if (document) provider.registerSpec?.(document);
   const record = await provider.records.read(cluster, signal);
   // A record that cannot be read may well exist.
@@ -55,12 +55,12 @@ export async function observeUnmanagedSwarm(
   document: Pick<ClusterRef, 'spec' | 'path'>,
   { infrastructure }: Observed,
   provider: Provider,
-  { clock, signal }: CliContext,
+  { clock, signal }: PreviewDeps,
 ): Promise<Observed | null> {
   const refused = infrastructure.ok ? (infrastructure.value.refused ?? []) : [];
   const swarm = refused.find(({ unkept }) => unkept)?.unkept;
   if (swarm === undefined) return null;
-  const { observe } = await import('../../controller/observe.ts');
+  const { observe } = await import('../controller/observe.ts');
   return observe({ cluster, ...document, swarm }, ok(null), provider, clock, signal);
 }
 
@@ -72,12 +72,12 @@ export async function readDeclaredStacks(
   ref: Pick<ClusterRef, 'cluster' | 'spec' | 'path'>,
   recorded: RecordedStacks,
   specs: string,
-  { env, signal }: CliContext,
+  { env, signal }: PreviewDeps,
 ): Promise<readonly ObservedStack[]> {
   if (!ref.spec.spec.stacks && Object.keys(recorded).length === 0) return [];
   const [{ createStacks }, { runProgram }] = await Promise.all([
-    import('../../controller/stacks/stacks.ts'),
-    import('../../base/run-program.ts'),
+    import('../controller/stacks/stacks.ts'),
+    import('../base/run-program.ts'),
   ]);
   return createStacks({ specs, env, run: runProgram }).observe(ref, recorded, signal);
 }

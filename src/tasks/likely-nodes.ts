@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../model/status/node-status.ts';
+import type { NodeStatus } from '../model/status/node-status.ts';
 
 /** The nodes that run the service according to the status. A node that is down may still run a task that has been replaced elsewhere. */
 export const likelyNodes = (nodes: readonly NodeStatus[], service: string): readonly NodeStatus[] =>
