@@ -1,9 +1,9 @@
 // releases: what a client sees of a release, with skep and with `docker stack deploy` on the same swarm, in alternating pairs.
 // First the outage of one replica whose new image takes 20 s to pull. Then the time until ten services all answer with a new version.
 //
-// Usage: npm run bench -- releases [-- PAIRS]          default 5 pairs; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- releases [-- PAIRS [OUTAGE_PAIRS]]     default 5 and 3 pairs; needs root (it brings up an engine of the tests' own)
 import { execFile, execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { comparePairs, document, image, openPlace, root } from './place.mjs';
 
-const PAIRS = Number(process.argv[2] ?? 5);
+const [PAIRS = 5, OUTAGE_PAIRS = 3] = process.argv.slice(2).map(Number);
 const BYTES_PER_SECOND = 2 ** 20;
 const LARGE_LAYER_MIB = 20;
 const BASE = 'skep-test-service:1';
@@ -50,10 +50,12 @@ const proxy = createServer(async (client) => {
   }
 }).listen(5444, host);
 
+let manager;
 /** Asynchronous, because the proxy runs in this process. */
 async function onManager(script, ...args) {
-  const node = place.docker('ps', '--filter', 'label=skep.cluster=re', '--filter', 'name=-managers-', '-q');
-  return (await promisify(execFile)('docker', ['exec', node, 'sh', '-ec', script, ...args], { env: place.env })).stdout;
+  manager ??= place.docker('ps', '--filter', 'label=skep.cluster=re', '--filter', 'name=-managers-', '-q');
+  return (await promisify(execFile)('docker', ['exec', manager, 'sh', '-ec', script, ...args], { env: place.env }))
+    .stdout;
 }
 
 let lastVersion = 0;
@@ -78,36 +80,49 @@ function compose(version, count) {
   return JSON.stringify({ services: Object.fromEntries(services), networks: { default: { attachable: true } } });
 }
 
+/** Each returns the uptime in seconds at which it started. Containers share that clock with this machine. */
 const DEPLOY = {
   async ours(text) {
     writeFileSync(join(place.specs, 'stacks/ours.new'), text);
+    const uptime = readFileSync('/proc/uptime', 'utf8');
     renameSync(join(place.specs, 'stacks/ours.new'), join(place.specs, 'stacks/ours.yaml'));
+    return Number.parseFloat(uptime);
   },
-  theirs: (text) => onManager('echo "$0" | docker stack deploy --detach=true -c - theirs', text),
+  theirs: (text) =>
+    onManager('cat /proc/uptime; echo "$0" | docker stack deploy --detach=true -c - theirs', text).then(
+      Number.parseFloat,
+    ),
 };
 
 async function settle() {
-  await sleep(7_000); // Docker's monitor period
+  await sleep(5_000); // Docker's monitor period
   await place.until('re', 'healthy', ({ stacks = [] }) => stacks[0]?.state === 'Healthy', 200);
+}
+
+/** Starts a client. The result waits until all services answer with the version, and returns the client's rounds. */
+async function watch(stack, version, count) {
+  const run = `docker run -d --name client --network ${stack}_default ${BASE} sh -c "$0" "$@"`;
+  await onManager(run, CLIENT, String(version), ...namesOf(count));
+  return async () => {
+    const log = await onManager(
+      'timeout 120 docker wait client >/dev/null; docker logs client; docker rm client >/dev/null',
+    );
+    return log
+      .trim()
+      .split('\n')
+      .map((line) => line.split(' '));
+  };
 }
 
 /** Returns the time for which a service did not answer, and the time until all answered with the new version, in ms. */
 async function release(stack, count, mebibytes) {
   const version = await push(mebibytes);
-  const run = `docker run -d --name client --network ${stack}_default ${BASE} sh -c "$0" "$@"`;
-  await onManager(run, CLIENT, version, ...namesOf(count));
-  const began = performance.now();
-  await DEPLOY[stack](compose(version, count));
-  await onManager('docker wait client');
-  const totalMs = performance.now() - began;
-  const log = await onManager('docker logs client; docker rm client >/dev/null');
-  const rounds = log
-    .trim()
-    .split('\n')
-    .map((line) => line.split(' '));
+  const finish = await watch(stack, version, count);
+  const began = await DEPLOY[stack](compose(version, count));
+  const rounds = await finish();
   const gaps = rounds.map(([at, result], i) => (result === 'down' && i > 0 ? at - rounds[i - 1][0] : 0));
   await settle();
-  return { outageMs: 1_000 * gaps.reduce((sum, gap) => sum + gap, 0), totalMs };
+  return { outageMs: 1_000 * gaps.reduce((sum, gap) => sum + gap, 0), totalMs: 1_000 * (rounds.at(-1)[0] - began) };
 }
 
 try {
@@ -120,17 +135,20 @@ try {
     );
   declare('');
   await place.untilPhase('re', 'Ready');
-  for (const [figure, count, mebibytes] of [
-    ['outageMs', 1, LARGE_LAYER_MIB],
-    ['totalMs', 10, 0],
+  for (const [figure, count, mebibytes, pairs] of [
+    ['outageMs', 1, LARGE_LAYER_MIB, OUTAGE_PAIRS],
+    ['totalMs', 10, 0, PAIRS],
   ]) {
+    if (pairs === 0) continue;
     const first = compose(await push(0), count);
     await Promise.all([DEPLOY.ours(first), DEPLOY.theirs(first)]);
     declare('  stacks: [{name: ours, compose: [stacks/ours.yaml]}]\n');
     await settle();
+    // The first versions must answer everywhere before any is replaced.
+    for (const stack of Object.keys(DEPLOY)) await watch(stack, lastVersion, count).then((finish) => finish());
     console.log(`${figure}, ${count} service(s)`);
     const measure = (stack) => async () => (await release(stack, count, mebibytes))[figure];
-    await comparePairs(PAIRS, measure('ours'), measure('theirs'));
+    await comparePairs(pairs, measure('ours'), measure('theirs'), { warmUps: 0 });
   }
 } finally {
   proxy.close();
