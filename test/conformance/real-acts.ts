@@ -37,6 +37,13 @@ export function realActs(engine: RealEngine): OutsideActs {
       const spec = ['--name', name, '--label', 'com.docker.stack.namespace=exits', SERVICE_IMAGE, 'sh', '-c', script];
       await engine.inNode(via, 'service', 'create', ...options, ...restart, ...check, ...spec);
     },
+    async deployJob(_, via, { name, isLabelled, state }) {
+      const options = ['--detach', '--no-resolve-image', '--stop-grace-period', '1s', '--restart-condition', 'none'];
+      const kind = isLabelled ? ['--label', 'skep.one-shot=true'] : ['--mode', 'replicated-job'];
+      const script = { running: 'sleep 100000', complete: 'exit 0', failed: 'exit 1' }[state];
+      const spec = ['--name', name, '--label', 'com.docker.stack.namespace=jobs', SERVICE_IMAGE, 'sh', '-c', script];
+      await engine.inNode(via, 'service', 'create', ...options, ...kind, ...spec);
+    },
     removeService: async (_, via, name) => void (await engine.inNode(via, 'service', 'rm', name)),
     specOf: async (_, via, name) =>
       JSON.parse(await engine.inNode(via, 'service', 'inspect', '--format', '{{json .Spec}}', name)),

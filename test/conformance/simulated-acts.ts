@@ -28,6 +28,13 @@ export function simulatedActs(worlds: WorldStore): OutsideActs {
       const labels = { 'com.docker.stack.namespace': 'exits' };
       must(await acts.deployService(cluster, { name, replicas: 1, restart: 'on-failure', labels, ...behavior }));
     },
+    async deployJob({ cluster }, _, { name, isLabelled, state }) {
+      const labels = { 'com.docker.stack.namespace': 'jobs', ...(isLabelled && { 'skep.one-shot': 'true' }) };
+      const runMs = state === 'running' ? 100_000_000 : 100;
+      const stack = { program: name, endsAfterMs: runMs };
+      const job = { name, replicas: 1, restart: 'none', labels, job: !isLabelled, jobMs: runMs, stack } as const;
+      must(await acts.deployService(cluster, { ...job, ...(state === 'failed' && { broken: true }) }));
+    },
     removeService: async ({ cluster }, _, name) => must(await acts.removeService(cluster, name)),
     async specOf({ cluster }, _, name) {
       const services = worlds.read(cluster)?.swarms.flatMap((swarm) => swarm.services);

@@ -9,6 +9,12 @@ import type { ClusterRef } from '../../src/providers/refs.ts';
 
 export type TaskExit = 'crash' | 'success' | 'failed health check';
 
+export interface JobCase {
+  readonly name: string;
+  readonly isLabelled: boolean;
+  readonly state: 'running' | 'complete' | 'failed';
+}
+
 /** What nature and people do behind the provider's back. */
 export interface OutsideActs {
   /** The machine's power goes. */
@@ -21,6 +27,8 @@ export interface OutsideActs {
   deployService(ref: ClusterRef, via: MachineId, service: { name: string; replicas: number }): Promise<void>;
   /** Deploys one task of a stack, with a health check, a memory limit and `condition: on-failure`, that soon exits. */
   deployExitingService(ref: ClusterRef, via: MachineId, name: string, exit: TaskExit): Promise<void>;
+  /** Deploys a stack's job with `condition: none`: a Docker job, or a service with the label `skep.one-shot`. */
+  deployJob(ref: ClusterRef, via: MachineId, job: JobCase): Promise<void>;
   removeService(ref: ClusterRef, via: MachineId, name: string): Promise<void>;
   /** All that a service's document says, as the swarm itself keeps it. */
   specOf(ref: ClusterRef, via: MachineId, name: string): Promise<unknown>;

@@ -56,6 +56,27 @@ export function taskConformance(name: string, makeSubject: MakeSubject): void {
     }, TEST_LIMIT_MS);
     afterAll(() => subject.cleanup(), TEST_LIMIT_MS);
 
+    describe.each([
+      ['a Docker job', false],
+      ['a service labelled as one-shot', true],
+    ])('of %s', (_, isLabelled) => {
+      it.each(['running', 'complete', 'failed'] as const)('give it the state %s', async (state) => {
+        const name = `jobs_${state}-${isLabelled}`;
+        await subject.deployJob(ref, machine, { name, isLabelled, state });
+        await subject.eventually(async () => {
+          const { services = [], tasks = [] } = (await observe()) ?? {};
+          const service = services.find((other) => other.name === name);
+          const isRunning = tasks.some((task) => task.serviceId === service?.id && task.state === 'running');
+          expect(isRunning).toBe(state === 'running');
+          expect(service?.deployment?.job).toEqual({
+            state,
+            ...(state === 'failed' && { why: 'task: non-zero exit (1)' }),
+            ...(isLabelled && { isService: true }),
+          });
+        }, TASK_LIMIT_MS);
+      });
+    });
+
     // Docker sets the health status of every stopped container to `unhealthy`, even if no probe ever ran.
     it.each([
       ['crash', 'Crashed'],

@@ -213,8 +213,8 @@ export interface StackFacts {
 /** The result of the current version of a one-shot job. */
 export interface JobFacts {
   /**
-   * `running` includes pending tasks, and failed ones that Docker will retry. `lost`: its node was removed, and Docker
-   * overwrote the task's state, which older versions do even for finished tasks.
+   * `running` includes pending tasks, and failed ones that Docker will retry. `lost`: Docker has deleted its tasks,
+   * or overwrote their state when their node was removed, which older versions do even for finished tasks.
    */
   readonly state: 'running' | 'complete' | 'failed' | 'lost';
   /** Why the last attempt failed. Omitted if none did, or the job has completed. */

@@ -120,6 +120,7 @@ interface ApiPort {
 export interface ApiService {
   readonly ID: string;
   readonly Version: { readonly Index: number };
+  readonly UpdatedAt?: string;
   readonly Spec: ApiServiceSpec;
   /** The spec that a rollback restores. */
   readonly PreviousSpec?: ApiServiceSpec | null;

@@ -13,11 +13,15 @@ import type { ApiService, ApiTask, ApiTaskSpec } from './api.ts';
 export const comparableTaskSpec = (spec: ApiTaskSpec | undefined): string =>
   canonicalJson({ ...spec, Placement: undefined, ForceUpdate: undefined, Runtime: undefined });
 
+/** Docker creates a job's tasks at once. The margin covers a change of the leader, and a difference between clocks. */
+const TASK_CREATION_MS = 60_000;
+
 /**
  * The result of a one-shot job's current version. Null for other services. Pure.
  * @param tasks the service's desired tasks, followed by its history: a failed task has the desired state `shutdown`
+ * @param now in ms since the epoch
  */
-export function jobFactsOf(service: ApiService, tasks: readonly ApiTask[]): JobFacts | null {
+export function jobFactsOf(service: ApiService, tasks: readonly ApiTask[], now = 0): JobFacts | null {
   const { Mode, Labels } = service.Spec;
   const isDockerJob = Boolean(Mode.ReplicatedJob ?? Mode.GlobalJob);
   if (isScheduled(Labels ?? {}) || !(isDockerJob || hasOneShotLabel(Labels ?? {}))) return null;
@@ -39,7 +43,9 @@ export function jobFactsOf(service: ApiService, tasks: readonly ApiTask[]): JobF
     ? Math.max(1, current.length)
     : (TotalCompletions ?? MaxConcurrent ?? Mode.Replicated?.Replicas ?? 1);
   if (current.length - unfinished.length >= required) return { state: 'complete', ...kind };
-  if (unfinished.length > 0 && unfinished.every(isOrphaned)) return { state: 'lost', ...kind };
+  // A global job has no task while no node is eligible.
+  const isForgotten = !isGlobal && current.length === 0 && now - Date.parse(service.UpdatedAt ?? '') > TASK_CREATION_MS;
+  if (isForgotten || (unfinished.length > 0 && unfinished.every(isOrphaned))) return { state: 'lost', ...kind };
   const lastError = oldestFirst.findLast((task) => isOfCurrentRun(task, service) && hasFailed(task))?.Status.Err;
   const why = oneLine(redactTaskError(lastError ?? ''));
   // Docker creates the next attempt in the same transaction in which it gives up on a task.

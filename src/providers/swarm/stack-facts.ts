@@ -76,13 +76,14 @@ export function stackFactsOf(
   exited: readonly ApiTask[],
   schedulableNodes: ReadonlySet<string>,
   health: ExitHealthByTask | null = null,
+  now = 0,
 ): StackFacts | null {
   if (!isStackService(service)) return null;
   const started = runningOf(service.ID, tasks).map(({ Status }) => Date.parse(Status.Timestamp));
   const exitedTasks = exited.filter(({ ServiceID }) => ServiceID === service.ID);
   const serviceTasks = [...tasks.filter(({ ServiceID }) => ServiceID === service.ID), ...exitedTasks];
   const haltState = isPausedByCompletion(serviceTasks, service, health) ? null : haltedUpdateOf(service);
-  const job = jobFactsOf(service, serviceTasks);
+  const job = jobFactsOf(service, serviceTasks, now);
   const error = lastError(serviceTasks, exitedTasks, service, health);
   const { done, givenUp } = countExitedReplicas(serviceTasks, service, schedulableNodes, health);
   const run = runFactsOf(service, serviceTasks);

@@ -165,7 +165,7 @@ async function readSwarmView(
   const failures = failuresOf(degraded, health);
   const views = services.map((service) => {
     const view = { ...parseService(service), ...runningImagesOf(service, desired), ...failures.get(service.ID) };
-    const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health);
+    const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health, now);
     const crashes = unsettled.has(service.ID) && crashesOf(service, history);
     if (deployment) return { ...view, deployment: { ...deployment, ...crashes } };
     const done = completedReplicasOf(service, [...desired, ...exited], schedulableNodes);

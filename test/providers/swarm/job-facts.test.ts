@@ -73,6 +73,13 @@ describe('the result of a Docker job', () => {
     ],
   ])('%s', (_, service, tasks, expected) => expect(factsOf(service, tasks)?.job).toEqual(expected));
 
+  it('is lost once a job has had no task for a minute, unless it is global', () => {
+    const stateAfter = (service: ApiService, ms: number) =>
+      stackFactsOf({ ...service, UpdatedAt: new Date(0).toISOString() }, [], [], new Set(), null, ms)?.job?.state;
+    expect([stateAfter(job(), 59_000), stateAfter(job(), 61_000)]).toEqual(['running', 'lost']);
+    expect([stateAfter(job(0), 61_000), stateAfter(globalJob, 61_000)]).toEqual(['complete', 'running']);
+  });
+
   it('is open if a task failed between the two requests', () => {
     const running = aTask(2, 'running', 'complete');
     const failed = { ...aTask(2, 'failed', 'shutdown'), ID: running.ID, CreatedAt: running.CreatedAt };

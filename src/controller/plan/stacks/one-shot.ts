@@ -20,7 +20,7 @@ export function withRecordedResult(service: ServiceView, record: StackRecord | u
     record?.isClean || (record?.releases?.some(({ services }) => services[name] === labels[LABEL.deployed]) ?? true);
   const result = hasCompleted
     ? ({ state: 'complete' } as const)
-    : ({ state: 'failed', why: 'its node was removed, so its result is unknown' } as const);
+    : ({ state: 'failed', why: 'Docker has lost its result, as when its node is removed' } as const);
   return { ...service, deployment: { ...deployment, job: { ...deployment.job, ...result } } };
 }
 
