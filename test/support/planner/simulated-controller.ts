@@ -94,7 +94,12 @@ export function createSimulatedController(
     forecasts += 1;
     return makeForecast(...ask);
   };
-  const planner = { plan: planCluster, forecast: withForecasts ? foresee : () => null };
+  let lastInput: Parameters<typeof planCluster> | undefined;
+  const plan: typeof planCluster = (...input) => {
+    lastInput = input;
+    return planCluster(...input);
+  };
+  const planner = { plan, forecast: withForecasts ? foresee : () => null };
   /** A test may set what happens before each pass. */
   const hooks = { beforePass: async (): Promise<void> => {} };
   /** Moves virtual time on while the pass waits for something that runs in it. */
@@ -119,6 +124,8 @@ export function createSimulatedController(
     events,
     intents,
     pass,
+    /** What `skep plan` would have shown before the last reconciliation. */
+    lastForecast: () => lastInput && makeForecast(...lastInput),
     /** How often a forecast was computed. */
     forecasts: () => forecasts,
     declare(options: SpecOptions): Desired {

@@ -15,6 +15,7 @@ import { formatValidationError, type SpecValidationError } from '../../../model/
 import { isSettled, nodeChanges, optionChanges } from '../drift-correction.ts';
 import { jobTakeoverDifferences } from '../schedules/job-takeover.ts';
 import { isLive, type LiveSituation, type PlanFacts, type Situation } from '../situation.ts';
+import { firstDeploymentWarnings } from '../stacks/checks.ts';
 import { serviceDifferences } from '../stacks/differences.ts';
 import { driftDifferences } from '../stacks/drift.ts';
 import { activePauses } from './deletion-due.ts';
@@ -192,6 +193,7 @@ function liveDifferences(situation: LiveSituation): readonly Difference[] {
     ...changed,
     ...serviceDifferences(situation.stacks, swarm),
     ...driftDifferences(situation),
+    ...firstDeploymentWarnings(situation),
     ...jobTakeoverDifferences(situation),
   ];
 }

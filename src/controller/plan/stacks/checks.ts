@@ -1,10 +1,12 @@
 import { SKEP } from '../../../model/commands.ts';
+import type { Difference } from '../../../model/plan.ts';
 import type { DeploymentCheck, ImagePull, PulledImages, StackRecord } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
 import type { Stage } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { parseImageReference } from './comparison.ts';
+import { servicesOf } from './differences.ts';
 import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
 import { explainTaskError } from './health.ts';
 import {
@@ -93,6 +95,18 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
   const dueMs = known.refusal === undefined ? STACK_RECHECK_MS : remainingBackoffMs(observed.name, hash, situation);
   if (dueMs <= 0) return { plan: start(refusal) };
   return { plan: { ...refused(refusal), recheckMs: dueMs, note: withCheck({ refusal }) } };
+}
+
+/** A new stack is deployed without checks, so that one service cannot block a rebuild. The diff warns instead. */
+export function firstDeploymentWarnings(situation: LiveSituation): readonly Difference[] {
+  return situation.stacks.flatMap((observed): readonly Difference[] => {
+    const declared = situation.desired.spec.spec.stacks?.find(({ name }) => name === observed.name);
+    const liveServices = servicesOf(observed.name, situation.swarm);
+    if (!declared || !observed.desired?.ok || liveServices.length > 0 || isAddingCapacity(situation)) return [];
+    const desired = observed.desired.value;
+    const problem = firstUnplaceable(desired.services, { observed, declared, desired, liveServices, situation });
+    return problem === null ? [] : [{ sign: '!', subject: `stack ${observed.name}`, change: problem }];
+  });
 }
 
 const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;

@@ -83,6 +83,9 @@ export function describeChangedServices(
   ].join('; ');
 }
 
+const rerunSuffix = ({ labels }: ServiceView, { isOneShot }: DesiredService): string =>
+  isOneShot && labels[LABEL.deployed] !== undefined ? '; the job runs again' : '';
+
 /** Describes the change to an existing service. */
 function describeServiceChange(
   service: ServiceView,
@@ -167,7 +170,9 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
           ? {
               sign: '~',
               subject: `service ${service}`,
-              change: describeServiceChange(liveService, declared, desired?.value.followed),
+              change:
+                describeServiceChange(liveService, declared, desired?.value.followed) +
+                rerunSuffix(liveService, declared),
             }
           : {
               sign: '+',

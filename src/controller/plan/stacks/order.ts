@@ -98,6 +98,11 @@ export function deployNextWave(
   // Holds apply to all queued services, so that none stops the deployment after a migration has run.
   const plan = deploy(stack, [...queued, ...selected], reason, previous);
   if (!plan.steps || !plan.note) return plan;
+  // A forecast ends with a stack's first deployment step, so that step stands for all waves.
+  if (situation.facts.isForecast && wave.length < queued.length) {
+    const why = `${reason}; in the order ${inDependencyOrder(queued, desired.services).join(', ')}`;
+    return { ...plan, steps: plan.steps.map((step) => ({ ...step, why })) };
+  }
   const attempt: DeploymentAttempt = {
     ...(plan.note.attempt ?? { hash: desired.hash }),
     queued: [...new Set([...(current?.queued ?? []), ...queued])],
@@ -114,6 +119,9 @@ function dependenciesOf(name: string, services: readonly DesiredService[]): read
     for (const dependency of services.find((service) => service.name === next)?.dependsOn ?? []) found.add(dependency);
   return services.filter((service) => service.name !== name && found.has(service.name));
 }
+
+const inDependencyOrder = (names: readonly string[], services: readonly DesiredService[]): readonly string[] =>
+  [...names].sort((a, b) => dependenciesOf(a, services).length - dependenciesOf(b, services).length);
 
 /** Why these dependencies are not healthy or complete, or null if they are. */
 function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: StackRecord): StackPlan | null {

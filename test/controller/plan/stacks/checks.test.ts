@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { aReleaseCluster } from './release-cluster.ts';
+import { aReleaseCluster, migration } from './release-cluster.ts';
 
 const V1 = { web: { image: 'web:1' }, api: { image: 'api:1' } };
 const reserving = (memory: string) => ({ image: 'web:1', deploy: { resources: { reservations: { memory } } } });
@@ -51,5 +51,36 @@ describe('the check before a deployment', () => {
     await cluster.deploy(onManager('3G'));
     await cluster.deploy(onManager('3500M'));
     expect(cluster.stack()?.state).toBe('Healthy');
+  });
+});
+
+describe('the plan of a deployment', () => {
+  const forecastOf = async (cluster: Awaited<ReturnType<typeof aReleaseCluster>>, services: object) => {
+    await cluster.deploy(services, 1);
+    const { differences = [], batches = [] } = cluster.sim.lastForecast() ?? {};
+    const changes = differences.map(({ sign, subject, change }) => `${sign} ${subject}: ${change}`);
+    return { changes, deployments: batches.flat().filter(({ kind }) => kind === 'deploy') };
+  };
+
+  it.each([
+    ['a running stack, which is not deployed', V1, 0],
+    ['a new stack, which is deployed anyway', {}, 1],
+  ])('names a service that fits on no node in %s', async (_, before, deployments) => {
+    const cluster = await aReleaseCluster();
+    await cluster.deploy(before);
+    const forecast = await forecastOf(cluster, { ...V1, web: reserving('512G') });
+    expect(forecast.changes).toContainEqual(expect.stringMatching(/^! stack shop: shop_web would fit on no node/));
+    expect(forecast.deployments).toHaveLength(deployments);
+  });
+
+  it('names a job that runs again, and the order of all services', async () => {
+    const cluster = await aReleaseCluster({ order: 'DependsOn' });
+    const shop = (tag: string) => ({ api: { image: `api:${tag}`, depends_on: ['migrate'] }, migrate: migration(tag) });
+    await cluster.deploy(shop('1'));
+    const { changes, deployments } = await forecastOf(cluster, shop('2'));
+    expect(changes).toContain('~ service shop_migrate: image migrate:1 → migrate:2; the job runs again');
+    expect(deployments).toMatchObject([
+      { services: ['shop_api', 'shop_migrate'], why: expect.stringMatching(/in the order shop_migrate, shop_api$/) },
+    ]);
   });
 });
