@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { type Stack, startReleaseCluster } from '../support/real-cluster/release-cluster.ts';
@@ -22,16 +22,17 @@ interface Version {
   readonly deploy?: object;
   readonly migration?: string;
   readonly check?: object;
+  readonly db?: string;
 }
 
 /** The migration of the last good release. */
 let migration = 'true';
 
-function compose({ tag = '2', script = SERVE, deploy = {}, check, ...rest }: Version = {}) {
+function compose({ tag = '2', script = SERVE, deploy = {}, check, db = '1', ...rest }: Version = {}) {
   const app = { image: shop.image(tag), command: ['sh', '-c', script], secrets: ['key'], depends_on: ['migrate'] };
   const common = { endpoint_mode: 'dnsrr', ...deploy };
   const services = {
-    db: { image: shop.image('1'), volumes: ['rows:/data'], deploy: { endpoint_mode: 'dnsrr' } },
+    db: { image: shop.image(db), volumes: ['rows:/data'], deploy: { endpoint_mode: 'dnsrr' } },
     migrate: {
       image: shop.image('1'),
       command: ['sh', '-c', `wget -qO- http://db:8080/ && ${rest.migration ?? migration}`],
@@ -200,5 +201,72 @@ describe('a migration that is an ordinary service', () => {
   it('is awaited with the label, and fails its stack', async () => {
     await once('sleep 12; exit 3', { 'skep.one-shot': 'true' });
     expect(await result()).toMatchObject({ state: 'Failed', because: expect.stringContaining('job shop_seed failed') });
+  });
+});
+
+describe('an operator', () => {
+  const untilRefused = () => shop.until('refused', ({ state, change }) => state === 'Failed' && change);
+  const confirm = async ({ change = '' }: Stack) =>
+    expect(await shop.skep('confirm', 'rel', '--change', change)).toMatchObject({ code: 0 });
+  let healthy: string;
+
+  beforeAll(async () => {
+    for (const tag of ['4', '5']) await shop.push(tag);
+    await shop.push('arm', 'arm', 'linux/arm64');
+    await release('Baseline', { tag: '4' });
+    await untilHealthy();
+    healthy = await versions();
+    await seen('baseline');
+  });
+
+  it('is told of an image for another architecture, and no request fails', async () => {
+    await release('Wrong platform', { tag: 'arm' });
+    expect((await untilRefused()).because).toMatch(/^no node can run the image of shop_one: .*arm64/);
+    expect([(await seen('wrong platform')).failed, await versions()]).toEqual([[0, 0], healthy]);
+  });
+
+  it('is told of a denied login, and no request fails', async () => {
+    shop.registry.setPassword('second');
+    onTestFinished(() => shop.registry.setPassword('first'));
+    await release('Denied', { tag: '5' });
+    expect((await untilRefused()).because).toContain('run docker login on the controller host');
+    expect([(await seen('denied login')).failed, await versions()]).toEqual([[0, 0], healthy]);
+  });
+
+  it('overrides a check with a confirmation', async () => {
+    await release('Unchecked', { tag: 'absent' });
+    await confirm(await untilRefused());
+    await shop.until('rolled back', ({ rollback }) => rollback?.isComplete);
+    expect([(await seen('override')).answers, await versions()]).toEqual([['4-a', '4-a'], healthy]);
+  });
+
+  it("ships the demo's broken version, which exits with 0 at once, and it fails", async () => {
+    await release('Exits', { tag: '5', script: 'exit 0' });
+    const { because } = await shop.until('rolled back', ({ rollback }) => rollback?.isComplete);
+    expect([because, (await seen('exit 0')).answers]).toEqual([expect.stringContaining('exit'), ['4-a', '4-a']]);
+  });
+
+  it('keeps a docker service rollback after a late crash', async () => {
+    await shop.declare({ onFailure: undefined });
+    await release('Late crash', { tag: '5', script: `${SERVE} & sleep 25; exit 1` });
+    await shop.until('failed late', ({ lateFailure }) => lateFailure);
+    for (const name of ['shop_one', 'shop_two']) await shop.cluster.swarm('service', 'rollback', '--detach', name);
+    await shop.until('rolled back', ({ rolledBack }) => rolledBack?.length === 2);
+    // Long enough for several corrections of drift.
+    await sleep(30_000);
+    expect([(await seen('docker service rollback')).answers, await versions()]).toEqual([['4-a', '4-a'], healthy]);
+  });
+
+  it('confirms a rollback that changes the image of a service with data, which stays on its node', async () => {
+    const db = () =>
+      shop.cluster.swarm('service', 'ps', '-f', 'desired-state=running', '--format', '{{.Image}} {{.Node}}', 'shop_db');
+    const before = await db();
+    await release('New database', { tag: '4', db: '5' });
+    await untilHealthy();
+    expect(await shop.skep('rollback', 'rel')).toMatchObject({ code: 1, output: expect.stringContaining('is Held') });
+    expect(await db()).toBe(before.replace('web:1', 'web:5'));
+    await confirm(await shop.until('held', ({ change }) => change));
+    await shop.until('rolled back', ({ rollback }) => rollback?.isComplete);
+    expect(await db()).toBe(before);
   });
 });

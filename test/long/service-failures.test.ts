@@ -125,6 +125,16 @@ describe('a healthy stack on real engines', () => {
     expect(deployments()).toBe(before);
   });
 
+  it('is untouched by an image that no server can pull, which skep checks over SSH', async () => {
+    const { Version } = await inspect('shop_web');
+    await site.deploy({ web: { ...HEALTHY_SERVICES.web, image: `${APP_IMAGE}-missing` }, files, flood });
+    const { status } = await site.until('refused', ({ stacks }) => stacks?.[0]?.state === 'Failed');
+    expect(status.stacks?.[0]?.because).toMatch(/^no node can run the image of shop_web: .*connection refused/);
+    await site.deploy({ web: HEALTHY_SERVICES.web, files, flood });
+    await site.until('healthy', ({ stacks }) => stacks?.[0]?.state === 'Healthy');
+    expect((await inspect('shop_web')).Version).toEqual(Version);
+  });
+
   it('restarts a start-first service with a volume on its node, stopping it first, even if the command is killed', async () => {
     const { Spec } = await inspect('shop_files');
     const unchanged = (ForceUpdate: number) => ({ ...Spec, TaskTemplate: { ...Spec.TaskTemplate, ForceUpdate } });

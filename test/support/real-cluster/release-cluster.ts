@@ -54,15 +54,19 @@ export async function startReleaseCluster(name: string, subnet: number, fields: 
 
   return {
     cluster,
+    registry,
     git,
     until,
     stack,
     declare,
     image: (tag: string): string => `${registry.address}/web:${tag}`,
-    /** Pushes an image with the variable `VERSION`, which no node retains. */
-    async push(tag: string, version = tag): Promise<void> {
+    /** Pushes an image with the variable `VERSION`, which no node retains. With `platform`, the image only claims it. */
+    async push(tag: string, version = tag, platform?: string): Promise<void> {
       const image = `${registry.address}/web:${tag}`;
-      const script = `docker commit --change "ENV VERSION=$1" base $0 && docker --config /tmp/login login -u skep -p first ${registry.address} && docker --config /tmp/login push -q $0 && docker rmi $0`;
+      const build = platform
+        ? `docker export base | docker import --platform ${platform} --change "ENV VERSION=$1" - $0`
+        : 'docker commit --change "ENV VERSION=$1" base $0';
+      const script = `${build} && docker --config /tmp/login login -u skep -p first ${registry.address} && docker --config /tmp/login push -q $0 && docker rmi $0`;
       await engine.docker('exec', await cluster.node('managers'), 'sh', '-c', script, image, version);
     },
     /** Commits these files of the stack, and waits until the controller has seen them. */
