@@ -159,6 +159,7 @@ async function perform(
     case 'check-deployment':
     case 'deploy':
     case 'clean-deployment':
+    case 'save-release':
     case 'unpin-services':
     case 'renew-login':
     case 'remove-deployment':

@@ -132,6 +132,7 @@ export interface StackWork {
     | 'check-deployment'
     | 'deploy'
     | 'clean-deployment'
+    | 'save-release'
     | 'renew-login'
     | 'unpin-services'
     | 'remove-deployment';

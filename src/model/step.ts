@@ -173,6 +173,8 @@ export type Step = { readonly why: string } & (
       /** As in `deploy`. Without it, the step saves the deployment as a release. */
       readonly release?: string;
     }
+  /** Saves a healthy deployment that an earlier version of skep finished, so that a rollback can return to it. */
+  | { readonly kind: 'save-release'; readonly stack: string; readonly hash: string }
   /** Sends the registry login to services whose nodes could not pull an image. Restarts no running task. */
   | {
       readonly kind: 'renew-login';
@@ -201,6 +203,7 @@ export type StackStep = Extract<
       | 'check-deployment'
       | 'deploy'
       | 'clean-deployment'
+      | 'save-release'
       | 'renew-login'
       | 'unpin-services'
       | 'remove-deployment';
@@ -319,6 +322,8 @@ export function describeStep(step: Step): string {
       return `${step.release ? 'revert' : 'deploy'} stack ${step.stack}`;
     case 'clean-deployment':
       return `remove unused resources of stack ${step.stack}`;
+    case 'save-release':
+      return `save stack ${step.stack} for rollbacks`;
     case 'unpin-services':
       return `remove the temporary pin of ${step.services.join(', ')}`;
     case 'renew-login':

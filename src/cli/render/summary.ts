@@ -91,6 +91,7 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
     case 'destroy-carriers':
     case 'forget-record':
     case 'check-deployment':
+    case 'save-release':
     case 'deploy':
       return;
     default:

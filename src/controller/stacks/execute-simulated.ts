@@ -25,16 +25,14 @@ export async function executeSimulatedStackStep(
   const rendered = renderedAs(step.hash, await render(ref, step.stack, signal));
   if (!rendered.ok) return failed(rendered.problem);
   if (step.kind === 'check-deployment') return { problem: null, pulled: pull(step.pulls) };
+  const save = async (keep: readonly string[] = []) => {
+    const data = encodeRelease(step.stack, rendered.value);
+    return resultOf(await stacks.saveRelease(cluster, { stack: step.stack, hash: step.hash, keep, data }, signal));
+  };
+  if (step.kind === 'save-release') return save();
   if (step.kind === 'clean-deployment') {
-    const { stack, hash, keep = [] } = step;
-    const removed = await stacks.remove(cluster, stack, step.services, signal);
-    if (!removed.ok || step.release) return resultOf(removed);
-    const saved = await stacks.saveRelease(
-      cluster,
-      { stack, hash, keep, data: encodeRelease(stack, rendered.value) },
-      signal,
-    );
-    return resultOf(saved);
+    const removed = await stacks.remove(cluster, step.stack, step.services, signal);
+    return !removed.ok || step.release ? resultOf(removed) : save(step.keep);
   }
   const removedFirst = await stacks.remove(cluster, step.stack, step.first, signal);
   if (!removedFirst.ok) return resultOf(removedFirst);

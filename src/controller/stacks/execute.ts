@@ -64,6 +64,12 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
           const rendered = await renderStep();
           return rendered.ok ? await clean(step, rendered.value, client, signal) : failed(rendered.problem);
         }
+        case 'save-release': {
+          const rendered = await renderStep();
+          return rendered.ok
+            ? await saveRelease(client.engine, step.stack, rendered.value, signal)
+            : failed(rendered.problem);
+        }
         case 'unpin-services':
           await unpinServices(client.engine, step, signal);
           return SUCCEEDED;

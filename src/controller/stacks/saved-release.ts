@@ -4,8 +4,8 @@ import type { StackFile } from './stack-file.ts';
 
 /**
  * The copy of a healthy deployment that a rollback deploys instead of the stack's files. It has the services' variables,
- * as the services' own specs do, so it is stored in the swarm and never on the record. It refers to configs and secrets
- * by name, and has none of their content. Pure.
+ * as the services' own specs do, so it is stored in the swarm and never on the record. It has no value that those
+ * specs lack: it refers to configs and secrets by name. Pure.
  */
 
 const FORMAT = 1;
@@ -17,7 +17,7 @@ export const releaseNameOf = (stack: string, hash: string): string => `skep-${st
 
 /** Returns base64, as the Engine API has a config's data. */
 export function encodeRelease(stack: string, { file, desired, specs }: RenderedStack): string {
-  const release = { format: FORMAT, file: withExistingContent(stack, file), desired, specs };
+  const release = { format: FORMAT, file: withExistingContent(stack, withoutIgnoredFields(file)), desired, specs };
   return gzipSync(JSON.stringify(release)).toString('base64');
 }
 
@@ -31,6 +31,20 @@ export function decodeRelease(stack: string, data: string): SavedRelease | null 
   } catch {
     return null;
   }
+}
+
+/** Docker never sends these to the swarm, and they may have secrets: build arguments, and extension fields. */
+function withoutIgnoredFields({
+  services,
+  networks = {},
+  volumes = {},
+  configs = {},
+  secrets = {},
+}: StackFile): StackFile {
+  const sentFieldsOf = (service: object) =>
+    Object.fromEntries(Object.entries(service).filter(([field]) => field !== 'build' && !field.startsWith('x-')));
+  const entries = Object.entries(services).map(([key, service]) => [key, sentFieldsOf(service)]);
+  return { services: Object.fromEntries(entries), networks, volumes, configs, secrets };
 }
 
 function withExistingContent(stack: string, file: StackFile): StackFile {

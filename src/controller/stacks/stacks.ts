@@ -221,7 +221,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       results.delete(key);
       // A check is valid only until its deployment is over.
       if (step.kind !== 'deploy') checks.delete(key);
-      const services = step.kind === 'remove-deployment' ? {} : { services: step.services };
+      const services = 'services' in step ? { services: step.services } : {};
       const work: StackWork = { kind: step.kind, hash: step.hash, ...services };
       const finished = (previous?.finished ?? Promise.resolve())
         .then(() => gate(() => executeStep(ref, provider, step, combinedSignal), combinedSignal))

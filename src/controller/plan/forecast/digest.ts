@@ -76,6 +76,8 @@ function digestInputOf(step: Step): string {
       return `check stack ${step.stack}`;
     case 'deploy':
       return `deploy stack ${step.stack}`;
+    case 'save-release':
+      return `save stack ${step.stack}`;
     case 'clean-deployment':
       return `remove what stack ${step.stack} no longer needs`;
     case 'renew-login':

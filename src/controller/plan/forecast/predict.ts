@@ -351,6 +351,7 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
     }
     case 'deploy':
     case 'clean-deployment':
+    case 'save-release':
     case 'unpin-services':
     case 'renew-login':
     case 'remove-deployment':

@@ -99,7 +99,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     jobProblem === null
       ? ({ state: 'Healthy', because: summary } as const)
       : ({ state: 'Degraded', because: jobProblem } as const);
-  if (stackRecord.isClean) return healthy;
+  if (stackRecord.isClean) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
   const { last, doing } = observed;
   const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash ? last : null;
   if (lastCleanup?.problem === null) {
@@ -129,6 +129,24 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     isAgain: lastCleanup !== null,
     note: { ...stackRecord, releases },
   };
+}
+
+/** Earlier versions of skep saved no releases. Without this, the first release after an upgrade could not be rolled back. */
+function saveInheritedDeployment(stack: StackSituation, stackRecord: StackRecord): Partial<StackPlan> {
+  const { observed, desired, situation } = stack;
+  if (stackRecord.releases || observed.doing !== null || situation.facts.isForecast) return {};
+  const { name, last } = observed;
+  const attempt = last?.kind === 'save-release' && last.hash === desired.hash ? last : null;
+  if (attempt?.problem === null) {
+    // Its watch period started with the deployment, not now.
+    const releases = releasesAfter(stack, stackRecord).map((release) => ({ ...release, at: stackRecord.at }));
+    const notices = [...(stackRecord.notices ?? []), ...(attempt.notices ?? [])];
+    return { note: { ...stackRecord, ...(notices.length > 0 && { notices }), releases } };
+  }
+  const dueMs = attempt ? remainingBackoffMs(name, desired.hash, situation) : 0;
+  if (dueMs > 0) return { recheckMs: dueMs };
+  const why = 'an earlier version of skep deployed it';
+  return { steps: [{ kind: 'save-release', stack: name, hash: desired.hash, why }], isAgain: attempt !== null };
 }
 
 /** A stack is not Healthy while it has services that its files no longer declare. */

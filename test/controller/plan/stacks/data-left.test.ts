@@ -13,7 +13,14 @@ import { aSituation, FACTS, seen as seenIn, withMachine, withMember } from '../.
 const [W1, W2] = ['demo-web-0001', 'demo-web-0002'];
 const VOLUME: LocalDataItem = { kind: 'volume', name: 'shop_db' };
 const on = (node: string): DeclaredData => ({ sources: ['shop_db'], constraints: [`node.hostname == ${node}`] });
-const NOTE: StackRecord = { hash: 'h1', at: START - 60_000, commit: null, services: { shop_db: 's1' }, isClean: true };
+const NOTE: StackRecord = {
+  hash: 'h1',
+  at: START - 60_000,
+  commit: null,
+  services: { shop_db: 's1' },
+  isClean: true,
+  releases: [],
+};
 
 interface Case {
   /** What the new version of the file says. */

@@ -18,6 +18,7 @@ const RELEASED: StackRecord = {
   commit: null,
   services: { shop_web: 's1' },
   isClean: true,
+  releases: [],
 };
 const DONE = { kind: 'deploy', hash: 'h1', problem: null } as const;
 const intent = (more: Pick<Intent, 'kind' | 'change'>): Intent => ({
@@ -92,6 +93,7 @@ const afterDeployment = (before: ReturnType<typeof plan>, after: Case): StackRec
   ...plan({ ...after, note: before.note, look: { last: DONE } }).note,
   at: RELEASED.at,
   isClean: true,
+  releases: [],
 });
 
 describe('a service that was changed by hand', () => {

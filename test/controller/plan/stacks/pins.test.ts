@@ -35,7 +35,14 @@ interface Case {
 function plan({ data = {}, isChanged = true, service, runsOn = [W1], disks = runsOn, ...rest }: Case = {}) {
   const stacks = [{ name: 'shop', compose: ['shop.yaml'] }];
   const desired = aDesired({ spec: { provider: 'local', stacks, workers: [{ name: 'web', count: 3 }] } });
-  const note = { hash: 'h1', at: START - 60_000, commit: null, services: { shop_db: 's1' }, isClean: true };
+  const note = {
+    hash: 'h1',
+    at: START - 60_000,
+    commit: null,
+    services: { shop_db: 's1' },
+    isClean: true,
+    releases: [],
+  };
   const intent = { id: 'c', kind: 'confirm-change', by: 'me', at: START, reason: null, until: null } as const;
   const record = {
     spec: desired.spec,

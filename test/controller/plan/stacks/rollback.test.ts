@@ -1,4 +1,8 @@
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
+import { encodeRelease } from '../../../../src/controller/stacks/saved-release.ts';
+import { desiredFrom } from '../../../../src/controller/stacks/stack-file.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
 import { isActionApplicable } from '../../../../src/web/actions.ts';
 import { aReleaseCluster, migration } from './release-cluster.ts';
@@ -62,6 +66,34 @@ describe('a rollback', () => {
     await cluster.deploy({ web: web('fails') });
     await rollBack(cluster);
     expect(await cluster.images()).toEqual(['web:1']);
+  });
+
+  it('returns to a deployment that an earlier version of skep did not save', async () => {
+    const cluster = await aReleaseCluster();
+    const { worlds, cluster: name } = cluster.sim;
+    await cluster.deploy({ web: web('1') });
+    await worlds.change(name, null, cluster.signal, ({ world }) => {
+      for (const swarm of world?.swarms ?? []) delete swarm.releases;
+      Reflect.deleteProperty(world?.record?.deployments?.shop ?? {}, 'releases');
+      return ok(undefined);
+    });
+    expect(worlds.read(name)?.record?.deployments?.shop?.releases).toBeUndefined();
+    const before = await cluster.versions();
+    cluster.restartController();
+    await cluster.reconcileFor(6_000);
+    expect([cluster.stack()?.state, await cluster.versions()]).toEqual(['Healthy', before]);
+    await cluster.deploy({ web: web('fails') });
+    await rollBack(cluster);
+    expect(await cluster.images()).toEqual(['web:1']);
+  });
+
+  it('saves no value that the services do not have', () => {
+    const service = { image: 'web:1', build: { args: { TOKEN: 'hunter2' } }, 'x-note': 'hunter2' };
+    const file = { services: { web: service }, 'x-common': { PASSWORD: 'hunter2' } };
+    const rendered = { file, desired: desiredFrom('shop', file), notices: [], values: { TOKEN: 'hunter2' } };
+    const saved = gunzipSync(Buffer.from(encodeRelease('shop', rendered), 'base64')).toString();
+    expect(saved).toContain('web:1');
+    expect(saved).not.toContain('hunter2');
   });
 
   it('ignores a request for files that have changed since', async () => {

@@ -17,6 +17,7 @@ const NOTE: StackRecord = {
   commit: null,
   services: { shop_web: 's2' },
   isClean: true,
+  releases: [],
 };
 
 /** The service as the stack declares it now, unless `over` says otherwise. */
