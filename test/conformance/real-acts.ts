@@ -3,6 +3,8 @@ import type { OutsideActs } from './subject.ts';
 
 const ADDRESS = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
 
+const inHostMode = (port: number): string => `mode=host,target=8080,published=${port}`;
+
 /** What nature and people do to the nodes on an engine. */
 export function realActs(engine: RealEngine): OutsideActs {
   return {
@@ -43,6 +45,24 @@ export function realActs(engine: RealEngine): OutsideActs {
       const script = { running: 'sleep 100000', complete: 'exit 0', failed: 'exit 1' }[state];
       const spec = ['--name', name, '--label', 'com.docker.stack.namespace=jobs', SERVICE_IMAGE, 'sh', '-c', script];
       await engine.inNode(via, 'service', 'create', ...options, ...kind, ...spec);
+    },
+    async deployPlainService(_, via, { name, isGlobal, hostPort }) {
+      const options = ['--detach', '--no-resolve-image', '--stop-grace-period', '1s', '--name', name];
+      const spec = [
+        '--mode',
+        isGlobal ? 'global' : 'replicated',
+        ...(hostPort ? ['--publish', inHostMode(hostPort)] : []),
+      ];
+      await engine.inNode(via, 'service', 'create', ...options, ...spec, SERVICE_IMAGE, 'sleep', '100000');
+    },
+    async breakService(_, via, { name }, update) {
+      const flags = {
+        'command that exits': ['--args', 'sh -c "exit 1"'],
+        'missing mount': ['--mount-add', 'type=bind,source=/no/such/directory,target=/data'],
+        'unmet constraint': ['--constraint-add', 'node.labels.teir==web'],
+        'used host port': ['--publish-add', inHostMode(9000)],
+      }[update];
+      await engine.inNode(via, 'service', 'update', '--detach', '--no-resolve-image', ...flags, name);
     },
     removeService: async (_, via, name) => void (await engine.inNode(via, 'service', 'rm', name)),
     specOf: async (_, via, name) =>

@@ -2,7 +2,13 @@ import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import { createActions, type NewService } from '../../src/providers/simulated/actions.ts';
 import { NON_ZERO_EXIT } from '../../src/providers/simulated/workload.ts';
 import type { WorldStore } from '../../src/providers/simulated/world-store.ts';
-import { must, type OutsideActs } from './subject.ts';
+import { type BadUpdate, must, type OutsideActs, type PlainService } from './subject.ts';
+
+const plain = ({ name, isGlobal, hostPort }: PlainService): NewService => ({
+  name,
+  replicas: isGlobal ? 'global' : 1,
+  hostPorts: hostPort ? [`${hostPort}/tcp`] : [],
+});
 
 /** What nature and people do to simulated machines. */
 export function simulatedActs(worlds: WorldStore): OutsideActs {
@@ -34,6 +40,17 @@ export function simulatedActs(worlds: WorldStore): OutsideActs {
       const stack = { program: name, endsAfterMs: runMs };
       const job = { name, replicas: 1, restart: 'none', labels, job: !isLabelled, jobMs: runMs, stack } as const;
       must(await acts.deployService(cluster, { ...job, ...(state === 'failed' && { broken: true }) }));
+    },
+    deployPlainService: async ({ cluster }, _, service) => must(await acts.deployService(cluster, plain(service))),
+    async breakService({ cluster }, _, service, update) {
+      const failure = 'invalid mount config for type "bind": bind source path does not exist: /no/such/directory';
+      const changes: Readonly<Record<BadUpdate, Partial<NewService>>> = {
+        'command that exits': { broken: true },
+        'missing mount': { broken: true, stack: { program: update, failure } },
+        'unmet constraint': { constraints: ['node.labels.teir==web'] },
+        'used host port': { hostPorts: ['9000/tcp'] },
+      };
+      must(await acts.deployService(cluster, { ...plain(service), ...changes[update] }));
     },
     removeService: async ({ cluster }, _, name) => must(await acts.removeService(cluster, name)),
     async specOf({ cluster }, _, name) {

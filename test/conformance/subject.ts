@@ -8,6 +8,13 @@ import type { Provider } from '../../src/providers/provider.ts';
 import type { ClusterRef } from '../../src/providers/refs.ts';
 
 export type TaskExit = 'crash' | 'success' | 'failed health check';
+export type BadUpdate = 'command that exits' | 'missing mount' | 'unmet constraint' | 'used host port';
+
+export interface PlainService {
+  readonly name: string;
+  readonly isGlobal?: boolean;
+  readonly hostPort?: number;
+}
 
 export interface JobCase {
   readonly name: string;
@@ -29,6 +36,10 @@ export interface OutsideActs {
   deployExitingService(ref: ClusterRef, via: MachineId, name: string, exit: TaskExit): Promise<void>;
   /** Deploys a stack's job with `condition: none`: a Docker job, or a service with the label `skep.one-shot`. */
   deployJob(ref: ClusterRef, via: MachineId, job: JobCase): Promise<void>;
+  /** Deploys one task outside a stack, with Docker's defaults. */
+  deployPlainService(ref: ClusterRef, via: MachineId, service: PlainService): Promise<void>;
+  /** Updates such a service. For `used host port`, another service must publish port 9000. */
+  breakService(ref: ClusterRef, via: MachineId, service: PlainService, update: BadUpdate): Promise<void>;
   removeService(ref: ClusterRef, via: MachineId, name: string): Promise<void>;
   /** All that a service's document says, as the swarm itself keeps it. */
   specOf(ref: ClusterRef, via: MachineId, name: string): Promise<unknown>;

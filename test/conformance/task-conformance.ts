@@ -90,5 +90,45 @@ export function taskConformance(name: string, makeSubject: MakeSubject): void {
         expect(service?.deployment).toMatchObject({ done: 1 });
         expect(service?.deployment?.error).toBeUndefined();
       }));
+
+    // The outages of the drill in test/real/outages.test.ts. They start together, to save time.
+    describe('after a bad update', () => {
+      const CASES = [
+        { name: 'exits', update: 'command that exits', reason: 'Crashed', isUpdating: false },
+        { name: 'nomount', update: 'missing mount', reason: 'MountFailed', isUpdating: false },
+        { name: 'typo', update: 'unmet constraint', reason: 'ConstraintUnsatisfied', isUpdating: true },
+        { name: 'portclash', update: 'used host port', reason: 'PortInUse', isUpdating: true },
+      ] as const;
+      const everywhere = { name: 'everywhere', isGlobal: true };
+
+      async function stateOf(name: string) {
+        const swarm = await observe();
+        const { id, failure, updating } = swarm?.services.find((service) => service.name === name) ?? {};
+        const tasks = swarm?.tasks.filter(({ serviceId }) => serviceId === id) ?? [];
+        return {
+          running: tasks.filter(({ state }) => state === 'running').length,
+          desired: tasks.filter(({ desired }) => desired !== 'shutdown').length,
+          reason: failure && diagnose(failure, swarm?.members ?? []).reason,
+          isUpdating: updating,
+        };
+      }
+      const expectState = (name: string, state: object) =>
+        subject.eventually(async () => expect(await stateOf(name)).toMatchObject(state), TASK_LIMIT_MS);
+
+      beforeAll(async () => {
+        const services = [...CASES, everywhere, { name: 'listener', hostPort: 9000 }];
+        for (const service of services) await subject.deployPlainService(ref, machine, service);
+        for (const { name } of services) await expectState(name, { running: 1, isUpdating: false });
+        for (const service of CASES) await subject.breakService(ref, machine, service, service.update);
+        await subject.breakService(ref, machine, everywhere, 'unmet constraint');
+      }, TEST_LIMIT_MS);
+
+      it.each(CASES)('are stopped although their successors cannot run: $update', ({ name, reason, isUpdating }) =>
+        expectState(name, { running: 0, reason, isUpdating }),
+      );
+
+      it('of a global service are neither wanted nor failing once no node is eligible', () =>
+        expectState(everywhere.name, { running: 0, desired: 0, reason: undefined }));
+    });
   });
 }

@@ -35,6 +35,24 @@ export function isEligibleNode(swarm: WorldSwarm, service: WorldService, member:
   );
 }
 
+const servicesOfTasks = (swarm: WorldSwarm, tasks: readonly WorldTask[]): readonly WorldService[] =>
+  tasks.flatMap((task) => swarm.services.find(({ id }) => id === task.service) ?? []);
+
+const sharesHostPort = (a: WorldService, b: WorldService): boolean =>
+  a.hostPorts.some((port) => b.hostPorts.includes(port));
+
+/** Docker's message for a task that fits on no node. */
+export function pendingDetailOf(swarm: WorldSwarm, service: WorldService): string {
+  const hasPortInUse = (member: WorldMember): boolean =>
+    isEligibleNode(swarm, service, member) &&
+    servicesOfTasks(
+      swarm,
+      swarm.tasks.filter((task) => task.node === member.id && holdsResources(task)),
+    ).some((other) => sharesHostPort(service, other));
+  const count = service.hostPorts.length === 0 ? 0 : swarm.members.filter(hasPortInUse).length;
+  return `no suitable node${count === 0 ? '' : ` (host-mode port already in use on ${count} ${count === 1 ? 'node' : 'nodes'})`}`;
+}
+
 /** @param tasks the node's tasks */
 function hasCapacity(
   swarm: WorldSwarm,
@@ -45,8 +63,8 @@ function hasCapacity(
   const activeTasks = tasks.filter(holdsResources);
   const replicaCount = activeTasks.filter((task) => task.service === service.id).length;
   if (service.maxReplicasPerNode > 0 && replicaCount >= service.maxReplicasPerNode) return false;
-  const colocated = activeTasks.flatMap((task) => swarm.services.find(({ id }) => id === task.service) ?? []);
-  if (colocated.some((other) => other.hostPorts.some((port) => service.hostPorts.includes(port)))) return false;
+  const colocated = servicesOfTasks(swarm, activeTasks);
+  if (colocated.some((other) => sharesHostPort(service, other))) return false;
   const capacity = member.resources ?? ENGINE_RESOURCES;
   return (['nanoCpus', 'memoryBytes'] as const).every(
     (resource) =>

@@ -3,7 +3,16 @@ import { startCrashLoop } from './crash-loops.ts';
 import { recordTaskExit, writeData } from './local-resources.ts';
 import { hasAddress } from './network/faults.ts';
 import { machineOfNode, memberOf } from './reach.ts';
-import { isDesired, isEligibleNode, isGlobal, isJob, nodesFor, satisfiesConstraints, tasksOf } from './scheduler.ts';
+import {
+  isDesired,
+  isEligibleNode,
+  isGlobal,
+  isJob,
+  nodesFor,
+  pendingDetailOf,
+  satisfiesConstraints,
+  tasksOf,
+} from './scheduler.ts';
 import { TASK_START_MS, TASK_STOP_MS } from './times.ts';
 import { newTask, settleUpdate, stop } from './updates.ts';
 import { matchesServiceSpec, type WorldService, type WorldTask } from './workload.ts';
@@ -126,5 +135,6 @@ function assignPendingTasks(world: World, swarm: WorldSwarm, service: WorldServi
     const changesAt = Math.max(world.at, task.notBefore) + TASK_START_MS;
     if (target && hasAddress(world, swarm))
       Object.assign(task, { node: target.id, state: 'starting', changesAt, detail: null });
+    else task.detail = pendingDetailOf(swarm, service);
   }
 }

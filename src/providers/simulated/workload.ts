@@ -75,6 +75,8 @@ export interface WorldTask {
   detail: string | null;
   /** The service's constraints when the task was created. */
   constraints: string[];
+  /** The service's host-mode ports at that time. Older releases did not store them. */
+  hostPorts?: string[];
   forceUpdate: number;
   broken?: true;
   /** For a compose service, identifies the spec that the task was created from. */
@@ -88,7 +90,10 @@ export interface WorldTask {
 
 /** Whether a new task of the service would have the same spec, apart from constraints. */
 export const matchesServiceSpec = (task: WorldTask, service: WorldService): boolean =>
-  task.forceUpdate === service.forceUpdate && task.broken === service.broken && task.program === service.stack?.program;
+  (task.hostPorts ?? service.hostPorts).join() === service.hostPorts.join() &&
+  task.forceUpdate === service.forceUpdate &&
+  task.broken === service.broken &&
+  task.program === service.stack?.program;
 
 const { updating: _, ...SERVICE_DEFAULTS } = PLAIN_SERVICE;
 
