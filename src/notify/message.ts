@@ -98,7 +98,7 @@ function buildMessage(
     (name) => !names.includes(name) && !resolved.includes(name),
   );
   const unresolvedLines =
-    others.length === 0 ? [] : [`Previously reported and unresolved: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
+    others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
   const recovered = changes.recovered.filter(isAnnounced);
   const recoveries = recovered.length > 0 && {
     recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
@@ -149,7 +149,7 @@ function buildMessage(
     lines: [
       ...clusters.flatMap(({ name, simulated, url }) => [
         ...problemLines(firingIn(name)).map((line) => `${name}${simulated ? ' (simulated)' : ''}: ${line}`),
-        ...(url ? [url] : []),
+        ...(url ? [url] : explainLines(name, firingIn(name))),
       ]),
       ...omittedLines(detailCount, names),
       ...(names.length > detailCount && fleet.url ? [fleet.url] : []),
@@ -162,6 +162,17 @@ function buildMessage(
     ...recoveries,
   };
 }
+
+/** Without a link to the web UI, the command that shows a failing service's log. */
+function explainLines(cluster: string, firing: readonly TrackedAlert[]): readonly string[] {
+  const services = firing.flatMap(({ reason, subject }) =>
+    TASK_REASONS.includes(reason) && subject ? subject.name : [],
+  );
+  const [only, ...others] = services.map(printable);
+  return only === undefined ? [] : [`Details: ${SKEP.explain(cluster, others.length === 0 ? only : undefined)}`];
+}
+
+const TASK_REASONS: readonly string[] = ['ServiceDown', 'ServiceDegraded', 'RecurringCrashes'];
 
 interface Resolution {
   readonly title: string;

@@ -2,8 +2,9 @@ import { mapLimit } from '../base/concurrency.ts';
 import { withName } from '../model/commands.ts';
 import { describeProblem } from '../model/problem.ts';
 import { type Cause, diagnose } from '../model/service/diagnosis.ts';
-import { failingTaskOf } from '../model/service/failure.ts';
+import { failingTaskOf, recurringCrashOf } from '../model/service/failure.ts';
 import { evaluateHealth, type ServiceHealth } from '../model/service/health.ts';
+import { idleCauseOf } from '../model/service/idle-cause.ts';
 import {
   hasExited,
   isServing,
@@ -135,11 +136,12 @@ function liveDetails(
 ): ServiceDetails {
   const { service, update, tasks, nodes, digest, ports, mounts } = inspection;
   const known = detailsFromStatus(service.name, status, service.labels[STACK_LABEL]);
-  const failingTask = failingTaskOf(inspection, clock.now());
+  const failingTask = failingTaskOf(inspection, clock.now()) ?? recurringCrashOf(inspection, clock.now());
   const serving = tasks.filter(isServing);
   const counts = { running: new Set(serving.map(({ name }) => name)).size, desired: desiredTasksOf(inspection) };
   const isJob = service.mode.endsWith('-job');
   const hasFailure = failingTask !== null || (!isJob && (update === 'paused' || update === 'rolled-back'));
+  const idleCause = counts.running === 0 ? idleCauseOf(inspection, clock.now()) : null;
   const restart = planRestart(inspection);
   const exited = newestFirst(tasks.filter(hasExited));
   return {
@@ -147,7 +149,7 @@ function liveDetails(
     ...counts,
     health: evaluateHealth({ ...counts, isJob, isUpdating: service.updating, hasFailure }),
     update,
-    cause: failingTask && diagnose(failingTask, nodes),
+    cause: failingTask ? diagnose(failingTask, nodes) : idleCause,
     failingTask,
     image: {
       declared: known.image.declared,

@@ -253,7 +253,7 @@ describe('notifications', () => {
     expect(await fleet.lead(5 * MINUTE)).toEqual(['c500 is unhealthy', '999 clusters are unhealthy']);
     const lines = String(got.at(-1)?.body.text).split('\n');
     expect(lines).toHaveLength(13);
-    expect(lines.slice(-2)).toEqual(['And 989 more: skep status', 'Previously reported and unresolved: c500.']);
+    expect(lines.slice(-2)).toEqual(['And 989 more: skep status', 'Other alerts remain active in: c500.']);
     fleet.rows = names.map((name) => ({ ...FINE, name }));
     expect(await fleet.lead(5 * MINUTE)).toEqual(['1000 clusters are no longer unhealthy']);
     expect(got.at(-1)?.text).toContain('c008, c009 and 990 more.');
@@ -269,7 +269,7 @@ describe('notifications', () => {
     fleet.rows = with3('c1', 'c2', 'c3');
     expect(await fleet.lead(5 * MINUTE)).toEqual(['27 clusters are no longer unhealthy']);
     const { lines, ended } = (got.at(-1)?.body.data ?? {}) as { lines: string[]; ended: string[] };
-    expect([lines.at(-1), ended.length]).toEqual(['Previously reported and unresolved: c1, c2, c3.', 27]);
+    expect([lines.at(-1), ended.length]).toEqual(['Other alerts remain active in: c1, c2, c3.', 27]);
     fleet.rows = with3('c1');
     expect(await fleet.lead(5 * MINUTE)).toEqual([]);
     fleet.rows = with3();

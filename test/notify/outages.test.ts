@@ -68,6 +68,7 @@ describe('an outage', () => {
       began: ['prod'],
       lines: [
         'prod: ServiceDown. service web is down: 0 of 1 tasks running; its process exits with code 1; to resolve: read its log',
+        'Details: skep explain prod web',
       ],
     });
     expect(over).toMatchObject({ second: 420, type: 'over', ended: ['prod'] });
@@ -107,6 +108,11 @@ describe('an outage', () => {
     });
     expect(told([300, deploying({ cause: PENDING })])).toEqual(['120: ServiceDown shop_db']);
     expect(told([120, deploying({})], [60, deploying({ downtime: 'overdue' })])).toEqual(['120: ServiceDown shop_db']);
+  });
+
+  it('of a task that never becomes healthy names the health check', () => {
+    const starting = { ...withServices(service('web')), pendingTasks: [{ service: 'web', detail: 'starting' }] };
+    expect(messagesFor([200, starting])[0]?.lines[0]).toContain('has not passed its health check yet');
   });
 
   it('that flaps keeps its timer, and is not reported as resolved', () => {
@@ -191,6 +197,7 @@ describe('a lost node', () => {
         'prod: Degraded. waiting: w1 is down.',
         'prod: ServiceDown. service db is down: 0 of 1 tasks running',
         'prod: ServiceDown. service shop_db is down: 0 of 1 tasks running',
+        'Details: skep explain prod',
       ],
       ['No cluster has an active alert.'],
     ]);

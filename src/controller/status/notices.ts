@@ -170,7 +170,7 @@ function recurringCrashNotices(observed: Observed): Notice[] {
   return services.flatMap(({ name, recurringCrash }): Notice[] => {
     if (!recurringCrash) return [];
     const { message, nextStep } = diagnose(recurringCrash, members);
-    const what = `service ${name} keeps crashing, each time after less than an hour: ${message}`;
+    const what = `Docker keeps restarting service ${name}: ${message}`;
     return [{ kind: 'RecurringCrashes', subject: serviceSubject(name), what, cure: nextStep }];
   });
 }

@@ -57,6 +57,8 @@ const SCHEDULING_CAUSES: readonly string[] = [
 export const hasFailingTasks = ({ cause }: Pick<ServiceStatus, 'cause'>): boolean =>
   cause !== undefined && !SCHEDULING_CAUSES.includes(cause.reason);
 
+const STILL_STARTING = 'its task is starting, or has not passed its health check yet';
+
 function shortfallProblem(
   { name, running, declared }: ServiceInputs['servicesBelowStrength'][number],
   service: ServiceStatus | undefined,
@@ -75,11 +77,13 @@ function shortfallProblem(
     const updating = described(`service ${name} is being updated`, count);
     return [clusterProblem('ServiceUpdating', { ...tasksOf(name), ...updating, isSummary: stack !== undefined })];
   }
-  const waiting = status.pendingTasks?.find((task) => task.service === name)?.detail;
+  const detail = status.pendingTasks?.find((task) => task.service === name)?.detail;
+  const waiting = detail === 'starting' ? STILL_STARTING : detail;
+  const why = cause?.message ?? (running === 0 && detail === 'starting' ? waiting : undefined);
   return [
     clusterProblem(running === 0 ? 'ServiceDown' : 'ServiceDegraded', {
       ...tasksOf(name),
-      message: `service ${name} is ${running === 0 ? 'down' : 'degraded'}: ${count}${cause ? `; ${cause.message}` : ''}`,
+      message: `service ${name} is ${running === 0 ? 'down' : 'degraded'}: ${count}${why ? `; ${why}` : ''}`,
       cause: cause?.message ?? `${running} of ${declared} tasks are running${waiting ? `: ${waiting}` : ''}`,
       remedy: cause?.nextStep,
       isIntermittent: service !== undefined && hasFailingTasks(service),

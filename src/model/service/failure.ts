@@ -52,26 +52,36 @@ const hasFailed = (service: Subject['service'], { state, unhealthy }: TaskDetail
 const hasCrashed = (service: Subject['service'], task: TaskDetail): boolean =>
   hasFailed(service, task) && (task.unhealthy === true || (task.exitCode !== null && task.exitCode !== 0));
 
-/** The last crash of a replica that keeps crashing, although too rarely for a crash loop. Null if there is none. */
+/**
+ * The last exit of a replica that keeps stopping, although it is in no crash loop: it crashes too rarely, or exits with 0.
+ * Null if there is none.
+ */
 export function recurringCrashOf(
   { service, tasks }: Pick<Subject, 'service' | 'tasks'>,
   now: number,
 ): TaskDetail | null {
   if (isJobService(service)) return null;
-  const replicas = [...groupedBy(newestFirst(tasks), ({ name }) => name).values()];
-  const lastCrashes = replicas
-    .filter((replica) => replica.some(isDesired))
-    .flatMap((replica) => {
-      const crashes = replica
-        .filter((task) => task.isCurrentSpec && hasCrashed(service, task))
-        .filter(({ createdAt, changedAt }) => changedAt - createdAt >= CRASH_LOOP_MS)
-        .slice(0, RECURRING_CRASHES.count);
-      const isRecurring =
-        crashes.length === RECURRING_CRASHES.count &&
-        crashes.every(({ changedAt }, i) => (crashes[i - 1]?.changedAt ?? now) - changedAt < RECURRING_CRASHES.ms);
-      return isRecurring ? crashes.slice(0, 1) : [];
-    });
-  return newestFirst(lastCrashes)[0] ?? null;
+  /** The newest task, if `count` of them exited, each within `ms` of the next exit or of now. */
+  function lastOfSeries(exited: Replica, count: number, ms: number): TaskDetail | undefined {
+    const series = exited.slice(0, count);
+    const isClose = series.every(({ changedAt }, i) => (series[i - 1]?.changedAt ?? now) - changedAt < ms);
+    return series.length === count && isClose ? series[0] : undefined;
+  }
+  const lastExits = [...groupedBy(newestFirst(tasks), ({ name }) => name).values()].flatMap((replica) => {
+    const failed = replica.some(isDesired)
+      ? replica.filter((task) => task.isCurrentSpec && hasFailed(service, task))
+      : [];
+    const lateCrashes = failed.filter(
+      (task) => hasCrashed(service, task) && task.changedAt - task.createdAt >= CRASH_LOOP_MS,
+    );
+    const cleanExits = failed.filter((task) => task.state === 'complete' && !hasCrashed(service, task));
+    return (
+      lastOfSeries(lateCrashes, RECURRING_CRASHES.count, RECURRING_CRASHES.ms) ??
+      lastOfSeries(cleanExits, 2, CRASH_LOOP_MS) ??
+      []
+    );
+  });
+  return newestFirst(lastExits)[0] ?? null;
 }
 
 const isDesired = (task: TaskDetail): boolean => task.desired !== 'shutdown' && !hasExited(task);

@@ -46,11 +46,14 @@ export function serviceHealthOf(service: ServiceStatus, status: ClusterStatus): 
   const shortfall = status.servicesBelowStrength.find((other) => other.name === name);
   const isDeploying = status.stacks?.some((stack) => stack.name === service.stack && stack.state === 'Deploying');
   const desired = shortfall?.declared ?? (declared === null ? running : Math.min(declared, running));
+  const isRestarted = status.notices?.some(
+    ({ kind, subject }) => kind === 'RecurringCrashes' && subject?.name === name,
+  );
   return evaluateHealth({
     running: shortfall?.running ?? running,
     desired,
     isJob: job,
     isUpdating: downtime !== 'overdue' && (update === 'updating' || (isDeploying === true && shortfall !== undefined)),
-    hasFailure: cause !== undefined || update === 'paused' || update === 'rolled-back',
+    hasFailure: cause !== undefined || isRestarted === true || update === 'paused' || update === 'rolled-back',
   });
 }

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/model/ids.ts';
 import { diagnose } from '../../../src/model/service/diagnosis.ts';
 import { failingTaskOf } from '../../../src/model/service/failure.ts';
+import { idleCauseOf } from '../../../src/model/service/idle-cause.ts';
 import type { TaskDetail } from '../../../src/model/service/inspection.ts';
 import { logHintOf } from '../../../src/model/service/log-hints.ts';
 import type { Member } from '../../../src/model/swarm/swarm-view.ts';
@@ -125,6 +126,24 @@ describe('the diagnosis', () => {
     });
     expect(logHintOf(['panic: nil map', 'bye'])).toEqual({ line: 'panic: nil map', meaning: null, nextStep: null });
     expect(logHintOf(['0 errors so far', 'bye'])).toBeNull();
+  });
+});
+
+describe('a service without a running or a failed task', () => {
+  it('waits for its health check if a task has been starting for a while', () => {
+    const starting = anInspection([aTask(1, { state: 'starting', changedAt: 0 })]);
+    expect([idleCauseOf(starting, 5_000), idleCauseOf(starting, 60_000)?.reason]).toEqual([null, 'HealthCheckFailed']);
+  });
+
+  it('has exited if it publishes a port, and is otherwise complete', () => {
+    const tasks = [aTask(1, { desired: 'shutdown', state: 'complete', exitCode: 0 })];
+    const causeWith = (ports: string[]) => idleCauseOf(anInspection(tasks, { restart: 'on-failure', ports }), 0);
+    expect([causeWith([]), causeWith(['80/tcp'])?.message]).toEqual([null, expect.stringContaining('on-failure')]);
+  });
+
+  it('has no eligible node if it is global', () => {
+    const typo = anInspection([], { mode: 'global', replicas: null, constraints: ['node.labels.typo==x'] });
+    expect(idleCauseOf(typo, 0)?.message).toContain('node.labels.typo==x');
   });
 });
 

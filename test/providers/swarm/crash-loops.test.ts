@@ -57,8 +57,11 @@ describe('a service whose task is running', () => {
   it('has recovered from a single crash', async () =>
     expect(await observe([30])).toEqual({ exitCode: undefined, historyReads: 1 }));
 
-  it('may exit with 0 as often as it likes', async () =>
-    expect(await observe([30, 75], { State: 'complete' })).toMatchObject({ exitCode: undefined }));
+  it('has no failure if it exits with 0, and is reported only if that happens twice within two minutes', async () => {
+    const exiting = await observeService([30, 75], { State: 'complete' }, {}, 40);
+    expect([exiting.failure, exiting.recurringCrash?.exitCode]).toEqual([undefined, 0]);
+    expect(await observeService([30, 200], { State: 'complete' }, {}, 40)).not.toHaveProperty('recurringCrash');
+  });
 
   it('has no failure from an update that Docker rolled back outside a stack', async () => {
     const TaskTemplate = { ContainerSpec: { Image: 'web:0' } };
