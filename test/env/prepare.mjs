@@ -1,13 +1,13 @@
-// prepare: fetches and builds what suites on stand-ins and on real engines need, once for each machine. On a bare one that takes minutes.
+// prepare: fetches the emulators and builds the images that the suites need, once per machine. This takes minutes on a bare machine.
 //
 // Usage: node test/env/prepare.mjs [stand-ins] [images]
-// `.ci/run` starts it while npm installs, and `npm test` while the first tests run: whoever comes second waits for the first. Exit 1: an
-// image could not be built. A failure of a stand-in is ignored here: the suites that need it fetch it again, and say what is wrong.
+// `.ci/run` starts it while npm installs, and `npm test` while the first tests run: the second call waits for the first. Exits 1 if an
+// image cannot be built. A failure to fetch an emulator is ignored, because the suites that need it retry and report the error.
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 const STAND_INS = ['moto', 'dynamodb-local', 'ministack', 'microburst', 'schemathesis'];
-/** Those of test/real. A suite of test/long that needs another one builds it. */
+/** The images of test/real. Suites in test/long build any others that they need. */
 const IMAGES = [
   ...['bookworm', 'forky'].map((suite) => ['node-image', '--tar', suite]),
   ['instance-image'],

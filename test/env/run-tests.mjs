@@ -1,8 +1,8 @@
 // run-tests: `npm test` checks the types and runs the unit tests. `npm run test:all` runs the linters and every suite that this machine can run.
 //
 // Usage: node test/env/run-tests.mjs [vitest arguments]
-//        node test/env/run-tests.mjs --all       what SKEP_TEST_REQUIRE_ALL=1 makes of it too. Then a suite that is skipped fails the run
-//        node test/env/run-tests.mjs --measure   the same, one suite after the other, and writes suites.json anew. Nothing else may run
+//        node test/env/run-tests.mjs --all       every suite. SKEP_TEST_REQUIRE_ALL=1 implies it, and makes a skipped suite a failure
+//        node test/env/run-tests.mjs --measure   every suite, sequentially, to rewrite suites.json. The machine must be idle
 //
 // The last line of --all is `N passed, N failed`.
 import { spawn } from 'node:child_process';
@@ -46,7 +46,7 @@ async function runAll() {
 
   const suites = createSuites(root, isMeasured);
   const cores = isMeasured ? 0 : availableParallelism();
-  // Beside all others, with the CPU time that they leave.
+  // Runs in parallel with the other suites, at the lowest priority.
   const slow = isMeasured ? null : suites.runInBackground(suites.of('slow'));
   await suites.runAs(user, suites.of('unit'));
   user?.remove();
@@ -82,20 +82,20 @@ async function runAll() {
   process.exitCode = passed > 0 && failed + otherFailures === 0 ? 0 : 1;
 }
 
-/** Runs a program of the project, and shows what it prints. False: it failed. */
+/** Runs one of the project's programs and shows its output. Returns false if it fails. */
 function node(...args) {
   const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' });
   return new Promise((resolve) => child.on('exit', (code) => resolve(code === 0)));
 }
 
-/** The tools that are missing here; null: none. */
+/** The missing tools, or null if there are none. */
 function lack(tools) {
   const folders = `${process.env.PATH}:/usr/sbin:/sbin`.split(':');
   const missing = tools.filter((tool) => !folders.some((folder) => existsSync(`${folder}/${tool}`)));
   return missing.length > 0 ? `missing: ${missing.join(', ')} (test/env/setup installs them)` : null;
 }
 
-/** Why real engines cannot run here; null: they can. */
+/** Why real engines cannot run on this machine, or null if they can. */
 function whyNoEngines() {
   if (process.platform !== 'linux') return 'they need Linux';
   if (process.getuid?.() !== 0) return 'they need root';

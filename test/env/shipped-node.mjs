@@ -8,9 +8,9 @@ const PARTS = new URL('../../build/release/', import.meta.url);
 const CACHE = process.env.SKEP_TEST_CACHE ?? `${homedir()}/.cache/skep-test`;
 
 /**
- * The Node and the SQLite that the archives of a release carry: its `program`, and the `env` with which that and all that it starts use them.
- * They are installed once on a machine, for Linux on x64 alone: elsewhere this is the Node that runs it.
- * @param compiled a folder in which that Node keeps compiled code: each start of skep takes a quarter less CPU time then
+ * The Node.js and SQLite that releases bundle: the `program`, and the `env` that makes it and its child processes use them.
+ * They are installed once per machine, on Linux x64 only. Other platforms get the current Node.js.
+ * @param compiled a directory for the compile cache, which saves a quarter of the CPU time of each start
  */
 export function shippedNode(compiled) {
   if (process.platform !== 'linux' || process.arch !== 'x64') return { program: process.execPath, env: {} };

@@ -1,6 +1,6 @@
 /**
- * Runs suites side by side, the longest first, and never more than the cores carry. One that needs more than all of them runs alone.
- * Each suite has `seconds` and `cpuSeconds`, as it took alone. `run` resolves when the suite is over, and never rejects.
+ * Runs suites in parallel, longest first, within the capacity of the cores. A suite that exceeds that capacity runs alone.
+ * Each suite has `seconds` and `cpuSeconds`, measured when it ran alone. `run` resolves when the suite ends, and never rejects.
  */
 export async function runQueue(suites, cores, run) {
   const waiting = [...suites].sort((a, b) => b.seconds - a.seconds);
@@ -20,7 +20,7 @@ export async function runQueue(suites, cores, run) {
   }
 }
 
-/** Engines, controllers and tests that wait look again and again: with more suites at once they look more often, and nothing ends sooner. */
+/** Waiting engines, controllers and tests poll. More parallel suites would add polling without finishing sooner. */
 const LEAST_LOAD = 0.6;
 
 /** How many cores a suite keeps busy. */

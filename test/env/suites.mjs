@@ -3,11 +3,11 @@ import { copyFileSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, wr
 import { relative } from 'node:path';
 import { shippedNode } from './shipped-node.mjs';
 
-/** What each suite took alone, in seconds, and the long files of those that have many; `npm run test:all -- --measure` writes it. */
+/** The duration of each suite when it runs alone, and of its slowest files. `npm run test:all -- --measure` writes it. */
 const MEASURED = new URL('suites.json', import.meta.url);
-/** Files that take longer have an entry of their own: vitest.config.ts begins with them. */
+/** Slower files get their own entry, so that vitest.config.ts can run them first. */
 const LONG_FILE_MS = 10_000;
-/** Of a suite that nobody measured yet. */
+/** The estimate for a suite that has not been measured. */
 const UNMEASURED = { seconds: 60, cpuSeconds: 60 };
 
 /**
@@ -16,12 +16,11 @@ const UNMEASURED = { seconds: 60, cpuSeconds: 60 };
  */
 const AS_A_CLONE = ['unit', 'package', 'real/start', 'real/life'];
 
-/** The lowest weight there is. Linux shares CPU time between sessions first: `nice` counts only inside one. */
+/** The lowest CPU priority. Linux divides CPU time between sessions first, and `nice` applies only within a session. */
 const IN_BACKGROUND = ['sh', '-c', '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 "$@"', 'sh'];
 
 /**
- * Suites are projects of vitest, or one file of them: `stores`, `real/life`. The whole output of each goes to .test-results, and is shown when it
- * failed.
+ * A suite is a vitest project or one of its files, such as `stores` or `real/life`. Its output goes to .test-results, and is shown if it fails.
  */
 export function createSuites(root, isMeasured) {
   const results = `${root}.test-results`;
@@ -107,7 +106,7 @@ function endWithThis(child) {
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 }
 
-/** How long the cores of this machine were busy, since it started. */
+/** The CPU time that this machine has used since it booted. */
 function busySeconds() {
   const [, user, nice, system, , , irq, softIrq] = readFileSync('/proc/stat', 'utf8').split(/\s+/).map(Number);
   return (user + nice + system + irq + softIrq) / 100;

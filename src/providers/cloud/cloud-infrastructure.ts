@@ -48,7 +48,7 @@ export interface CloudInfrastructure {
   learn(document: ClusterDocument): void;
   /** The names of all cloud clusters that skep manages. */
   clusters(): Promise<readonly string[]>;
-  readonly strangers: Provider['listUnmanaged'];
+  readonly listUnmanaged: Provider['listUnmanaged'];
 }
 
 export function createCloudInfrastructure(options: CloudInfrastructureOptions): CloudInfrastructure {
@@ -79,7 +79,7 @@ export function createCloudInfrastructure(options: CloudInfrastructureOptions): 
       if (document.spec.spec.cloud) documents.set(name, document);
       else documents.delete(name);
     },
-    async strangers(signal) {
+    async listUnmanaged(signal) {
       const known = new Set(await clusters());
       const blocks = [...documents.values()].flatMap(({ spec }) => (spec.spec.cloud as CloudBlock | undefined) ?? []);
       const listed = await Promise.all(blocks.map((block) => cloud.list(block, signal)));

@@ -93,7 +93,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
       return off?.ok === true && off.value;
     },
   });
-  const { tracker, claimStore, documents, clusters, learn: registerSpec, strangers } = cloudInfrastructure;
+  const { tracker, claimStore, documents, clusters, learn: registerSpec, listUnmanaged } = cloudInfrastructure;
 
   return {
     kind: 'cloud',
@@ -116,7 +116,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
       return sshMachine && ON_CONTROLLER_HOST.asRootBySsh(sshCommandLine(sshTargetOf(sshMachine)), command);
     },
     registerSpec,
-    listUnmanaged: strangers,
+    listUnmanaged,
     preflightMachines: createExamine({ owner, cloud, clusters, loginKeys, clock }),
     async close() {
       closing.abort(new Error('closed'));

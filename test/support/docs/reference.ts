@@ -6,7 +6,7 @@ import {
   type StackAction,
 } from '../../../src/providers/aws/cloudformation/stack-status.ts';
 
-/** Pages that are written from the program itself. Pure: the tests compare them with the files in docs/. */
+/** Pages that are generated from the source. Pure: the tests compare them with the files in docs/. */
 
 interface Schema {
   readonly type?: string;
@@ -66,7 +66,7 @@ ${texts.join('\n\n')}
 `;
 }
 
-/** `spec.aws` for all that is in it; what is in no block of the spec stands in the first section. */
+/** The top-level block that contains a field, such as `spec.aws`. Other fields belong to the first section. */
 function sectionOf({ path }: Field, fields: readonly Field[]): string {
   const [block = ''] = /^spec\.\w+/.exec(path) ?? [];
   return fields.some((each) => each.path.startsWith(`${block}.`) || each.path.startsWith(`${block}[]`)) && block !== ''
@@ -80,19 +80,19 @@ function lineOf(field: Field, section: string, fields: readonly Field[]): readon
   const rest = like ? `. Fields as in \`${like.slice(0, like.lastIndexOf('.'))}\`` : '';
   const means = `${prose(schema.description ?? '')}${rest}`.replace('. A change replaces machines', ' ↻');
   if (path === section) return [`${means}.`, ''];
-  // A block that is always there is told by its fields.
+  // A block that is always present needs no line besides those of its fields.
   if (schema.properties && !like && (field.required || schema.default !== undefined)) return [];
   const name = path.startsWith(section) ? path.slice(section.length).replace(/^(\[\])?\./, '') : path;
   return [`- \`${name}\`${takes(field)}: ${means}`];
 }
 
-/** A sentence of the program as it stands in a page below docs/: names of pages are links, and `<` begins no tag. */
+/** Converts a message to Markdown for a page below docs/: page names become links, and `<` is escaped. */
 export const prose = (text: string): string =>
   text.replaceAll('<', '\\<').replaceAll(/docs\/(guides\/([\w-]+)\.md)/g, '[$2](../$1)');
 
 const isIn = ({ path }: Field, block: string): boolean => path.slice(0, path.lastIndexOf('.')) === block;
 
-/** Several blocks have the same fields, such as `rollout` of the cluster and of a pool: the one with the shortest path tells them. */
+/** Several blocks have the same fields, such as `rollout` of the cluster and of a pool: they are listed under the shortest path. */
 function sameElsewhere(field: Field, fields: readonly Field[]): string | undefined {
   const end = /\.(?!spec)[^.]+\.[^.]+$/.exec(field.path)?.[0];
   if (end === undefined) return undefined;
@@ -106,10 +106,10 @@ function sameElsewhere(field: Field, fields: readonly Field[]): string | undefin
 function takes({ schema, required }: Field): string {
   const standard = schema.default;
   const isEmpty = !standard || (typeof standard === 'object' && Object.keys(standard).length === 0);
-  const isTold = isEmpty || schema.enum || schema.type === 'integer' || schema.type === 'number';
+  const showsAllowed = isEmpty || schema.enum || schema.type === 'integer' || schema.type === 'number';
   const parts = [
     required ? 'required' : '',
-    isTold ? allowed(schema) : '',
+    showsAllowed ? allowed(schema) : '',
     isEmpty ? '' : `default ${code(standard)}`,
   ].filter((part) => part !== '');
   return parts.length === 0 ? '' : ` (${parts.join(', ')})`;
@@ -147,12 +147,12 @@ ${rows.join('\n')}
 `;
 }
 
-/** In which states of a stack skep does more than to make it, to change it or to wait, for docs/reference/aws-reference.md. */
+/** The stack states in which skep does something other than create, update or wait, for docs/reference/aws-reference.md. */
 export function stackStates(): string {
   const all = Object.keys(STACK_ACTIONS) as (keyof typeof STACK_ACTIONS)[];
   const inStates = (answer: StackAction): string =>
     all.filter((status) => actionForStatus(status) === answer).join(', ');
   const kept = all.filter((status) => actionForStatus(status, true) !== actionForStatus(status)).join(', ');
-  return `- ${inStates('recreate')}: skep says what failed first, deletes the stack and makes it again. It was never complete and has no machine. With \`onStackFailure: Keep\` one in ${kept} stays, for you to look at.
-- ${inStates('person')}: skep does nothing, and the hold [\`StackNeedsHuman\`](../holds.md#stackneedshuman) says what you can do.`;
+  return `- ${inStates('recreate')}: skep reports the first failure, deletes the stack and recreates it. Such a stack was never complete and has no instances. With \`onStackFailure: Keep\`, a stack in ${kept} is kept for inspection.
+- ${inStates('person')}: skep does nothing, and the hold [\`StackNeedsHuman\`](../holds.md#stackneedshuman) lists your options.`;
 }
