@@ -7,8 +7,12 @@
 set -eu
 cd "$1"
 git fetch --quiet --prune
+previous=$(git rev-parse HEAD)
 # Unlike a merge, this also follows a force-push. It retains ignored files and local edits.
 git reset --quiet --keep '@{upstream}'
+# The reset deletes a file that the branch stops tracking, even if the branch now ignores it.
+git diff --name-only --no-renames --diff-filter=D -z "$previous" HEAD | git check-ignore -z --stdin |
+  xargs -0 -r git --literal-pathspecs restore --source "$previous" --
 branch=refs/remotes/origin/skep-status
 git show-ref --quiet --verify "$branch" || exit 0
 

@@ -14,4 +14,4 @@ export HOME="$work" GIT_TERMINAL_PROMPT=0
 export GIT_SSH_COMMAND="ssh -F none -i $work/key -o IdentitiesOnly=yes -o BatchMode=yes -o ConnectTimeout=10 -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=$work/known_hosts"
 cd "$work"
 timeout 45 git ls-remote --exit-code -- "$URL" "refs/heads/$BRANCH" >/dev/null 2>errors ||
-  fail "$(grep -v -m 1 -e '^Warning: Permanently' -e '^$' errors || echo "the branch $BRANCH was not found")"
+  fail "$(grep -v -m 1 -e '^Warning: Permanently' -e '^@@' -e '^$' errors || echo "the branch $BRANCH was not found")"

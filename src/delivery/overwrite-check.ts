@@ -53,7 +53,9 @@ async function seenInHistory(
   const tracked = paths.filter((path) => !ignored.includes(path));
   if (commit !== null) {
     const { code } = await runGit(specs, ['merge-base', '--is-ancestor', '--end-of-options', commit, 'HEAD'], caller);
-    return code === 0 ? tracked : [];
+    if (code !== 0) return [];
+    const onceTracked = await filesAt(specs, commit, ignored, caller);
+    return [...tracked, ...ignored.filter((path) => onceTracked[path] === files[path])];
   }
   // The files were pushed first and committed later. An earlier commit proves nothing: the push may have been a rollback.
   const since = `--since=${new Date(at - 1_000).toISOString()}`;

@@ -104,6 +104,16 @@ describe('a push without --force', () => {
     await expect(bob.push()).rejects.toThrow('changed stacks/key.secret');
   });
 
+  it('replaces an ignored file whose pushed version was once committed', async () => {
+    const { ada, bob, origin } = await team();
+    await origin.commit({ '.gitignore': null });
+    await ada.push();
+    await origin.commit({ '.gitignore': '*.secret', 'stacks/key.secret': null });
+    bob.git('pull', '--quiet');
+    await bob.edit('key.secret', 'rotated');
+    expect((await bob.push()).changes).toEqual(['changed stacks/key.secret']);
+  });
+
   it('replaces uncommitted changes only once they are in its history', async () => {
     const { ada, bob } = await team();
     await ada.edit('shop.yaml', compose('two'));

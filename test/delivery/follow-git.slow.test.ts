@@ -110,6 +110,20 @@ describe.each([
     expect([await poll(), await read('key.secret')]).toEqual(['', 'rotated']);
   });
 
+  it('retains a file that a commit stops tracking and ignores', async () => {
+    const { origin, poll, read, status } = await start();
+    const commit = await origin.commit({ 'pw.txt': null, '.gitignore': '*.secret\npw.txt' });
+    for (const _ of ['first poll', 'second poll'])
+      expect([await poll(), await read('pw.txt'), status()?.commit]).toEqual(['', 'one', commit]);
+    expect(await read('key.secret')).toBe('ignored');
+  });
+
+  it('removes a file that a commit deletes', async () => {
+    const { origin, poll, read } = await start();
+    await origin.commit({ 'pw.txt': null });
+    expect([await poll(), await read('pw.txt')]).toEqual(['', '']);
+  });
+
   it('passes a broken spec on to the controller, with the files of the last valid one', async () => {
     const { origin, poll, read } = await start();
     await origin.commit({ 'prod.yaml': 'apiVersion: [skep' });
@@ -242,9 +256,11 @@ describe('the script of skep-sync.timer', () => {
     const { dir, origin } = await setUp();
     gitIn(dir)('clone', '--quiet', origin.url, 'repository');
     await put(dir, 'repository/clusters/key.secret', 'ignored');
-    await origin.commit({ 'pw.txt': 'two' }, '--amend');
+    const untracked = { 'shop.yaml': null, 'staging.yaml': null, '.gitignore': '*.secret\nshop.yaml' };
+    await origin.commit({ 'pw.txt': 'two', ...untracked }, '--amend');
     execFileSync('sh', ['manifests/systemd/sync.sh', join(dir, 'repository'), join(dir, 'status')]);
     const read = (name: string) => readFile(join(dir, 'repository/clusters', name), 'utf8');
     expect([await read('pw.txt'), await read('key.secret')]).toEqual(['two', 'ignored']);
+    expect([await read('shop.yaml'), await read('staging.yaml').catch(() => null)]).toEqual([COMPOSE, null]);
   });
 });

@@ -20,7 +20,8 @@ export interface GitPlace {
 
 /** A poll, a reconciliation and a deployment. */
 const LIMIT_MS = 120_000;
-const STACK = 'services: {web: {image: "127.0.0.1:1/service:1", env_file: [pw.env], deploy: {replicas: 0}}}';
+const STACK =
+  'services: {web: {image: "127.0.0.1:1/service:1", env_file: [old/old.env, pw.env], deploy: {replicas: 0}}}';
 const COMMIT = 'git add --all clusters && git commit --quiet --message change';
 
 /** The cases that every place where a controller follows git must pass, in this order. */
@@ -39,6 +40,7 @@ export function gitCases(place: GitPlace): void {
       `echo '${STACK}' >clusters/gitcases.yaml && echo PW=ignored >clusters/pw.env && echo pw.env >clusters/.gitignore`,
     );
     await inClone("echo '  stacks: [{name: gitcases, compose: [gitcases.yaml]}]' >>clusters/prod.yaml");
+    await inClone('mkdir clusters/old && echo OLD=retained >clusters/old/old.env');
     await place.deliverIgnoredFile();
     await inClone(`${COMMIT} && git push --quiet origin main`);
     await deployed('ignored');
@@ -79,5 +81,12 @@ export function gitCases(place: GitPlace): void {
     await place.acceptHostKey(await statusWith('host key has changed to SHA256:'));
     await deployed('last');
     await expect.poll(place.status, { timeout: LIMIT_MS, interval: 4_000 }).not.toContain('cannot fetch');
+  });
+
+  it('retains a file that a commit stops tracking and ignores', async () => {
+    await inClone('git rm --quiet --cached clusters/old/old.env && echo old.env >clusters/old/.gitignore');
+    await inClone(`echo PW=untracked >clusters/pw.env && ${COMMIT} && git push --quiet origin main`);
+    await deployed('untracked');
+    expect(await place.inspect('gitcases_web')).toContain('OLD=retained');
   });
 }

@@ -52,6 +52,13 @@ export async function checkoutTarget(options: CheckoutOptions): Promise<GitTarge
   const branch = await takeCheckout(git, { ...options, env });
   const source = { url, branch, path: relative(checkout, paths.specs) || '.', knownHosts: '' };
 
+  /** An interrupted checkout would leave the files of two commits, so a shutdown waits for these commands. */
+  async function inCheckout(args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await runGit(checkout, args, { env, signal: new AbortController().signal });
+    if (code !== 0) throw diagnose(stderr, source, REMEDIES);
+    return stdout.toString();
+  }
+
   return async (signal) => {
     const caller = { env, signal };
     await removeStaleLocks(gitDir, clock);
@@ -71,14 +78,11 @@ export async function checkoutTarget(options: CheckoutOptions): Promise<GitTarge
         // This reads the index without locking it, because the controller waits while it is locked.
         const changes = ['--no-optional-locks', 'status', '--porcelain', '--untracked-files=no', '--ignore-submodules'];
         if (hash === current && (await ask(checkout, changes, caller)) === '') return false;
-        // A checkout that is interrupted would leave the files of two commits, so a shutdown waits for it.
-        const uninterrupted = { env, signal: new AbortController().signal };
-        const { code, stderr } = await runGit(
-          checkout,
-          ['checkout', '--quiet', '--force', '--detach', hash],
-          uninterrupted,
-        );
-        if (code !== 0) throw diagnose(stderr, source, REMEDIES);
+        const onlyInIndex = ['diff-index', '--cached', '--name-only', '--diff-filter=A', '-z', hash];
+        const retained = await clone.ignored((await inCheckout(onlyInIndex)).split('\0').filter(Boolean));
+        // git deletes only the files in its index, so this retains those that the commit stops tracking and ignores.
+        if (retained.length > 0) await inCheckout(['update-index', '--force-remove', '--', ...retained]);
+        await inCheckout(['checkout', '--quiet', '--force', '--detach', hash]);
         return true;
       },
       async publishStatus() {

@@ -38,6 +38,8 @@ export interface GitClone {
   fetch(): Promise<Commit>;
   /** Rejects if one of these files, by absolute path, needs a git filter that did not run. Ignores missing files. */
   assertUsable(paths: readonly string[]): Promise<void>;
+  /** Those of these paths, relative to the repository's root, that the fetched commit ignores and does not track. */
+  ignored(paths: readonly string[]): Promise<readonly string[]>;
   /** Removes the cache, which a killed git or a full disk may have damaged. */
   discard(): Promise<void>;
   /**
@@ -105,6 +107,14 @@ export function createGitClone(options: GitCloneOptions): GitClone {
           filters[name] = filter;
       }
       assertUnfiltered(files, filters);
+    },
+
+    async ignored(paths) {
+      const found: string[] = [];
+      // One at a time, because git fails for a path below a symbolic link.
+      for (const path of paths) if ((await run(['check-ignore', '--quiet', `./${path}`])).code === 0) found.push(path);
+      signal.throwIfAborted();
+      return found;
     },
 
     async publishStatus(files, isComplete) {

@@ -4,10 +4,18 @@ import { join } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { shellQuote } from '../../base/shell-quote.ts';
 import { SKEP } from '../../model/commands.ts';
-import type { FileSet, Files } from '../../model/installed/file-set.ts';
+import type { FileSet, Files, PublishRequest } from '../../model/installed/file-set.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
 import { readSpecDirectory, specsNamed, validationErrorsIn } from '../../spec-files/spec-files.ts';
-import { collectClusterFiles, decodeFile, encodeFile, projectPath, specsPath } from '../cluster-files.ts';
+import {
+  type ClusterFiles,
+  collectClusterFiles,
+  decodeFile,
+  encodeFile,
+  filterFiles,
+  projectPath,
+  specsPath,
+} from '../cluster-files.ts';
 import type { FileDestination } from '../destination.ts';
 import { createGitClone, type GitClone } from './clone.ts';
 import { GitProblem, installedRemedies } from './failure.ts';
@@ -30,6 +38,13 @@ export interface FileSetTargetOptions {
 /** Follows the repository that the pushed layer names, and publishes one cluster's files as the git layer. */
 export function fileSetTarget(options: FileSetTargetOptions): GitTarget {
   const { cluster, destination, directory } = options;
+  /** Returns whether the layer has changed. */
+  async function publish(request: PublishRequest): Promise<boolean> {
+    const result = await destination.publish(request);
+    if (result.kind === 'published' || result.kind === 'unchanged') return result.kind === 'published';
+    const reason = result.kind === 'failed' ? result.reason : 'other files were published at the same time';
+    throw new GitProblem(reason, 'resolve that error if it persists; skep retries every 30 seconds');
+  }
   return async (signal) => {
     const current = await destination.read();
     const source = gitSourceIn(current?.pushed?.files ?? {});
@@ -40,12 +55,14 @@ export function fileSetTarget(options: FileSetTargetOptions): GitTarget {
       clone,
       current: current.git?.commit ?? null,
       async apply({ hash, author }) {
-        const files = await gitLayerOf(clone, cluster, current);
-        const base = current.git?.digest ?? null;
-        const result = await destination.publish({ layer: 'git', files, commit: hash, by: author, base });
-        if (result.kind === 'published' || result.kind === 'unchanged') return result.kind === 'published';
-        const reason = result.kind === 'failed' ? result.reason : 'other files were published at the same time';
-        throw new GitProblem(reason, 'resolve that error if it persists; skep retries every 30 seconds');
+        const { files, missing } = await gitLayerOf(clone, cluster, current);
+        const { git, pushed } = current;
+        const retained = await newlyIgnored(clone, missing, current);
+        if (git && pushed && Object.keys(retained).length > 0) {
+          const both = { ...pushed.files, ...retained };
+          await publish({ layer: 'pushed', files: both, commit: git.commit, by: author, base: pushed.digest });
+        }
+        return publish({ layer: 'git', files, commit: hash, by: author, base: git?.digest ?? null });
       },
       publishStatus: () => clone.publishStatus([join(options.status, `${cluster}.json`)], false),
     };
@@ -68,16 +85,27 @@ async function isolatedEnv({ knownHosts }: GitSource, { directory, key, env }: F
   return { ...Object.fromEntries(inherited), HOME: directory, GIT_SSH_COMMAND: ssh.map(shellQuote).join(' ') };
 }
 
-async function gitLayerOf(clone: GitClone, cluster: string, current: FileSet): Promise<Files> {
+/**
+ * The files that the cluster still uses, that the fetched commit stops tracking and ignores, and that nobody has pushed.
+ * They move to the pushed layer, because syncing never removes an ignored file.
+ */
+async function newlyIgnored(clone: GitClone, missing: readonly string[], { git, pushed }: FileSet): Promise<Files> {
+  const inRepository = (path: string): string => join(clone.source.path, specsPath(path));
+  const dropped = filterFiles(git?.files ?? {}, (path) => missing.includes(path) && pushed?.files[path] === undefined);
+  const ignored = await clone.ignored(Object.keys(dropped).map(inRepository));
+  return filterFiles(dropped, (path) => ignored.includes(inRepository(path)));
+}
+
+async function gitLayerOf(clone: GitClone, cluster: string, current: FileSet): Promise<ClusterFiles> {
   const { specs } = clone;
   const previous = current.git?.files ?? {};
   const specFiles = await readSpecDirectory(specs);
   const declared = specsNamed(specFiles, cluster);
   const [located] = declared;
   if (declared.length === 1 && located?.document.spec) {
-    const { files } = collectClusterFiles(located, specs, current.pushed?.files);
+    const { files, missing } = collectClusterFiles(located, specs, current.pushed?.files);
     await clone.assertUsable(Object.keys(files).map((path) => join(specs, specsPath(path))));
-    return files;
+    return { files, missing };
   }
   // The last valid spec stays in effect and needs its files. The controller reports what is wrong with the new one.
   const suspects = specFiles.filter(
@@ -93,5 +121,5 @@ async function gitLayerOf(clone: GitClone, cluster: string, current: FileSet): P
     );
   await clone.assertUsable(suspects.map(({ path }) => path));
   const entries = suspects.map(({ path, text }) => [projectPath(specs, path), encodeFile(text)] as const);
-  return { ...previous, ...Object.fromEntries(entries) };
+  return { files: { ...previous, ...Object.fromEntries(entries) }, missing: [] };
 }
