@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { leaderAmong, shopEnvOn, typeOnLaptop, writeShop } from '../support/hosts/installed.ts';
+import { leaderAmong, shopEnvOn, typeOnLaptop, UNIT, writeShop } from '../support/hosts/installed.ts';
 import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
@@ -61,6 +61,26 @@ describe('an installed skep that is running but cannot work', () => {
     expect((await typeOnLaptop(site)('skep ps prod')).text).toContain('shop_web');
     expect(await lease()).toEqual(before);
     for (const server of [before.holder, ...MANAGERS]) await free(server);
+    await allHealthy();
+  });
+
+  it('hands over when its disk becomes read-only, and is a standby again once it is writable', async () => {
+    const first = (await lease()).holder;
+    // Linux refuses to remount a file system with files that are open for writing, so a read-only mount covers it.
+    const inService = `nsenter --mount --target $(systemctl show --property MainPID --value ${UNIT})`;
+    await sh(first, `${inService} mount --bind -o ro ${HOME} ${HOME}`);
+    const since = Date.now();
+    await eventually('another copy leads', 60_000, async () => (await lease()).holder !== first);
+    console.log(`failover: ${Date.now() - since} ms`);
+    await expect
+      .poll(status, POLL)
+      .toContain(`on ${first} cannot take over, because it cannot write to ${HOME}: the file system is read-only`);
+    writeShop(site, 'three');
+    await typeOnLaptop(site)('skep push');
+    await eventually('the push is deployed', 90_000, async () =>
+      (await shopEnvOn(site, first)).includes('VERSION=three'),
+    );
+    await sh(first, `${inService} umount --lazy ${HOME}`);
     await allHealthy();
   });
 

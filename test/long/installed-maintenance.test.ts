@@ -4,9 +4,18 @@ import { SKEP } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { logOn, printFigure, printLogs, settled } from '../support/hosts/failures.ts';
 import { footprintOf, reportOn, typeOnLaptop } from '../support/hosts/installed.ts';
-import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
+import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 
 const SERVERS = ['m1', 'm2', 'm3'];
+/** A global service that needs 20 s to stop. */
+const PROXY = [
+  ...['service', 'create', '--detach', '--name', 'proxy', '--mode', 'global', '--stop-grace-period', '2m'],
+  ...['--no-resolve-image', '--mount', 'type=bind,src=/host,dst=/host', MANAGERS_SERVICE_IMAGE, 'sh', '-c'],
+  "trap 'sleep 20; echo proxy >>/host/stopped; exit' TERM; sleep 100000 & wait",
+];
+/** systemd stops this unit just before Docker, in an upgrade and in a shutdown. */
+const WITNESS = `printf '[Unit]\\nAfter=docker.service\\nPartOf=docker.service\\n[Service]\\nRemainAfterExit=yes\\nExecStop=sh -c "echo docker >>/host/stopped"\\n[Install]\\nWantedBy=docker.service\\n' >/etc/systemd/system/witness.service
+  systemctl -q enable --now witness`;
 
 /** The tests build on each other: one manager becomes three, which are upgraded and rebooted, and then one again. */
 describe('skep maintains the servers that it runs on', { timeout: 900_000 }, () => {
@@ -14,6 +23,7 @@ describe('skep maintains the servers that it runs on', { timeout: 900_000 }, () 
   const type = (line: string, ...more: string[]) => typeOnLaptop(site, ...more)(line);
   const nodes = (manager: string, format: string) => site.hosts.docker(manager, 'node', 'ls', '--format', format);
   const untilReady = () => type('skep wait prod --timeout 5m');
+  const stopOrder = (server: string) => site.hosts.on(server, 'sh', '-c', 'cat /host/stopped; rm /host/stopped');
 
   async function push(change: (spec: ReturnType<typeof parseDocument>) => void): Promise<void> {
     const spec = parseDocument(site.read('clusters/prod.yaml'));
@@ -47,7 +57,12 @@ describe('skep maintains the servers that it runs on', { timeout: 900_000 }, () 
     await untilReady();
   });
 
-  it('upgrades Docker under itself', async () => {
+  it('upgrades Docker under itself, after a global service has stopped', async () => {
+    for (const name of SERVERS) await site.hosts.on(name, 'sh', '-ec', WITNESS);
+    await site.hosts.docker('m1', ...PROXY);
+    await eventually('the proxy runs', 60_000, async () =>
+      (await site.hosts.docker('m1', 'service', 'ls')).includes('3/3'),
+    );
     const since = Date.now();
     await push((spec) => spec.setIn(['spec', 'engine'], { version: '28.5.2' }));
     await eventually('all are upgraded', 600_000, async () =>
@@ -55,10 +70,11 @@ describe('skep maintains the servers that it runs on', { timeout: 900_000 }, () 
     );
     await untilReady();
     printFigure('Docker is upgraded on three managers', Date.now() - since);
+    for (const name of SERVERS) expect(await stopOrder(name)).toMatch(/^proxy\ndocker/);
     await settled(site, SERVERS);
   });
 
-  it("reboots the leader's server, and a standby finishes the reboot", async () => {
+  it("reboots the leader's server after a global service has stopped, and a standby finishes the reboot", async () => {
     const leader = await settled(site, SERVERS);
     const [other = '', third = ''] = SERVERS.filter((name) => name !== leader);
     await type(SKEP.reboot('prod', leader), '--yes-i-know', 'prod');
@@ -77,6 +93,7 @@ describe('skep maintains the servers that it runs on', { timeout: 900_000 }, () 
     );
     await untilReady();
     expect(await state()).toMatch(/^running/);
+    expect(await stopOrder(leader)).toBe('proxy\ndocker');
   });
 
   it('shrinks to one manager, although the leader is demoted', async () => {

@@ -7,20 +7,24 @@ import { importServer } from '../support/databases/servers.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { made } from '../support/engine/made.ts';
 import { leaderAmong, typeOnLaptop } from '../support/hosts/installed.ts';
-import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
+import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 import { SHOP_IMAGES } from '../support/hosts/shop-site.ts';
 
 const GUIDE = readFileSync(new URL('../../docs/guides/disaster-recovery.md', import.meta.url), 'utf8');
 const SECTION = GUIDE.split(/^## /m).find((text) => text.startsWith('If skep ran on the managers\n')) ?? '';
 const [ON_WORKERS = '', ...ON_LAPTOP] = [...SECTION.matchAll(/```sh\n(.*?)\n *```/gs)].map(([, block = '']) => block);
 
-/** m1 is the only manager and has the database. w1 survives, and n1 replaces m1. */
+/** m1 is the only manager and has the database. w1, which skep joined and which has a volume, survives. n1 replaces m1. */
 describe('the loss of all managers on which skep is installed', () => {
   let site: ManagersSite;
 
   async function sql(server: string, text: string): Promise<string> {
     const task = await site.hosts.docker(server, 'ps', '-q', '-f', 'label=com.docker.swarm.service.name=shop_db');
     return site.hosts.docker(server, 'exec', task, 'psql', '-h', '127.0.0.1', '-U', 'postgres', '-Atc', text);
+  }
+  async function inFiles(script: string): Promise<string> {
+    const task = await site.hosts.docker('w1', 'ps', '-q', '-f', 'label=com.docker.swarm.service.name=shop_files');
+    return site.hosts.docker('w1', 'exec', task, 'sh', '-c', script);
   }
   const commit = 'git add clusters && git -c user.name=Ada -c user.email=ada@example.com commit --quiet --message spec';
   const sh = (script: string) => execFileSync('sh', ['-ec', script], { cwd: site.laptop });
@@ -63,7 +67,16 @@ describe('the loss of all managers on which skep is installed', () => {
       volumes: ['db:/var/lib/postgresql/data'],
       deploy: { labels: { 'skep.data': 'home' }, placement: { constraints: ['node.role==manager'] } },
     };
-    site.write('clusters/shop.yaml', stringify({ services: { db }, volumes: { db: {} } }));
+    const writeStack = (services: object) =>
+      site.write('clusters/shop.yaml', stringify({ services, volumes: { db: {}, files: {} } }));
+    const files = (constraints: readonly string[]) => ({
+      image: MANAGERS_SERVICE_IMAGE,
+      command: ['sleep', '100000'],
+      stop_grace_period: '1s',
+      volumes: ['files:/data'],
+      deploy: { labels: { 'skep.data': 'home', 'skep.backup': 'files' }, placement: { constraints } },
+    });
+    writeStack({ db });
     const backups = `{to: "rest:http://${store}:8000/", env: backup.env, image: "${SHOP_IMAGES.restic}"}`;
     site.write(
       'clusters/prod.yaml',
@@ -72,12 +85,22 @@ describe('the loss of all managers on which skep is installed', () => {
     site.write('clusters/backup.env', 'RESTIC_PASSWORD=secret\n');
     site.write('clusters/.gitignore', 'backup.env\n');
     await site.install('--backup-password-saved');
-    sh(`git init --quiet && ${commit}`);
+    await hosts.docker('w1', 'swarm', 'leave');
+    await hosts.docker('m1', 'node', 'rm', '--force', 'w1');
+    await eventually('skep claims w1', 180_000, () => hosts.docker('w1', 'volume', 'inspect', 'skep-host'));
+    writeStack({ db, files: files(['node.role==worker']) });
+    await typeOnLaptop(site)('skep push');
     await eventually('the database has rows', 180_000, () =>
       sql('m1', 'create table orders as select generate_series(1, 200)'),
     );
     await typeOnLaptop(site)('skep wait prod --for Deployed');
     await typeOnLaptop(site)('skep backup prod shop_db');
+    await inFiles('echo before >/data/rows');
+    await typeOnLaptop(site)('skep backup prod shop_files');
+    await inFiles('echo after >>/data/rows');
+    // Only its volume ties the service to w1 in the new swarm.
+    writeStack({ db, files: files([]) });
+    sh(`git init --quiet && ${commit}`);
   });
   afterAll(() => site?.down());
 
@@ -128,6 +151,7 @@ describe('the loss of all managers on which skep is installed', () => {
       expect(output).toContain(failure ?? '');
     }
     expect(await sql('n1', 'select count(*) from orders')).toBe('200');
+    expect(await inFiles('cat /data/rows')).toBe('before\nafter');
     expect(await leaderAmong(site, ['n1'])).toBe('n1');
 
     // A colleague's directory still remembers the lost swarm, and only pulls the new spec.
