@@ -132,6 +132,12 @@ function diagnoseStart({ error, image, node, state }: TaskFailure): Cause {
       'stop the process or container that listens on that port, or publish another port',
     );
   }
+  if (/invalid mount target.*: [a-z]:/i.test(text))
+    return cause(
+      'MountFailed',
+      `a mount fails: ${text}`,
+      'give the volume a name of at least two characters, because Docker reads one letter as a Windows drive',
+    );
   if (/invalid mount config|error while mounting volume|failed to mount/.test(text))
     return cause('MountFailed', `a mount fails: ${text}`, 'create the path on every eligible node, or correct volumes');
   if (/exec: .*(executable file not found|no such file|permission denied)/.test(text))

@@ -50,6 +50,7 @@ describe('the diagnosis', () => {
       'MountFailed',
       '/srv/x',
     ],
+    [notStarted('invalid mount target, must be an absolute path: o:/o'), 'MountFailed', 'o:/o'],
     [
       notStarted('OCI runtime create failed: exec: "serv": executable file not found in $PATH'),
       'CommandNotFound',
