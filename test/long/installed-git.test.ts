@@ -129,6 +129,7 @@ describe('skep on the managers, following a git repository', () => {
   it('is installed with a warning about the repository', async () => {
     const { code, text } = await install('--git-key-file', 'deploy-key', '--backup-password-saved');
     expect([code, text]).toEqual([0, expect.stringContaining('can read the whole repository')]);
+    expect(text).toContain('Commit and push');
     git('push', '--quiet', url, 'main:skep-status');
   });
 

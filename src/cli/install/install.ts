@@ -69,7 +69,9 @@ export async function install(
     print(context, [
       `✓ skep ${leader.report?.version} manages ${cluster} from ${leader.machine} (${others}). You can switch this computer off.`,
       ...(plan.files.git === null ? [`After you edit a file: ${SKEP.push(cluster)}`] : []),
-      ...(plan.files.remote ? [`Commit and push ${located.file.shown}, which now sets spec.controller.`] : []),
+      ...(plan.files.git && plan.specText !== located.file.text
+        ? [`Commit and push ${located.file.shown}, which now sets spec.controller.`]
+        : []),
     ]);
     return EXIT.success;
   } finally {
