@@ -248,6 +248,18 @@ describe("Docker's apt repository", () => {
     host.run(installScript('28.5.2', true));
     expect(host.has(LIST)).toBe(true);
   });
+  it.each(['', '[ ! -e /etc/apt/sources.list.d/skep-docker.list ] || exit 100'])(
+    "leaves the files of the operator's mirror alone, whether or not apt can read it (%#)",
+    (update) => {
+      const host = bare(update);
+      host.command('apt-helper', 'echo downloaded >"$3"', 'usr/lib/apt');
+      const files = [LIST, 'etc/apt/keyrings/docker.asc'];
+      for (const file of files) host.write(file, 'mirror\n');
+      host.run(installScript('28.5.2', true));
+      expect(host.run(`cat /${files.join(' /')}`).out).toBe('mirror\nmirror');
+      expect(host.has('etc/apt/sources.list.d/skep-docker.list')).toBe(update === '');
+    },
+  );
   it('is not added on other distributions, and the error points to instructions', () => {
     const host = bare('');
     host.write('etc/os-release', 'ID=raspbian\nVERSION_CODENAME=trixie\n');

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
 import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
@@ -48,6 +48,32 @@ it('restoring a backup keeps swarm state that was set aside, which may be the la
   expect(await writeSwarmState(ref, 'm1' as MachineId, aBackup(), signal)).toEqual({ ok: true, value: undefined });
   expect(host.has('var/lib/docker/swarm/docker-state.json')).toBe(true);
   expect(host.run('cat /var/lib/docker/swarm.until-*/docker-state.json.aside').out).toBe('the last');
+});
+
+describe('resetting a lost manager', () => {
+  const systemctl = 'case "$*" in *LoadState*) echo loaded ;; *ActiveState*) echo inactive ;; esac';
+  const reset = (host: ReturnType<typeof shellHost>) =>
+    swarmStatesOn(host).resetAndStart(ref.cluster, 'm1' as MachineId, signal);
+
+  it('sets its swarm state aside, and can be repeated', async () => {
+    const host = shellHost({ systemctl, docker: '', sync: '' });
+    host.write('var/lib/docker/swarm/docker-state.json', 'old');
+    expect([(await reset(host)).ok, (await reset(host)).ok, host.has('var/lib/docker/swarm')]).toEqual([
+      true,
+      true,
+      false,
+    ]);
+    expect(host.run('cat /var/lib/docker/swarm.until-*/docker-state.json').out).toBe('old');
+  });
+
+  it('does not start the engine if its swarm state is not where skep expects it', async () => {
+    const host = shellHost({ systemctl, docker: '' });
+    const [, advice = ''] =
+      /has no swarm state.*run on the host: ([^"\\]+)/.exec(JSON.stringify(await reset(host))) ?? [];
+    expect(host.calls()).not.toContain('systemctl start docker.service');
+    host.run(advice);
+    expect((await reset(host)).ok).toBe(true);
+  });
 });
 
 it('a backup waits for an engine that is still stopping, and reads what the engine wrote last', async () => {

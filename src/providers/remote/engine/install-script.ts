@@ -15,13 +15,15 @@ if [ -z "$version" ]; then
   docker=https://download.docker.com/linux/$ID key=/etc/apt/keyrings/docker.asc list=/etc/apt/sources.list.d/docker.list
   # With a second source for the same address and another key, apt reads no source at all. One that is switched off does not count.
   if ! apt-cache policy | grep -qF "$docker"; then
+    # These names may be in use for a mirror. Its files stay as they are.
+    if [ -e $list ] || [ -e $key ]; then key=/etc/apt/keyrings/skep-docker.asc list=/etc/apt/sources.list.d/skep-docker.list; fi
     mkdir -p /etc/apt/keyrings
     [ -e /etc/ssl/certs/ca-certificates.crt ] || apt install ca-certificates
     try /usr/lib/apt/apt-helper download-file "$docker/gpg" $key || no "cannot download $docker/gpg: $(said)"
     chmod a+r $key
     echo "deb [arch=$(dpkg --print-architecture) signed-by=$key] $docker $VERSION_CODENAME stable" >$list
     # A source that fails would stay in the way of every later apt-get update there.
-    apt update || { rm -f $list; no "cannot read the repository $docker: $(said)"; }
+    apt update || { rm -f $list $key; no "cannot read the repository $docker: $(said)"; }
   fi
   package=docker-ce
   version=$(offers docker-ce | wanted)

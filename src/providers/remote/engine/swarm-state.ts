@@ -55,8 +55,14 @@ rmdir "$root/swarm" 2>/dev/null
 mv "$root/skep-restore/swarm" "$root/swarm" && rmdir "$root/skep-restore" && sync
 `;
 
-const DELETE_STATE = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
-rm -rf "$root/swarm"
+/** Fails without the state: `$root` may be a wrong guess, and the engine would then start in its old swarm. */
+const RETIRE_STATE = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
+if [ -n "$(ls -A "$root/swarm" 2>/dev/null)" ]; then
+  mv "$root/swarm" "$root/swarm.until-$(date +%s)" && sync || no "its swarm state could not be moved aside"
+fi
+# An attempt that was interrupted may have done this already.
+ls -d "$root"/swarm.until-* >/dev/null 2>&1 ||
+  no "$root/swarm has no swarm state. Set data-root in /etc/docker/daemon.json if Docker's data is elsewhere; if you removed the state, run on the host: mkdir $root/swarm.until-0"
 `;
 
 type EngineOperations = Pick<
@@ -75,7 +81,7 @@ export interface SwarmStates extends EngineOperations {
    * this fact.
    */
   hasLockedKeys(machine: MachineId, signal: AbortSignal, cluster: ClusterName): Promise<boolean>;
-  /** Deletes the swarm state of a machine whose engine skep stopped, then starts the engine. */
+  /** Sets the swarm state of a machine whose engine skep stopped aside, then starts the engine. */
   resetAndStart(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Promise<Result<void, Problem>>;
 }
 
@@ -174,8 +180,8 @@ export function createSwarmStates(sshMachines: SshMachines, tunnels: Tunnels, fa
       return key !== null && isLocked(key);
     },
     async resetAndStart(cluster, machine, signal) {
-      const deleted = await run(cluster, machine, DELETE_STATE, FILE_TIMEOUT_MS, signal);
-      return deleted.ok ? run(cluster, machine, startScript, START_STOP_TIMEOUT_MS, signal) : deleted;
+      const retired = await run(cluster, machine, RETIRE_STATE, FILE_TIMEOUT_MS, signal);
+      return retired.ok ? run(cluster, machine, startScript, START_STOP_TIMEOUT_MS, signal) : retired;
     },
   };
 }
