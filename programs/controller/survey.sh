@@ -14,9 +14,11 @@ for program in flock git gzip setpriv sha256sum sops ssh ssh-keygen ssh-keyscan 
 done
 echo "freeKb=$(df -Pk /opt 2>/dev/null | awk 'NR == 2 { print $4 }')"
 echo "dockerClient=$(docker --version 2>/dev/null)"
+[ ! -e /snap/bin/docker ] || command -v docker >/dev/null || echo snap=yes
 echo "socketGroup=$(stat -Lc %G /var/run/docker.sock 2>/dev/null)"
 role=$(swarm_role)
 echo "role=$role"
+[ "$role" != manager ] || echo "dockerEngine=$(timeout 15 docker info --format '{{.ServerVersion}}' 2>/dev/null)"
 [ "$role" = unknown ] || echo "nodeAddress=$(timeout 15 docker info --format '{{.Swarm.NodeAddr}}' 2>/dev/null)"
 if [ "$role" = manager ] && [ -n "$RECORD_OWNER" ]; then
   echo "owner=$(timeout 15 docker config inspect --format '{{index .Spec.Labels "skep.owner"}}' skep-record 2>/dev/null)"

@@ -1,3 +1,4 @@
+import { describeEngineBug, hasRaftChunkBug } from '../model/swarm/engine-bugs.ts';
 import type { ServerFacts } from './survey.ts';
 
 /** What the cluster's files need from a manager. */
@@ -24,6 +25,24 @@ const PACKAGES: Readonly<Record<string, string>> = {
   'ssh-keyscan': 'the OpenSSH client',
   useradd: 'passwd or shadow-utils',
 };
+
+/** A snap's client is not on the service's PATH, so the survey learns nothing about such a server's swarm. */
+export const snapServers = (servers: readonly ServerFacts[]): readonly string[] =>
+  servers
+    .filter(({ isDockerSnap }) => isDockerSnap)
+    .map(({ name }) => `${name}: its Docker is a snap, which skep does not support: install Docker from a package`);
+
+/**
+ * The leader's lease renewals make the swarm compact its Raft log about twice a day, so a manager that was down may get the
+ * whole state, as a new one does. A single manager renews nothing.
+ */
+export function leaseWarnings(managers: readonly ServerFacts[]): readonly string[] {
+  const affected = managers.filter(({ dockerEngine }) => dockerEngine && hasRaftChunkBug(dockerEngine));
+  if (managers.length < 2 || !affected[0]?.dockerEngine) return [];
+  return [
+    `${affected.map(({ name }) => name).join(', ')}: ${describeEngineBug(affected[0].dockerEngine)}. With skep installed, that can also happen when a manager returns after 40 minutes or more.`,
+  ];
+}
 
 /** Why skep cannot run on this manager. Each line starts with the server's name. Pure. */
 export function missingPrerequisites(server: ServerFacts, needs: Needs): readonly string[] {

@@ -21,6 +21,9 @@ export interface ServerFacts {
   readonly freeBytes: number | null;
   /** The major version. Null if the docker client is missing. */
   readonly dockerClient: number | null;
+  /** The version of a manager's engine. */
+  readonly dockerEngine?: string;
+  readonly isDockerSnap?: boolean;
   readonly socketGroup: string;
   /** The owner in the swarm's cluster record. Only from managers that have a quorum. */
   readonly recordOwner: string | null;
@@ -96,6 +99,8 @@ function factsOf({ name, ssh, address }: Machine, { value, values }: ScriptOutpu
     missingPrograms: values('missing'),
     freeBytes: value('freeKb') === '' ? null : Number(value('freeKb')) * 1024,
     dockerClient: dockerClient === undefined ? null : Number(dockerClient),
+    dockerEngine: value('dockerEngine'),
+    isDockerSnap: value('snap') === 'yes',
     socketGroup: value('socketGroup'),
     recordOwner: value('owner') || null,
     copy:

@@ -8,6 +8,7 @@ import { authorizeKeys, type ManagerKey, verifyLogins } from '../../installer/ac
 import { setUpCopy, uploadRelease } from '../../installer/add-copies.ts';
 import { type Copy, findCopies, type Managers } from '../../installer/find-copies.ts';
 import { managerDestination } from '../../installer/manager-files.ts';
+import { leaseWarnings } from '../../installer/prerequisites.ts';
 import { deliverQueuedRequests, isTakeover, queuedRequests } from '../../installer/queued-requests.ts';
 import { versionOfRelease } from '../../installer/release-source.ts';
 import { routeFiles } from '../../installer/routes.ts';
@@ -49,6 +50,8 @@ export async function install(
     printStderr(context, `Checking the servers of ${cluster}`);
     const plan = await planInstall(opened, options, work, paths, context);
     for (const reason of plan.skipped) printStderr(context, printable(`Skipping ${reason}`));
+    for (const warning of leaseWarnings(plan.targets.map(({ server }) => server)))
+      printStderr(context, printable(`Warning: ${warning}`));
     if (options.git)
       printStderr(
         context,

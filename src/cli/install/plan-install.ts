@@ -7,7 +7,7 @@ import { probeReachability, type Reachability, unreachedTargets } from '../../in
 import { findCopies, type Managers } from '../../installer/find-copies.ts';
 import { checkGitAccess } from '../../installer/git-access.ts';
 import { readFileSet } from '../../installer/manager-files.ts';
-import { missingPrerequisites } from '../../installer/prerequisites.ts';
+import { missingPrerequisites, snapServers } from '../../installer/prerequisites.ts';
 import { findRelease, type Release, versionOfRelease } from '../../installer/release-source.ts';
 import { mergeRoutes, routesIn } from '../../installer/routes.ts';
 import { type ServerFacts, surveyServers } from '../../installer/survey.ts';
@@ -59,6 +59,10 @@ export async function planInstall(
 ): Promise<InstallPlan> {
   const { cluster, machines, located, spec } = opened;
   const { reached, unreachable } = await surveyServers(opened, machines, { withOwner: true });
+  const isInManagerPool = (name: string): boolean =>
+    machines.some((machine) => machine.name === name && machine.pool === MANAGERS);
+  const snaps = snapServers(reached.filter(({ name }) => isInManagerPool(name)));
+  if (snaps.length > 0) throw cannotInstall(snaps);
   const owner = reached.find(({ recordOwner }) => recordOwner !== null)?.recordOwner ?? null;
   if (owner === null && unreachable.length > 0) throw cannotInstall(unreachable.map(({ reason }) => reason));
   const record = owner === null ? null : await readRecord(opened, owner, paths, context);
@@ -83,8 +87,6 @@ export async function planInstall(
   assertSopsKey(all);
 
   const previous = routesIn(pushed ?? {});
-  const isInManagerPool = (name: string): boolean =>
-    machines.some((machine) => machine.name === name && machine.pool === MANAGERS);
   const isOptional = ({ name }: { name: string }): boolean =>
     isLost(name) || (!isInManagerPool(name) && previous.some((route) => route.name === name));
   const needs = { cluster, hasStacks: !!spec.spec.stacks?.length, usesSops: usesSops(all), usesGit: !!files.git };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assertNoOtherController } from '../../../src/cli/install/cluster-record.ts';
-import { missingPrerequisites } from '../../../src/installer/prerequisites.ts';
+import { leaseWarnings, missingPrerequisites, snapServers } from '../../../src/installer/prerequisites.ts';
 import { findRelease } from '../../../src/installer/release-source.ts';
 import { mergeRoutes } from '../../../src/installer/routes.ts';
 import type { ServerFacts } from '../../../src/installer/survey.ts';
@@ -37,6 +37,17 @@ describe('the prerequisites of a manager', () => {
   ])('are not met with %o', (facts, message) =>
     expect(missingPrerequisites(aServer('m1', facts), all)).toEqual([expect.stringMatching(`^m1: .*${message}`)]),
   );
+
+  it('exclude a snap of Docker', () =>
+    expect(snapServers([aServer('m1', { isDockerSnap: true }), aServer('m2')])).toEqual([
+      expect.stringMatching(/^m1: its Docker is a snap/),
+    ]));
+
+  it('are met, with a warning, by several managers whose Docker corrupts Raft snapshots', () => {
+    const [affected, fixed] = [aServer('m1', { dockerEngine: '29.2.1' }), aServer('m2', { dockerEngine: '29.7.2' })];
+    expect(leaseWarnings([affected, fixed])).toEqual([expect.stringMatching(/^m1: Docker 29.2.1 .* use 29.7.0/)]);
+    expect([leaseWarnings([affected]), leaseWarnings([fixed, fixed])]).toEqual([[], []]);
+  });
 
   it('include only the programs that the cluster uses', () => {
     const server = aServer('m1', { missingPrograms: ['git', 'sops'], dockerClient: 20 });
