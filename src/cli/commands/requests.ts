@@ -128,7 +128,9 @@ export const addRequests: AddCommand = ({ program, context, action }) => {
     withPaths(options?.(command) ?? command, 'specs', 'status', 'state').action(
       action(async (name: string, flags: Flags) => {
         const paths = pathsOf(flags, context);
-        const { submitIntent, currentSpecHash, assertClusterKnown } = await import('../intents/submit-intent.ts');
+        const { submitIntent, currentSpecHash, assertClusterKnown, awaitRelease } = await import(
+          '../intents/submit-intent.ts'
+        );
         await assertClusterKnown(name, paths);
         const intent: IntentRequest = {
           kind,
@@ -139,6 +141,7 @@ export const addRequests: AddCommand = ({ program, context, action }) => {
         };
         await submitIntent(name, intent, paths, context);
         print(context, `${name}: ${successMessage(name, intent)}`);
+        if (intent.change !== undefined) await awaitRelease(name, intent.change, paths, context);
         await printWarnings?.(name, paths, context);
         return EXIT.success;
       }),

@@ -1,10 +1,12 @@
 import { badInput } from '../../base/exit.ts';
 import { enqueueIntent } from '../../controller/store/inbox.ts';
+import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Intent } from '../../model/record.ts';
-import { readStatus } from '../../report/status-files.ts';
+import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
+import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { warnIfNoController } from '../wait/wait-for.ts';
 import { assertInboxExists } from './expect-inbox.ts';
@@ -60,12 +62,34 @@ export async function assertClusterKnown(name: string, { specs, status }: Paths)
 }
 
 /** Rejects a change digest that is no longer held: the operator reviewed an outdated change. */
-export async function assertChangeHeld(name: string, change: string, { status }: Paths): Promise<void> {
+export async function assertChangeHeld(name: string, change: string, paths: Paths): Promise<void> {
+  const held = await heldChanges(name, paths);
+  if (!held.includes(change))
+    throw badInput(`${name} has no held change ${change} (held: ${held.join(', ') || 'none'})`);
+}
+
+/** A reconciliation that has already started does not see the confirmation, and may wait for an unreachable node. */
+const RELEASE_WAIT = { limitMs: 30_000, pollMs: 250 };
+
+/** Waits until the status no longer shows a confirmed change as held, so that a `skep wait` that follows does not fail on it. */
+export async function awaitRelease(name: string, change: string, paths: Paths, context: CliContext): Promise<void> {
+  const { clock, signal } = context;
+  const deadline = clock.monotonic() + RELEASE_WAIT.limitMs;
+  while (!signal.aborted && (await heldChanges(name, paths)).includes(change)) {
+    if (!isAlive(await readController(paths.status), clock.now())) return;
+    if (clock.monotonic() >= deadline)
+      return printStderr(
+        context,
+        `The change is still held. The confirmation remains queued: see ${SKEP.status(name)}`,
+      );
+    await clock.sleep(RELEASE_WAIT.pollMs, signal).catch(() => {});
+  }
+}
+
+async function heldChanges(name: string, { status }: Paths): Promise<readonly string[]> {
   const { holds = [], stacks = [] } = (await readStatus(status, name))?.status ?? {};
-  const heldChanges = [
+  return [
     ...[...holds, ...stacks].flatMap(({ change }) => change ?? []),
     ...stacks.flatMap(({ alternativeChange }) => alternativeChange ?? []),
   ];
-  if (heldChanges.includes(change)) return;
-  throw badInput(`${name} has no held change ${change} (held: ${heldChanges.join(', ') || 'none'})`);
 }

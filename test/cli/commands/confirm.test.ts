@@ -5,7 +5,7 @@ import { SKEP } from '../../../src/model/commands.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { runAdvice } from '../../support/run-advice.ts';
 import { createCliBench } from '../support/cli-context.ts';
-import { aStatus, put, putStatus } from '../support/status-builder.ts';
+import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 const SPEC =
   'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: demo}\nspec: {provider: simulated, managers: {count: 1}}\n';
@@ -57,5 +57,30 @@ describe('skep confirm without --change', () => {
   ])('confirms when %s', async (_, spec, status) => {
     const { run, isConfirmed } = await cluster(spec, status);
     expect([await run('confirm', 'demo'), isConfirmed()]).toEqual([0, true]);
+  });
+});
+
+describe('skep confirm --change with a running controller', () => {
+  const held = { name: 'shop', state: 'Held', because: 'others deployed it', change: 'a1b2', ...STACK } as const;
+  async function confirming() {
+    const bench = await cluster(SPEC, { stacks: [held] });
+    await putController(bench.dir);
+    const exited = bench.run('confirm', 'demo', '--change', 'a1b2');
+    await expect.poll(() => bench.clock.sleepers()).toBe(1);
+    return { ...bench, exited };
+  }
+
+  it('exits only once the status no longer has the hold, on which skep wait would fail', async () => {
+    const { dir, clock, exited, stderr } = await confirming();
+    await putStatus(dir, aStatus('demo', { stacks: [{ name: 'shop', state: 'Deploying', because: '', ...STACK }] }));
+    await clock.step(250);
+    expect([await exited, stderr.text()]).toEqual([0, '']);
+  });
+
+  it('reports a hold that remains', async () => {
+    const { dir, clock, exited, stderr } = await confirming();
+    await putController(dir, { beatAt: new Date(clock.now() + 30_000).toISOString() });
+    await clock.step(30_000);
+    expect([await exited, stderr.text()]).toEqual([0, expect.stringContaining('still held')]);
   });
 });
