@@ -1,5 +1,7 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
+import { headlineProblemOf } from '../../model/status/health.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { printable } from '../../report/printable.ts';
@@ -71,7 +73,7 @@ export async function waitFor(
     }
     const isHealthy = stability.healthySince !== null;
     const goal = isHealthy ? ` for the next ${describeDuration(wellForMs)}` : '';
-    report(`${file ? headlineOf(file.status).label : 'waiting'}  ${result.reason}${goal}`);
+    report(`${file ? labelOf(file.status, result.reason) : 'waiting'}  ${result.reason}${goal}`);
     if (polls === 0) await warnIfNoController(statusDir, context);
     if (signal.aborted) return EXIT.failure;
     if (!isHealthy && remainingMs <= 0) {
@@ -109,4 +111,11 @@ export async function warnIfNoController(statusDir: string, context: CliContext)
   const controller = await readController(statusDir);
   if (isAlive(controller, context.clock.now())) return;
   printStderr(context, `No controller is running here, so nothing happens yet. ${startControllerAdvice(controller)}`);
+}
+
+/** The headline may be about another service than the one that the wait is for, so it then names that service. */
+function labelOf(status: ClusterStatus, reason: string): string {
+  const { label } = headlineOf(status);
+  const { subject } = headlineProblemOf(status) ?? {};
+  return subject?.kind === 'Service' && !reason.includes(subject.name) ? `${label} (${subject.name})` : label;
 }

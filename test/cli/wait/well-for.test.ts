@@ -168,3 +168,10 @@ spec:
   provider: simulated
   managers: {count: 1}
 `;
+
+it('skep wait names the service of its headline while it waits for something else', async () => {
+  const servicesBelowStrength = [{ name: 'other', running: 0, declared: 1 }];
+  const file = aStatus('demo', { phase: 'Updating', because: 'a node is joining', servicesBelowStrength });
+  const { said } = await waitThrough(() => file, ['demo', '--timeout', '20s']);
+  expect(said).toContain('Updating, service down (other)  a node is joining');
+});
