@@ -9,3 +9,6 @@ export const PULL_DENIED =
 /** Matches Go's network errors for an unreachable registry or token server. */
 export const REGISTRY_UNREACHABLE =
   /(failed to (resolve reference|authorize)|\/v2\/).*(no such host|server misbehaving|timeout|deadline exceeded|connection refused|no route to host|network is unreachable)/i;
+
+/** Matches the response of a registry that accepted the request, and does not have the tag or digest. */
+export const TAG_MISSING = /manifest( for \S+)? (not found|unknown)|failed to resolve reference.*: not found/i;

@@ -2,7 +2,7 @@ import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema
 import { SKEP } from '../../../model/commands.ts';
 import { pinOf } from '../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
-import { PULL_DENIED, REGISTRY_UNREACHABLE } from '../../../model/service/image-errors.ts';
+import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../model/service/image-errors.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -25,6 +25,8 @@ interface HealthContext {
 /** Docker's error, with a remediation if an image pull failed. */
 export function explainTaskError(error: string, { registryAuth }: StackDeclaration): string {
   if (REGISTRY_UNREACHABLE.test(error)) return `${error}: the node cannot reach the registry`;
+  if (TAG_MISSING.test(error))
+    return `${error.replace(/(: manifest unknown)+$/, '')}: check the tag, or push the image`;
   if (!mayLackLogin(error)) return error;
   const remediation = registryAuth
     ? `run docker login on the controller host, then ${SKEP.retry('NAME')}`

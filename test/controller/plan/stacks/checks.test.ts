@@ -6,7 +6,11 @@ const reserving = (memory: string) => ({ image: 'web:1', deploy: { resources: { 
 
 describe('the check before a deployment', () => {
   it.each([
-    ['a missing image', { image: 'web:no-image' }, 'no node can run the image of shop_web: manifest for web:no-image'],
+    [
+      'a missing image',
+      { image: 'web:no-image' },
+      'of shop_web: manifest for web:no-image not found: check the tag, or push the image; no service was changed',
+    ],
     ['a reservation that fits no node', reserving('512G'), 'shop_web would fit on no node: no eligible node has'],
     [
       'a constraint that no node meets',
