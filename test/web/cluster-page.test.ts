@@ -23,6 +23,23 @@ describe("a cluster's page", () => {
     expect(textOf(top)).toMatch(/1 problem ✗ Down shop_api Out of memory.*Next step: raise deploy\.resources\.limits/);
   });
 
+  it('has a button that rolls a failed stack back', async () => {
+    const bench = await createServiceBench({ web: { image: 'web:1' } });
+    await bench.cluster.deploy({ web: { image: 'web:fails' } });
+    await bench.publish();
+    const [, link] =
+      /class="button main" href="([^"]+)">Roll back shop/.exec(await bench.html('/', { as: 'ada' })) ?? [];
+    const page = await bench.html(`/${link}`, { as: 'ada' });
+    expect(textOf(page)).toContain('The stack stays there until its files change');
+    const fields = [...page.matchAll(/type="hidden" name="(\w+)" value="([^"]*)"/g)];
+    const form = Object.fromEntries(fields.map(([, name, value]) => [name, value]));
+    await bench.ask(`/${link}`, { as: 'ada', form, headers: { origin: 'http://localhost:7537' } });
+    bench.cluster.sim.intents.push(...bench.left.map(({ intent }) => intent));
+    await bench.cluster.reconcileFor(40_000);
+    expect((await bench.cluster.service('shop_web')).image).toBe('web:1');
+    expect(bench.cluster.status().stacks?.[0]?.rollback).toMatchObject({ isComplete: true });
+  });
+
   it('collapses advice to one line per kind, but lists an urgent notice as a problem', async () => {
     const notice = (kind: 'NotBackedUp' | 'DataNodeLost', what: string) => ({ kind, what, cure: 'act' });
     const notices = [notice('NotBackedUp', 'db1'), notice('NotBackedUp', 'db2'), notice('DataNodeLost', 'w1')];

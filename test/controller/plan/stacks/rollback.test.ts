@@ -87,6 +87,29 @@ describe('a rollback', () => {
     expect(await cluster.images()).toEqual(['web:1']);
   });
 
+  it('retains a live replica count, and the node of a pinned service', async () => {
+    const cluster = await aReleaseCluster();
+    const { worlds, cluster: name } = cluster.sim;
+    const shop = (tag: string) => ({
+      web: web(tag, { deploy: { replicas: 2, labels: { 'skep.replicas': 'live' } } }),
+      db: { ...db('1'), environment: { TAG: tag }, deploy: { labels: { 'skep.data': 'home' } } },
+    });
+    await cluster.deploy(shop('1'));
+    await cluster.deploy(shop('2'));
+    await worlds.change(name, null, cluster.signal, ({ world }) => {
+      const services = world?.swarms.flatMap((swarm) => swarm.services) ?? [];
+      for (const service of services.filter((other) => other.name === 'shop_web')) service.replicas = 5;
+      return ok(undefined);
+    });
+    const before = await cluster.service('shop_db');
+    expect(before.constraints).toHaveLength(1);
+    await rollBack(cluster);
+    expect(await cluster.service('shop_web')).toMatchObject({ image: 'web:1', replicas: 5 });
+    const after = await cluster.service('shop_db');
+    expect(after.labels['skep.deployed']).not.toBe(before.labels['skep.deployed']);
+    expect(after.constraints).toEqual(before.constraints);
+  });
+
   it('saves no value that the services do not have', () => {
     const service = { image: 'web:1', build: { args: { TOKEN: 'hunter2' } }, 'x-note': 'hunter2' };
     const file = { services: { web: service }, 'x-common': { PASSWORD: 'hunter2' } };
