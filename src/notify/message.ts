@@ -103,7 +103,8 @@ function buildMessage(
   const recoveries = recovered.length > 0 && {
     recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
   };
-  const resolutions = [...resolutionsOf(detailCount, resolved, alerts, rows), ...recoveriesOf(recovered)];
+  const [outcomes, partial] = [resolutionsOf(detailCount, resolved, alerts, rows), recoveriesOf(recovered)];
+  const resolutions = [...outcomes, ...partial];
   if (names.length === 0) {
     const title = resolutions.map(({ title }) => title).join('; ');
     const lines = [
@@ -154,7 +155,8 @@ function buildMessage(
       ...omittedLines(detailCount, names),
       ...(names.length > detailCount && fleet.url ? [fleet.url] : []),
       ...unresolvedLines,
-      ...resolutions.map(({ title }) => `${title}.`),
+      ...outcomes.map(({ title }) => `${title}.`),
+      ...partial.flatMap(({ title, line }) => [`${title}${line.length > 0 ? ':' : '.'}`, ...line]),
     ],
     clusters,
     began: names,

@@ -60,7 +60,10 @@ export function updateAlerts(
   const rowsByName = new Map(rows.map((row) => [row.name, row]));
   const retained = previous.flatMap((alert): readonly TrackedAlert[] => {
     const current = active.get(keyOf(alert));
-    const isOver = isResolved(alert, monotonic);
+    // If the receiver has not heard of the resolution, a problem that soon returns is still the one that it knows.
+    const hasReturned = current?.policy !== undefined && monotonic - alert.since < DEFAULT_ALERT_DELAY_MS;
+    const isKnown = hasReturned && alert.toldAt !== null && !isDeletion(alert);
+    const isOver = !isKnown && isResolved(alert, monotonic);
     if (current?.policy && (isOver || isDeletionPostponed(current, alert))) return [];
     active.delete(keyOf(alert));
     // A problem that is muted or expected is not resolved, but it starts no alert.

@@ -162,6 +162,19 @@ describe('an outage', () => {
     expect(told([200, both], ...flaps).slice(1)).toEqual(['430: ServiceDown of a in prod is resolved']);
   });
 
+  it('is not notified again if it returns before its resolution was sent', () => {
+    const down = { ...withServices(service('a')), alerts: { delayMs: 20_000, mute: [] } };
+    expect(told([30, down], [30, {}], [300, down])).toEqual(['20: ServiceDown a']);
+  });
+
+  it('is named when its resolution shares a message with another alert', () => {
+    const [a, b, c, d] = [service('a'), service('b'), service('c'), service('d')];
+    expect(messagesFor([200, withServices(a, b, c)], [200, withServices(c, d)])[1]?.lines.slice(-2)).toEqual([
+      '2 problems of prod are resolved:',
+      'ServiceDown of a in prod, ServiceDown of b in prod.',
+    ]);
+  });
+
   it('is resolved even if a brief problem appears at that moment', () => {
     const periods = [
       [200, withServices(service('a'))],
