@@ -56,6 +56,12 @@ describe('every view of a cluster', () => {
     }
   });
 
+  it('names a service that is down before a rolled-back stack whose services run', () => {
+    const shop = { name: 'shop', because: 'so', running: 1, declared: 1, hash: 'h', commit: null, since };
+    const { status } = aStatus('prod', { ...DOWN, stacks: [{ ...shop, state: 'RolledBack' }] });
+    expect(problemsOf(status).map(({ reason }) => reason)).toEqual(['ServiceDown', 'StackRolledBack']);
+  });
+
   it('does not say that everything is as declared above a warning', () => {
     expect(indexRowOf(aStatus('prod', notice('DiskLow'))).because).toBe('nodes and services are as declared, but it.');
   });

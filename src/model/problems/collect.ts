@@ -97,10 +97,18 @@ function withLostNode(
 const isOfWholeSwarm = (problem: ClusterProblem): boolean =>
   problem.reason === DOCUMENT_MISSING || isSwarmWideHold(problem);
 
-const worstFirst = (problems: readonly ClusterProblem[]): readonly ClusterProblem[] =>
-  [...problems].sort(
+function worstFirst(problems: readonly ClusterProblem[]): readonly ClusterProblem[] {
+  const outages = new Set(problems.flatMap(({ id, reason }) => (reason === 'ServiceDown' ? id : [])));
+  /** A failed deployment whose services run is less urgent than a service that is down. */
+  function rankOf({ reason, source, explainedBy = '' }: ClusterProblem): number {
+    const rank = PROBLEM_REASONS.indexOf(reason);
+    const isOutranked = source === 'stack' && outages.size > 0 && !outages.has(explainedBy);
+    return isOutranked ? Math.max(rank, PROBLEM_REASONS.indexOf('ServiceDown') + 0.5) : rank;
+  }
+  return [...problems].sort(
     (a, b) =>
       SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
       Number(isOfWholeSwarm(b)) - Number(isOfWholeSwarm(a)) ||
-      PROBLEM_REASONS.indexOf(a.reason) - PROBLEM_REASONS.indexOf(b.reason),
+      rankOf(a) - rankOf(b),
   );
+}

@@ -30,7 +30,7 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
   const listed = matching.filter(
     ({ health }, index) => showsAll || filter !== '' || index < MAX_LISTED_SERVICES || isUnhealthy(health),
   );
-  const restarts = new Map(status.taskHistory?.restarts.map((entry) => [entry.service, entry.count]));
+  const restarts = new Map(status.taskHistory?.restarts.map((entry) => [entry.service, entry]));
   return (
     <Panel
       id="services"
@@ -60,7 +60,13 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
             {
               title: 'Restarts',
               kind: 'wide number',
-              cell: ({ name }) => <span class={restarts.has(name) ? 'warn' : 'quiet'}>{restarts.get(name) ?? 0}</span>,
+              // Restarts from before the last change, and those of a stopped service, are history.
+              cell({ name, change, health }) {
+                const { count = 0, lastAt = '' } = restarts.get(name) ?? {};
+                return (
+                  <span class={lastAt > (change?.at ?? '') && health !== 'Stopped' ? 'warn' : 'quiet'}>{count}</span>
+                );
+              },
             },
             { title: 'Image', kind: 'wide', cell: (row) => <Image row={row} /> },
             {
