@@ -141,13 +141,15 @@ function liveDetails(
   const counts = { running: new Set(serving.map(({ name }) => name)).size, desired: desiredTasksOf(inspection) };
   const isJob = service.mode.endsWith('-job');
   const hasFailure = failingTask !== null || (!isJob && (update === 'paused' || update === 'rolled-back'));
+  const { downtime } = status.services?.find(({ name }) => name === service.name) ?? {};
+  const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
   const idleCause = counts.running === 0 ? idleCauseOf(inspection, clock.now()) : null;
   const restart = planRestart(inspection);
   const exited = newestFirst(tasks.filter(hasExited));
   return {
     ...known,
     ...counts,
-    health: evaluateHealth({ ...counts, isJob, isUpdating: service.updating, hasFailure }),
+    health: evaluateHealth({ ...counts, isJob, isUpdating, hasFailure }),
     update,
     cause: failingTask ? diagnose(failingTask, nodes) : idleCause,
     failingTask,

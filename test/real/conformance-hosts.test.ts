@@ -56,7 +56,7 @@ function aSubject(): Subject {
     newProvider,
     ...{ killMachine: never, harmMachine: never, removeNetwork: never },
     ...{ deployService: never, deployExitingService: never, removeService: never, specOf: never },
-    ...{ deployPlainService: never, breakService: never },
+    ...{ deployJob: never, deployPlainService: never, breakService: never },
     async cleanup() {
       await Promise.all(providers.map((provider) => provider.close()));
       rmSync(directory, { recursive: true });

@@ -26,6 +26,28 @@ async function runningTasks(cluster: Cluster, name: string) {
 const deployments = ({ sim }: Cluster): number =>
   sim.events.filter(({ code, data }) => code === 'SKP302' && /^deploy/.test(String(data?.what))).length;
 
+describe("a service's details", () => {
+  it('show an update as Down once the status calls it overdue', async () => {
+    const cluster = await aStackCluster((services) => ({
+      ...services,
+      async inspect(...args) {
+        const result = await services.inspect(...args);
+        return result.ok
+          ? ok({ ...result.value, service: { ...result.value.service, updating: true }, tasks: [] })
+          : result;
+      },
+    }));
+    await cluster.deploy({ web });
+    async function healthWith(fields: object) {
+      const access = cluster.access();
+      const services = [{ name: 'shop_web', running: 0, declared: 3, ...fields }];
+      const file = { ...access.file, status: { ...access.file.status, services } };
+      return (await readServiceDetails({ ...access, file }, 'shop_web', cluster.signal))?.health;
+    }
+    expect([await healthWith({}), await healthWith({ downtime: 'overdue' })]).toEqual(['Updating', 'Down']);
+  });
+});
+
 describe('skep restart', () => {
   it('replaces every task, and the controller sees no drift', async () => {
     const cluster = await aStackCluster();

@@ -1,4 +1,5 @@
 import { type ConstrainedNode, meetsConstraints } from '../swarm/constraints.ts';
+import type { Member } from '../swarm/swarm-view.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE } from './image-errors.ts';
 import { isContainerLost, type TaskFailure } from './task-failure.ts';
@@ -29,10 +30,12 @@ export interface Cause {
   readonly nextStep: string;
 }
 
+type Candidate = ConstrainedNode & Pick<Member, 'state' | 'availability'>;
+
 const cause = (reason: Cause['reason'], message: string, nextStep: string): Cause => ({ reason, message, nextStep });
 
 /** Pure. The cause does not name the node of a crash, so it stays the same while Docker tries other nodes. */
-export function diagnose(failure: TaskFailure, nodes: readonly ConstrainedNode[]): Cause {
+export function diagnose(failure: TaskFailure, nodes: readonly Candidate[]): Cause {
   if (failure.state === 'pending') return diagnoseScheduling(failure, nodes);
   if (failure.oomKilled) return diagnoseOomKill(failure);
   if (failure.unhealthy)
@@ -65,7 +68,7 @@ const diagnoseOomKill = ({ memoryLimitBytes }: TaskFailure): Cause =>
       );
 
 /** The texts are those of swarmkit, manager/scheduler/filter.go. */
-function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly ConstrainedNode[]): Cause {
+function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly Candidate[]): Cause {
   const text = error ?? 'no suitable node';
   if (/host-mode port already in use/.test(text))
     return cause(
@@ -90,8 +93,16 @@ function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly
       `correct deploy.placement.constraints${label}`,
     );
   }
-  const eligible = nodes.filter((node) => meetsConstraints(constraints, node)).map(({ hostname }) => hostname);
-  const which = constraints.length > 0 && eligible.length <= 3 ? eligible.join(' or ') : 'a suitable node';
+  const eligible = nodes.filter((node) => meetsConstraints(constraints, node));
+  const names = eligible.map(({ hostname }) => hostname).join(' or ');
+  const which = constraints.length > 0 && eligible.length <= 3 ? names : 'a suitable node';
+  const areAvailable = eligible.every(({ state, availability }) => state === 'ready' && availability === 'active');
+  if (eligible.length > 0 && areAvailable && /not available for new tasks/.test(text))
+    return cause(
+      'Unschedulable',
+      `Docker has not scheduled a task, although ${which} is ready and active: ${text}`,
+      'if the task stays pending, restart the service, so that Docker schedules a new one',
+    );
   return cause(
     'Unschedulable',
     `Docker cannot schedule a task: ${text}`,

@@ -65,6 +65,7 @@ describe('the diagnosis', () => {
       'StartFailed',
       'free up disk space',
     ],
+    [pending('1 node not available for new tasks', 'node.hostname==w1'), 'Unschedulable', 'although w1 is ready'],
     [pending('max replicas per node limit exceed'), 'Unschedulable', 'max_replicas_per_node'],
     [
       pending(UNSATISFIED, 'node.role==worker', 'node.hostname==w9'),
