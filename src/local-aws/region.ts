@@ -30,6 +30,7 @@ import { REDISCOVERY_TIMEOUT_MS } from './services/ec2/restart-after-reboot.ts';
 import { signalAddressesOf } from './services/ec2/signals.ts';
 import { createAttachVolume, volumeHandlers } from './services/ec2/volumes.ts';
 import { waitConditionHandlers } from './services/ec2/wait-conditions.ts';
+import { createRegistryLoginService } from './services/ecr.ts';
 import { openBalancers } from './services/elb/balancers.ts';
 import { createFunctions } from './services/lambda/functions.ts';
 import { openObjects } from './services/s3.ts';
@@ -149,6 +150,7 @@ export function openRegion(options: RegionOptions): Region {
   const services: Readonly<Record<string, RegisteredService>> = {
     dynamodb: { protocol: 'json', service: createTableService(tables, clock) },
     ssm: { protocol: 'json', service: createParameterService(store, clock) },
+    ecr: { protocol: 'json', service: createRegistryLoginService(clock.now) },
     sts: { protocol: 'query', service: createIdentityService(clock.now) },
     autoscaling: { protocol: 'query', service: groups.services.autoscaling },
     ec2: { protocol: 'ec2', service: groups.services.ec2 },

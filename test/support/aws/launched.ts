@@ -18,16 +18,20 @@ import { removeFolder } from '../remove-folder.ts';
 import { createCallRecorder } from './recorded-calls.ts';
 import { startRegion } from './region.ts';
 
+export const ECR_REGISTRY = '123456789012.dkr.ecr.eu-west-3.amazonaws.com';
+
 /** An engine whose default instance image is Debian 13, and a release of the built program for it. */
 export interface LaunchBed {
   readonly engine: RealEngine;
   readonly directory: string;
   /** For `--archive`. */
   readonly archive: string;
+  /** An address of this machine that instances can reach. They look there for Docker Hub and ECR. */
+  readonly host: string;
   close(): Promise<void>;
 }
 
-/** @param images the images that every instance has, besides the test service. There is no registry */
+/** @param images the images that every instance has, besides the test service */
 export async function prepareLaunch(name: string, images: readonly string[] = []): Promise<LaunchBed> {
   const directory = await mkdtemp(join(tmpdir(), 'skep-launch-'));
   const pack = [fileURLToPath(new URL('../../../build/archive.mjs', import.meta.url)), 'controller', directory];
@@ -44,14 +48,20 @@ export async function prepareLaunch(name: string, images: readonly string[] = []
     await engine.docker('import', await made('debian-13-image'), 'debian:13');
     const [tree, dropIn] = [join(directory, 'tree'), 'etc/systemd/system/docker.service.d'];
     await mkdir(join(tree, dropIn), { recursive: true });
-    await writeFile(join(tree, dropIn, 'images.conf'), '[Service]\nExecStartPost=docker load -q -i /images.tar\n');
+    const host = `${engine.subnet(0).split('.').slice(0, 2).join('.')}.255.1`;
+    const settings = [
+      `Environment="DOCKER_OPTS=--registry-mirror=http://${host} --insecure-registry=${host}/32"`,
+      `ExecStartPre=sh -c 'echo ${host} ${ECR_REGISTRY} >>/etc/hosts'`,
+      'ExecStartPost=docker load -q -i /images.tar',
+    ];
+    await writeFile(join(tree, dropIn, 'images.conf'), ['[Service]', ...settings, ''].join('\n'));
     for (const image of images) await engine.docker('tag', SERVICE_IMAGE, image);
     await engine.docker('save', '-o', join(tree, 'images.tar'), SERVICE_IMAGE, ...images);
     await engine.docker('create', '--name', 'image', 'debian:13', '/sbin/init');
     await engine.docker('cp', `${tree}/.`, 'image:/');
     await engine.docker('commit', 'image', INSTANCE_IMAGE);
     await engine.docker('rm', 'image');
-    return { engine, directory, archive: (await packed).stdout.split('\n')[0] ?? '', close };
+    return { engine, directory, host, archive: (await packed).stdout.split('\n')[0] ?? '', close };
   } catch (error) {
     await Promise.allSettled([packed]);
     await close();
@@ -100,8 +110,6 @@ export async function openLaunchAccount(name: string) {
     account,
     calls,
     type,
-    /** An address of this machine that instances can reach. */
-    host: `${bed.engine.subnet(0).split('.').slice(0, 2).join('.')}.255.1`,
     /** Returns the output, and rejects unless the command succeeds. */
     async run(line: string): Promise<string> {
       const { code, text } = await type(line);
