@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { systemRandom } from '../../../src/base/random.ts';
 import { fail, ok } from '../../../src/base/result.ts';
@@ -57,7 +58,12 @@ export async function createRegionBench(
     const app = createRegionApp({ cloudformation: { protocol: 'query', service } }, systemRandom, report);
     return {
       ...{ url: `http://127.0.0.1:${port}`, accessKey: 'skep', isInProcess: true },
-      call: cloudFormationCaller(async (request) => app.request('/', request), name),
+      call: cloudFormationCaller(async (request) => {
+        const response = await app.request('/', request);
+        // The clock stands still, so a command sleeps for ever unless its operation has finished by the first poll.
+        if (!/Describe|List/.test(JSON.stringify(request.headers))) await setImmediate();
+        return response;
+      }, name),
       async close() {
         await stacks.close();
         store.close();
