@@ -27,6 +27,7 @@ import { aReport } from './items.ts';
 const CLUSTER = 'demo' as ClusterName;
 const [ONE, TWO] = ['i-one' as MachineId, 'i-two' as MachineId];
 const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: [], subnetSize: 24, dataPathPort: 4789 };
+const DENIED = { name: 'AccessDeniedException', $metadata: { httpStatusCode: 400 } };
 const NODE = { id: 'n-1' as NodeId, version: 12 };
 const { startTimeoutMs, executeTimeoutMs, responseTimeoutMs } = TABLE_SWARM_TIMES;
 
@@ -234,7 +235,17 @@ describe('the table-backed swarm provider', () => {
       await clock.sleep(1_000);
       await report(ONE, 2);
       expect(must(await asked)).toMatchObject([{ isFresh: true }, { isFresh: false }]);
-      expect(must(await readAgentPoll(table, CLUSTER, signal))).toEqual({ look: 2, term: 4, managers: 3 });
+      expect(must(await readAgentPoll(table, CLUSTER, signal))).toMatchObject({ look: 2, term: 4, managers: 3 });
+    });
+
+    it('serve a command with read-only credentials only while a controller keeps starting them', async () => {
+      must(await startAgentPoll(table, CLUSTER, 4, signal, 1, clock.now()));
+      await report(ONE, 1);
+      table.write = () => Promise.reject(Object.assign(new Error('not authorized'), DENIED));
+      const ask = () => open().looks.reports({ ...ref(), asksNodes: true }, [ONE], signal);
+      expect(must(await ask())).toMatchObject([{ isFresh: true }]);
+      await clock.sleep(181_000);
+      expect(await ask()).toMatchObject({ problem: { detail: expect.stringContaining('no controller has polled') } });
     });
 
     it('are not started by a command for a cluster that has none, so that a deleted cluster leaves no items', async () => {

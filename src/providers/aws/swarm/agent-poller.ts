@@ -1,6 +1,7 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
-import type { AsyncResult, Problem } from '../../../model/problem.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
+import { type AsyncResult, type Problem, refused } from '../../../model/problem.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import type { SwarmRef } from '../../refs.ts';
 import { readAgentPoll, startAgentPoll } from '../table/poll.ts';
@@ -34,6 +35,9 @@ const MAX_MISSED_POLLS = 3;
  */
 const UNRESPONSIVE_TIMEOUT_MS = 2_000;
 
+/** A controller polls at least once in each resync period, which is one minute by default. */
+const MAX_POLL_AGE_MS = 180_000;
+
 export interface AgentPoller {
   /**
    * Starts a poll and returns when every machine that has ever reported responds, or on timeout. Unresponsive machines
@@ -62,23 +66,28 @@ export function createAgentPoller(options: TableSwarmOptions): AgentPoller {
 
   /**
    * A command polls under the stored term, which neither fences nor replaces the controller. If its credentials may only
-   * read, or another poll came first, the latest poll serves.
+   * read, or another poll came first, the latest poll serves, unless it is too old to describe the nodes as they are now.
    */
   async function pollForCommand({ cluster, asksNodes }: SwarmRef, signal: AbortSignal): AsyncResult<number> {
     const latest = await readAgentPoll(table, cluster, signal);
     if (!latest.ok) return latest;
     if (latest.value === null || !asksNodes) return ok(latest.value?.look ?? 0);
-    const { look, term, managers } = latest.value;
-    const started = await startAgentPoll(table, cluster, term, signal, managers);
+    const now = options.clock.now();
+    const { look, term, managers, at = now } = latest.value;
+    const started = await startAgentPoll(table, cluster, term, signal, managers, now);
     if (started.ok) return ok(started.value.look);
     if (started.problem.kind === 'conflict') return ok(look + 1);
-    return started.problem.kind === 'refused' ? ok(look) : started;
+    if (started.problem.kind !== 'refused') return started;
+    if (now - at <= MAX_POLL_AGE_MS) return ok(look);
+    return refused(
+      `the state of the nodes of ${cluster} is unknown: no controller has polled them since ${formatUtcTime(at)}, and these credentials may not (dynamodb:PutItem)`,
+    );
   }
 
   async function startPoll(ref: SwarmRef, signal: AbortSignal): AsyncResult<number> {
     const { cluster, term, spec } = ref;
     if (term === undefined) return pollForCommand(ref, signal);
-    const started = await startAgentPoll(table, cluster, term, signal, spec?.spec.managers.count);
+    const started = await startAgentPoll(table, cluster, term, signal, spec?.spec.managers.count, options.clock.now());
     if (started.ok) return ok(started.value.look);
     if (started.problem.kind !== 'conflict') return started;
     // A poll that another process started during this call is equally valid, unless it has a newer term.

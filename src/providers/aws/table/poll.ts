@@ -16,12 +16,19 @@ export interface AgentPoll {
   readonly term: number;
   /** The declared number of managers. Omitted if the controller did not specify it. */
   readonly managers?: number;
+  /** When it was started, in ms since the epoch. Omitted by skep 0.7 and earlier. */
+  readonly at?: number;
 }
 
 export const AGENT_POLL: ItemFormat<AgentPoll> = {
   what: 'the agent poll',
   format: 1,
-  schema: z.object({ look: z.int(), term: z.int(), managers: z.exactOptional(z.int()) }),
+  schema: z.object({
+    look: z.int(),
+    term: z.int(),
+    managers: z.exactOptional(z.int()),
+    at: z.exactOptional(z.number()),
+  }),
   columns: ({ look, term }) => ({ look, term }),
 };
 
@@ -38,10 +45,16 @@ export async function startAgentPoll(
   term: number,
   signal: AbortSignal,
   managers?: number,
+  at?: number,
 ): Promise<Result<AgentPoll, Problem>> {
   const last = await readAgentPoll(table, cluster, signal);
   if (!last.ok) return last;
-  const next = { look: (last.value?.look ?? 0) + 1, term, ...(managers === undefined ? {} : { managers }) };
+  const next = {
+    look: (last.value?.look ?? 0) + 1,
+    term,
+    ...(managers !== undefined && { managers }),
+    ...(at !== undefined && { at }),
+  };
   const condition = last.value ? { is: { look: last.value.look }, atMost: { term } } : { orAbsent: true as const };
   const written = await writeItem(table, pollKey(cluster), AGENT_POLL, next, condition, signal);
   return written.ok ? ok(next) : written;
