@@ -1,7 +1,8 @@
 import { CliError } from '../base/exit.ts';
 import { controllerStack } from '../model/aws-controller.ts';
+import { SKEP } from '../model/commands.ts';
 import type { AwsStack, AwsTable } from '../providers/aws-account.ts';
-import { type ControllerState, INSTANCE_FILES, type Leader, readControllerState } from './controller-state.ts';
+import { type ControllerState, INSTANCE_FILES, readControllerState } from './controller-state.ts';
 import { type Launcher, missingStackError, POLL_MS } from './launcher.ts';
 import { remedyFor, withRemedy } from './remedies.ts';
 import { settle, stackError, templateOf } from './stacks.ts';
@@ -30,16 +31,18 @@ export async function startController(wanted: ControllerVersion, table: AwsTable
     refusal = failure.message;
     await account.cancelUpdate(stack);
   }
-  async function isOnlyInstance({ instance }: Leader): Promise<boolean> {
+  /** A heartbeat is not enough: a release may crash in its first reconciliation. */
+  const hasTakenOver: LeaderCheck = async ({ instance, heartbeat }, status) => {
     const [group] = await account.groups([name]);
-    return group?.instances.length === 1 && group.instances[0] === instance;
-  }
+    return String(group?.instances) === instance && status?.status.controller?.id === heartbeat.id;
+  };
   const isWanted = (stack: AwsStack | null): boolean =>
     /^UPDATE_(ROLLBACK_)?COMPLETE$/.test(stack?.status ?? '') &&
     Object.entries(wanted).every(([key, value]) => stack?.parameters[key] === value);
 
   let stack = await settle(name, launcher, cancelIfRefused);
   if (stack === null) throw await missingStackError(launcher);
+  const installed = stack.parameters.Release;
   if (!isWanted(stack) && refusal === null) {
     await table.writeFile(name, INSTANCE_FILES.bootFailure, null);
     await account.updateStack(stack, templateOf('controller'), wanted);
@@ -51,24 +54,34 @@ export async function startController(wanted: ControllerVersion, table: AwsTable
       : ((await describeBootFailure(table, cluster)) ?? (await stackError(name, 'updated', launcher)).message);
     const previous = stack?.status === 'UPDATE_ROLLBACK_COMPLETE' && stack.parameters.Release;
     if (!previous) throw new CliError(cause);
-    const outcome = await awaitLeader(table, launcher, isOnlyInstance).then(
+    const outcome = await awaitLeader(table, launcher, hasTakenOver).then(
       () => `CloudFormation rolled the controller back to skep ${previous}, which is running.`,
       (error: Error) => error.message,
     );
     throw new CliError(`${cause}\n${outcome}`);
   }
-  await awaitLeader(table, launcher, isOnlyInstance);
+  await awaitLeader(table, launcher, hasTakenOver).catch((error: unknown) => {
+    if (!(error instanceof CliError) || !installed || installed === wanted.Release) throw error;
+    throw new CliError(
+      `${error.message}\nCloudFormation has completed the upgrade to skep ${wanted.Release}, and does not roll it back. If that release crashes, install another one: ${SKEP.install(cluster)}`,
+    );
+  });
 }
+
+type LeaderCheck = (
+  leader: NonNullable<ControllerState['leader']>,
+  status: ControllerState['status'],
+) => Promise<boolean> | boolean;
 
 /** Waits until a running controller satisfies `isReady`. */
 export async function awaitLeader(
   table: AwsTable,
   { cluster, clock, signal, report }: Launcher,
-  isReady: (leader: NonNullable<ControllerState['leader']>) => Promise<boolean> | boolean,
+  isReady: LeaderCheck,
 ): Promise<void> {
   for (const deadline = clock.monotonic() + TAKEOVER_TIMEOUT_MS; clock.monotonic() < deadline; ) {
-    const { leader } = await readControllerState(table, cluster, clock.now());
-    if (leader && (await isReady(leader))) return;
+    const { leader, status } = await readControllerState(table, cluster, clock.now());
+    if (leader && (await isReady(leader, status))) return;
     report('waiting for the controller');
     await clock.sleep(POLL_MS, signal);
   }

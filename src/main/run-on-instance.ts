@@ -16,8 +16,9 @@ import type { ClusterName } from '../model/ids.ts';
 import { PUSHED_PATHS } from '../model/installed/routes.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { RunOptions } from '../model/run-options.ts';
+import { planWithoutExecuting } from '../preview/check-installed.ts';
 import { openAwsAccount } from '../providers/aws/launcher/open-account.ts';
-import { formatValidationErrors, readSpecDirectory, validationErrorsIn } from '../spec-files/spec-files.ts';
+import { formatValidationErrors, readSpecDirectory, specsNamed, validationErrorsIn } from '../spec-files/spec-files.ts';
 import { buildProvider } from './providers.ts';
 import { type RunDeps, runSkep } from './run-skep.ts';
 
@@ -91,9 +92,10 @@ export async function runOnInstance(options: RunOptions, deps: RunDeps, signal: 
   }
 }
 
-/** Rejects unless this version of skep understands the spec and the record, and can observe the cluster's instances. */
+/** Rejects unless this version of skep understands the spec and the record, and can observe and plan the cluster. */
 async function assertCanManage(cluster: ClusterName, { paths, owner }: RunOptions, deps: RunDeps, signal: AbortSignal) {
-  const errors = (await readSpecDirectory(paths.specs)).flatMap(validationErrorsIn);
+  const files = await readSpecDirectory(paths.specs);
+  const errors = files.flatMap(validationErrorsIn);
   if (errors.length > 0) throw new CliError(formatValidationErrors(errors).join('\n'));
   const { state, specs, table: stateTable } = paths;
   const provider = await buildProvider('aws', { ...deps, owner, state, stateTable, specs });
@@ -104,8 +106,11 @@ async function assertCanManage(cluster: ClusterName, { paths, owner }: RunOption
     const { spec, source, images = {}, swarmId } = record.value;
     const ref = { cluster, spec, path: source.path, images, swarm: swarmId };
     // A swarm that is down is no reason to refuse the upgrade, which may be what repairs it.
-    const { infrastructure } = await observe(ref, record, provider, deps.clock, signal);
-    if (!infrastructure.ok) throw new CliError(describeProblem(infrastructure.problem));
+    const observed = await observe(ref, record, provider, deps.clock, signal);
+    if (!observed.infrastructure.ok) throw new CliError(describeProblem(observed.infrastructure.problem));
+    const declared = specsNamed(files, cluster)[0]?.document.spec ?? null;
+    const inputs = { spec: declared, record: record.value, observed, owner: controllerStack(cluster) };
+    await planWithoutExecuting(inputs, paths, { env: process.env, signal });
   } finally {
     await provider.close();
   }

@@ -1,10 +1,13 @@
 import { CliError } from '../base/exit.ts';
 import { planCluster } from '../controller/plan/plan-cluster.ts';
 import { ownerOf } from '../controller/store/owner.ts';
+import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import { expand } from '../model/desired.ts';
 import type { ClusterName } from '../model/ids.ts';
 import { isNewerMinor } from '../model/installed/writer-version.ts';
+import type { Observed } from '../model/observed.ts';
 import type { Paths } from '../model/paths.ts';
+import type { ClusterRecord } from '../model/record.ts';
 import { readStatus } from '../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../spec-files/spec-files.ts';
 import type { PreviewDeps } from './deps.ts';
@@ -32,13 +35,30 @@ export async function checkInstalled(name: string, paths: Paths, deps: PreviewDe
       throw new CliError(`${name} cannot be observed from here: ${errors.join('; ') || 'it has no cluster record'}`);
     if (isNewerMinor(record.writer, deps.version))
       throw new CliError(`The cluster record was written for skep ${record.writer}, and this is ${deps.version}.`);
-    const desired = expand(spec ?? record.spec, record.source, record.sizes);
-    const ref = { cluster: record.cluster, spec: desired.spec, path: record.source.path };
-    const stacks = await readDeclaredStacks(ref, record.deployments ?? {}, paths.specs, deps);
-    const { term, writer } = record;
-    const limits = { listedAt: observed.now, deletionsLastHour: 0, maxDeletions: 0, unreachableSince: null };
-    planCluster({ kind: 'document', desired }, { ...observed, stacks }, { owner, term, writer, ...limits });
+    await planWithoutExecuting({ spec, record, observed, owner }, paths, deps);
   } finally {
     await provider.close();
   }
+}
+
+interface PlanInputs {
+  /** Null selects the spec in the record. */
+  readonly spec: ClusterSpec | null;
+  readonly record: ClusterRecord;
+  readonly observed: Observed;
+  readonly owner: string;
+}
+
+/** Renders the stacks and runs the planner, so that a bug in either throws before this version of skep leads. */
+export async function planWithoutExecuting(
+  { spec, record, observed, owner }: PlanInputs,
+  { specs }: Paths,
+  deps: Pick<PreviewDeps, 'env' | 'signal'>,
+): Promise<void> {
+  const desired = expand(spec ?? record.spec, record.source, record.sizes);
+  const ref = { cluster: record.cluster, spec: desired.spec, path: record.source.path };
+  const stacks = await readDeclaredStacks(ref, record.deployments ?? {}, specs, deps);
+  const { term, writer } = record;
+  const limits = { listedAt: observed.now, deletionsLastHour: 0, maxDeletions: 0, unreachableSince: null };
+  planCluster({ kind: 'document', desired }, { ...observed, stacks }, { owner, term, writer, ...limits });
 }

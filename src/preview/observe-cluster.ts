@@ -72,7 +72,7 @@ export async function readDeclaredStacks(
   ref: Pick<ClusterRef, 'cluster' | 'spec' | 'path'>,
   recorded: RecordedStacks,
   specs: string,
-  { env, signal }: PreviewDeps,
+  { env, signal }: Pick<PreviewDeps, 'env' | 'signal'>,
 ): Promise<readonly ObservedStack[]> {
   if (!ref.spec.spec.stacks && Object.keys(recorded).length === 0) return [];
   const [{ createStacks }, { runProgram }] = await Promise.all([

@@ -8,7 +8,7 @@ import { templateOf } from '../../src/launcher/stacks.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import type { AwsAccount } from '../../src/providers/aws-account.ts';
 import { runAdvice } from '../support/run-advice.ts';
-import { openEmptyAccount } from './empty-account.ts';
+import { clock, openEmptyAccount } from './empty-account.ts';
 
 const BOTH = ['skep-account', 'skep-prod-Controller'];
 
@@ -232,6 +232,16 @@ describe('skep install on AWS', { timeout: 60_000 }, () => {
       1,
       expect.stringMatching(/skep: cannot start\n.*rolled the controller back to skep 0.7.0/),
     ]);
+  });
+
+  it('fails if the new release leads but never reconciles, and its advice installs another one', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const hurried = { ...clock, monotonic: () => 100 * clock.monotonic() };
+    const line = `install prod --archive ${aws.release('0.7.14')} --yes-i-know prod`;
+    const { code, text } = await aws.run(line, { clock: hurried });
+    expect([code, text]).toEqual([1, expect.stringContaining('does not roll it back')]);
+    expect(await runAdvice(text, SKEP.install('prod'), () => install(aws, '0.7.0'))).toMatchObject({ code: 0 });
   });
 });
 

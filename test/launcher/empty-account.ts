@@ -24,9 +24,12 @@ import { aStatus } from '../cli/support/status-builder.ts';
 import { startRegion } from '../support/aws/region.ts';
 
 /** Real time, with a short poll interval. */
-const clock: Clock = { ...systemClock, sleep: (ms, signal) => systemClock.sleep(ms === POLL_MS ? 25 : ms, signal) };
+export const clock: Clock = {
+  ...systemClock,
+  sleep: (ms, signal) => systemClock.sleep(ms === POLL_MS ? 25 : ms, signal),
+};
 
-interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd'>> {
+interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock'>> {
   readonly failpoint?: Failpoint;
   /** Replaces calls of the account. */
   readonly patch?: (account: AwsAccount) => Partial<AwsAccount>;
@@ -105,7 +108,8 @@ export async function openEmptyAccount() {
 
 /**
  * For each controller's stack with an instance: signals, sends heartbeats, records the pushed spec, and drops the record
- * once the spec is gone and its deletion confirmed. A release of version 0.7.13 fails to start.
+ * once the spec is gone and its deletion confirmed. A release of version 0.7.13 fails to start, and one of 0.7.14 leads but
+ * writes no status.
  */
 async function playControllers(
   account: AwsAccount,
@@ -134,8 +138,10 @@ async function playControllers(
     else if (Items.some(({ pk }) => pk?.S === `state/${owner}/intents`))
       await dynamodb.send(new DeleteItemCommand({ TableName: 'skep', Key }));
     const write = (path: string, content: object) => table.writeFile(owner, path, JSON.stringify(content));
-    await write(`status/${cluster}.json`, aStatus(cluster, { specHash: spec ? 'any' : null }));
-    await write('status/_controller.json', { role: 'leading', beatAt: new Date().toISOString() });
+    const controller = { owner, id: instance, term: 1 };
+    if (!Release.startsWith('0.7.14'))
+      await write(`status/${cluster}.json`, aStatus(cluster, { specHash: spec ? 'any' : null, controller }));
+    await write('status/_controller.json', { id: instance, role: 'leading', beatAt: new Date().toISOString() });
     await write(INSTANCE_FILES.leader, { instance, files: set.sequence });
   }
   try {
