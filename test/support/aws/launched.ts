@@ -1,5 +1,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { appendFileSync } from 'node:fs';
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -50,8 +51,10 @@ export async function prepareLaunch(name: string, images: readonly string[] = []
     await mkdir(join(tree, dropIn), { recursive: true });
     const host = `${engine.subnet(0).split('.').slice(0, 2).join('.')}.255.1`;
     const settings = [
+      // On AWS, the controller's instance has only the Docker client.
+      "ExecCondition=sh -c '! grep -q SKEP_CONTROLLER_OF /var/lib/cloud/instance/user-data.txt'",
       `Environment="DOCKER_OPTS=--registry-mirror=http://${host} --insecure-registry=${host}/32"`,
-      `ExecStartPre=sh -c 'echo ${host} ${ECR_REGISTRY} >>/etc/hosts'`,
+      `ExecStartPre=-sh -c 'echo ${host} ${ECR_REGISTRY} >>/etc/hosts'`,
       'ExecStartPost=docker load -q -i /images.tar',
     ];
     await writeFile(join(tree, dropIn, 'images.conf'), ['[Service]', ...settings, ''].join('\n'));
@@ -88,19 +91,23 @@ export async function openLaunchAccount(name: string) {
   const cwd = join(bed.directory, 'laptop');
   await mkdir(join(cwd, 'clusters'), { recursive: true });
 
+  const logs = process.env.SKEP_TEST_LOGS;
+  const log = (text: string | Buffer): void => void (logs && appendFileSync(join(logs, `${name}.log`), text));
+  log(`The emulator is at ${region.url}\n`);
+
   /** @param line as typed in a shell. `code` is null if a failpoint killed the command */
   async function type(line: string, more: Readonly<Record<string, string>> = {}) {
     const script = line.replace(/^skep /, `exec ${process.execPath} ${launcher} `);
     const child = spawn('sh', ['-c', script], {
       cwd,
-      env: { ...process.env, ...more },
+      // The recorder tells the commands apart by this token.
+      env: { ...process.env, AWS_SESSION_TOKEN: line.split(' ', 2).join('-'), ...more },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     let text = '';
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (text += chunk));
+    log(`${new Date().toISOString()} $ ${line}\n`);
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (text += chunk)).on('data', log);
     const [code] = (await once(child, 'close')) as [number | null];
-    if (process.env.SKEP_TEST_LOGS)
-      await writeFile(join(process.env.SKEP_TEST_LOGS, `${name}.log`), `$ ${line}\n${text}`, { flag: 'a' });
     return { code, text };
   }
 
@@ -109,6 +116,7 @@ export async function openLaunchAccount(name: string) {
     cwd,
     account,
     calls,
+    log,
     type,
     /** Returns the output, and rejects unless the command succeeds. */
     async run(line: string): Promise<string> {

@@ -5,7 +5,7 @@ import { readTemplate } from './cloudformation-template.ts';
 
 /** A request to the emulator, as IAM sees it. */
 export interface RecordedCall {
-  /** An instance ID, or `laptop`. */
+  /** An instance ID, or a command such as `skep-push`. */
   readonly from: string;
   readonly action: string;
   readonly resource: string;
@@ -37,8 +37,10 @@ export function createCallRecorder() {
     all: (): readonly RecordedCall[] => [...calls.values()],
     async onLaptop(request: Request): Promise<void> {
       const { method, url, headers } = request;
+      const command = headers.get('x-amz-security-token');
+      if (!command?.startsWith('skep-')) return;
       const body = method === 'POST' ? await request.clone().text() : '';
-      record('laptop', { method, path: new URL(url).pathname, headers: Object.fromEntries(headers), body });
+      record(command, { method, path: new URL(url).pathname, headers: Object.fromEntries(headers), body });
     },
     /** Listens to the channels over which instances reach the emulator. */
     onInstances: (engine: Engine): Engine => ({
