@@ -19,6 +19,8 @@ interface RegionBench extends CliBench {
   readonly made: readonly string[];
   /** Waits until the command has said this. */
   until(text: string): Promise<void>;
+  /** Advances the clock until the command exits, and returns its exit code. */
+  whileTimePasses(command: Promise<number>): Promise<number>;
 }
 
 /**
@@ -80,6 +82,10 @@ export async function createRegionBench(
   return {
     ...bench,
     made,
+    async whileTimePasses(command) {
+      while ((await Promise.race([command, setImmediate(null)])) === null) await bench.clock.step(250);
+      return command;
+    },
     until: (text) => expect.poll(() => bench.stderr.text()).toContain(text),
   };
 }

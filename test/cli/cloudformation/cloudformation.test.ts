@@ -315,15 +315,11 @@ it('a retained resource survives the deletion of its stack, and skep reports its
 it('a resource that cannot be deleted can be abandoned with the command that skep prints', async () => {
   const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
   await bench.run('cfn', 'up', 'shop.yaml', 'Type=stuck');
-  const down = bench.run('cfn', 'down', 'shop');
-  await bench.clock.step(5_000);
-  expect(await down).toBe(1);
+  expect(await bench.whileTimePasses(bench.run('cfn', 'down', 'shop'))).toBe(1);
   const printed = SKEP.removeStackRetaining('shop', ['Manager']);
   expect(bench.stderr.text()).toContain(printed);
   const before = bench.stderr.text().length;
-  const up = bench.run('cfn', 'up', 'shop.yaml', '--yes');
-  await bench.clock.step(5_000);
-  expect(await up).toBe(1);
+  expect(await bench.whileTimePasses(bench.run('cfn', 'up', 'shop.yaml', '--yes'))).toBe(1);
   const run = (line: string) => bench.run(...line.split(' ').slice(1));
   expect(await runAdvice(bench.stderr.text().slice(before), SKEP.removeStackRetaining('shop', ['Manager']), run)).toBe(
     0,
