@@ -143,12 +143,16 @@ export function proposeNewSwarm(view: ClusterView, declaredLost: readonly string
   const othersPlan = planOtherManagers(view, { declaredLost });
   if ('refusal' in othersPlan) return othersPlan;
   const { swarmId } = lost;
+  const hasStacks = (view.record.spec.spec.stacks ?? []).length > 0;
   return {
     recovery: { how: 'start-over', swarmId, removes: othersPlan.removes },
     steps: [
       `every node leaves swarm ${swarmId}: all tasks stop, and local volumes stay on the disks`,
-      `skep abandons swarm ${swarmId}: its services, secrets, configs and networks are lost, and you must redeploy them`,
+      `skep abandons swarm ${swarmId}: its services, secrets, configs and networks are lost, and you must redeploy ${hasStacks ? 'those that are not in spec.stacks' : 'them'}`,
       'skep creates a new swarm, and every node joins it',
+      ...(hasStacks
+        ? ['skep deploys the stacks again. A service whose backed-up volume is lost waits for a restore']
+        : []),
       ...othersPlan.steps,
     ],
     doubtfulLosses: othersPlan.doubtfulLosses,
