@@ -58,7 +58,7 @@ export function cloudProviderOver(account: Account, orders: TextStore): Provider
     const {
       infrastructure,
       learn: registerSpec,
-      strangers,
+      listUnmanaged,
       claimStore,
     } = createCloudInfrastructure({
       ...{ owner, cloud, clock, failpoint: noFailpoint, closed: process.exitSignal },
@@ -122,7 +122,7 @@ export function cloudProviderOver(account: Account, orders: TextStore): Provider
       },
       swarm: guardSwarm(guard, { ...swarm, init: withKey(swarm.init), join: withKey(swarm.join) }),
       records: guardRecords(guard, createRecords(parts)),
-      ...{ registerSpec, listUnmanaged: strangers },
+      ...{ registerSpec, listUnmanaged },
       dial: async () => refused(NO_ENGINE),
       reach: async () => refused(NO_ENGINE),
       close: async () => {},
