@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { badInput, EXIT } from '../../base/exit.ts';
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import { printable } from '../../report/printable.ts';
@@ -128,7 +128,15 @@ async function nameTarget(
   { specs, status }: Paths,
   context: CliContext,
 ): Promise<NamedTarget> {
-  const [located] = specsNamed(await readSpecDirectory(specs), name);
+  const files = await readSpecDirectory(specs);
+  const [located] = specsNamed(files, name);
+  if (flags.for === 'Deployed' && !located?.document.spec) {
+    // After a syntax error, the file's documents have no names.
+    const suspects = located ? [located.file] : files.filter(({ text }) => text.includes(name));
+    const errors = formatValidationErrors(suspects.flatMap(validationErrorsIn));
+    if (errors.length > 0)
+      throw new CliError([`Your spec of ${name} has errors, so it cannot be deployed:`, ...errors].join('\n'));
+  }
   if (located) return targetFor(located, flags, context);
   if (flags.for !== 'Deleted' && (await readStatus(status, name)) === null) {
     throw badInput(`cluster ${name} not found: no spec in ${specs}, no status in ${status}`);
