@@ -25,6 +25,9 @@ case $0 in */*) here=\${0%/*} ;; *) here=. ;; esac
 exec "$here/node" "$here/bin/skep.js" "$@"
 `;
 
+/** The files and directories that an archive of this kind takes from the sources. */
+export const sourcesOf = (kind) => ['bin/skep.js', 'dist', 'package.json', 'LICENSE', ...KINDS[kind].files];
+
 /**
  * Copies the built program and a Node.js into `into`, in the layout of an archive.
  * @param tree the sources, with `dist`
@@ -35,12 +38,12 @@ exec "$here/node" "$here/bin/skep.js" "$@"
  * @returns the folders of its packages
  */
 export function stageArchive({ tree, modules, instead = {}, kind, node, target, into }) {
-  const { top, files, leftOut } = KINDS[kind];
+  const { top, leftOut } = KINDS[kind];
   const { dependencies } = JSON.parse(readFileSync(join(tree, 'package.json'), 'utf8'));
   const isNeeded = (path) => !NEEDLESS.test(path) && !isForOther(path, target);
   const copy = (from, to) => cpSync(from, join(into, top, to), { recursive: true, filter: isNeeded });
   mkdirSync(join(into, top, 'bin'), { recursive: true });
-  for (const name of ['bin/skep.js', 'dist', 'package.json', 'LICENSE', ...files]) copy(join(tree, name), name);
+  for (const name of sourcesOf(kind)) copy(join(tree, name), name);
   const names = Object.keys(dependencies).filter((name) => !leftOut.includes(name) && !(name in instead));
   const folders = [...closure(names, modules, new Set())];
   for (const folder of folders) {

@@ -1,7 +1,9 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { assertNoOtherController } from '../../../src/cli/install/cluster-record.ts';
 import { leaseWarnings, missingPrerequisites, snapServers } from '../../../src/installer/prerequisites.ts';
-import { findRelease } from '../../../src/installer/release-source.ts';
+import { findRelease, OWN_ROOT } from '../../../src/installer/release-source.ts';
 import { mergeRoutes } from '../../../src/installer/routes.ts';
 import type { ServerFacts } from '../../../src/installer/survey.ts';
 import { type CopiesState, planCopies } from '../../../src/installer/sync-copies.ts';
@@ -106,6 +108,15 @@ describe('an installation', () => {
     await put(dir, 'skep-linux-arm64.tgz', 'not an archive');
     const archives = [`${dir}/skep-linux-arm64.tgz`];
     await expect(findRelease({ ...request, archives }, dir)).rejects.toThrow('is not a release');
+  });
+
+  it("names this skep's missing files before it downloads anything", async () => {
+    const { dir, context } = await createCliBench();
+    // Without build/release, an attempt to download would fail with another message.
+    for (const name of ['stage-release', 'pack-archive', 'release-parts'])
+      await put(dir, `build/${name}.mjs`, await readFile(join(OWN_ROOT, `build/${name}.mjs`), 'utf8'));
+    const request = { target: 'linux-arm64', archives: [], work: dir, onProgress: () => {}, signal: context.signal };
+    await expect(findRelease(request, dir)).rejects.toThrow(/lacks .*LICENSE/);
   });
 
   it('announces the download and its duration before it starts', async () => {
