@@ -19,6 +19,13 @@ if id $SERVICE_USER >/dev/null 2>&1; then
 fi
 ! getent group $SERVICE_USER >/dev/null || groupdel $SERVICE_USER
 # The program's directory is last: while it exists, a repeated uninstallation finds this server.
-rm -rf "${DATA:?}" /run/skep-command.*
+if mountpoint -q $DATA; then
+  # A file system of its own stays mounted.
+  find "${DATA:?}" -mindepth 1 -delete
+  chown root: $DATA
+else
+  rm -rf "${DATA:?}"
+fi
+rm -rf /run/skep-command.*
 rm -rf "${PREFIX:?}"
 rm -f /run/skep-controller.lock

@@ -31,7 +31,7 @@ set -- ${SSH_CONNECTION-}
 [ -n "$keys" ] || keys=$(ssh-keyscan -T 3 -t ed25519 -p "${4-22}" "${3-localhost}" 2>/dev/null | awk '!/^#/ { print $2, $3 }')
 echo "$keys" | awk 'NF >= 2 { print "hostKey=" $1, $2 }'
 
-if [ -e $PREFIX ] || [ -e $DATA ]; then echo present=yes; fi
+if [ -e $PREFIX ] || [ -n "$(ls -A $DATA 2>/dev/null)" ]; then echo present=yes; fi
 [ ! -r $DATA/installed.json ] || echo "config=$(tr -d '\n' <$DATA/installed.json)"
 [ ! -r $PREFIX/key.pub ] || echo "publicKey=$(cut -d ' ' -f 1,2 $PREFIX/key.pub)"
 [ ! -e $PREFIX/complete ] || echo "current=$(basename "$(readlink $PREFIX/current)")"

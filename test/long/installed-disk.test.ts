@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { printLogs } from '../support/hosts/failures.ts';
 import { leaderAmong, shopEnvOn, typeOnLaptop, UNIT, writeShop } from '../support/hosts/installed.ts';
 import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 import { runAdvice } from '../support/run-advice.ts';
@@ -31,6 +32,7 @@ describe('an installed skep that is running but cannot work', () => {
     writeShop(site, 'one');
     await site.install();
   });
+  afterEach(({ task }) => (task.result?.state === 'fail' ? printLogs(site, MANAGERS) : undefined));
   afterAll(() => site?.down());
 
   it('hands over when its disk is full, and the status names the server and the cause', async () => {
@@ -111,5 +113,10 @@ describe('an installed skep that is running but cannot work', () => {
     const known = await sh(holder, `cat ${HOME}/.ssh/known_hosts ${HOME}/files/current/known_hosts`);
     expect([known.includes(before), known.includes(await hostKey())]).toEqual([false, true]);
     await allHealthy();
+  });
+
+  it('is uninstalled from a state directory that is a mount point', async () => {
+    await typeOnLaptop(site, '--yes-i-know', 'prod')(SKEP.uninstall('prod'));
+    for (const server of MANAGERS) expect(await sh(server, `ls -A ${HOME}; ls /opt`)).not.toMatch(/skep|json|files/);
   });
 });
