@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
 import { ON_CONTROLLER_HOST, SKEP } from '../../src/model/commands.ts';
 import { openLaunchAccount } from '../support/aws/launched.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
@@ -13,7 +13,7 @@ const PORT = 2222;
 /** Each start of the container creates a new host key. */
 const gitServer = (address: string, key: string): string => `rm -f /key* && ssh-keygen -q -t ed25519 -N '' -f /key
   echo '${key}' >/authorized && mkdir -p /run/sshd && git init --quiet --bare --initial-branch main /srv/clusters.git
-  exec /usr/sbin/sshd -D -e -f /dev/null -h /key -o ListenAddress=${address}:${PORT} -o AuthorizedKeysFile=/authorized -o UsePAM=yes`;
+  exec /usr/sbin/sshd -D -e -f /dev/null -h /key -o ListenAddress=${address}:${PORT} -o AuthorizedKeysFile=/authorized`;
 
 describe('file delivery to a controller on its own instance', () => {
   let aws: Awaited<ReturnType<typeof openLaunchAccount>>;
@@ -46,6 +46,12 @@ describe('file delivery to a controller on its own instance', () => {
     await inClone('git add clusters && git commit --quiet --message initial && git push --quiet origin main');
     await inClone(`skep install prod --git ${url} --git-key-file ${key} ${installOptions()}`);
   }, LIMIT_MS);
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== 'fail') return;
+    const [controller] = await aws.account.groups(['skep-prod-Controller']);
+    const journal = ['journalctl', '--identifier', 'skep', '--lines', '30', '--output', 'cat', '--no-pager'];
+    console.log(await aws.engine.docker('exec', controller?.instances[0] ?? '', ...journal));
+  });
   afterAll(() => aws?.close(), LIMIT_MS);
 
   gitCases({

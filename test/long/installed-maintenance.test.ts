@@ -7,10 +7,11 @@ import { footprintOf, reportOn, typeOnLaptop } from '../support/hosts/installed.
 import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 
 const SERVERS = ['m1', 'm2', 'm3'];
-/** A global service that needs 20 s to stop. */
+/** A global service that needs 20 s to stop. The image's own entrypoint would exit at once. */
 const PROXY = [
   ...['service', 'create', '--detach', '--name', 'proxy', '--mode', 'global', '--stop-grace-period', '2m'],
-  ...['--no-resolve-image', '--mount', 'type=bind,src=/host,dst=/host', MANAGERS_SERVICE_IMAGE, 'sh', '-c'],
+  ...['--no-resolve-image', '--mount', 'type=bind,src=/host,dst=/host', '--entrypoint', 'sh'],
+  ...[MANAGERS_SERVICE_IMAGE, '-c'],
   "trap 'sleep 20; echo proxy >>/host/stopped; exit' TERM; sleep 100000 & wait",
 ];
 /** systemd stops this unit just before Docker, in an upgrade and in a shutdown. */
