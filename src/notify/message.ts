@@ -7,7 +7,7 @@ import { isReleased } from '../model/status/summary.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
 import { type AlertChanges, isAnnounced } from './alert-changes.ts';
-import { problemLines, type ReportedProblem, reportedProblemsOf, truncate } from './problem-lines.ts';
+import { problemLines, type ReportedProblem, reportedProblemsOf, subjectNamesOf, truncate } from './problem-lines.ts';
 import { isDeletion, type TrackedAlert } from './tracked-alerts.ts';
 
 /** A notification, before it is formatted for a receiver. */
@@ -38,6 +38,7 @@ interface NamedCluster {
 
 /** Maximum clusters named in a message. One outage may affect a thousand. */
 const MAX_NAMED_CLUSTERS = 10;
+const MAX_TITLE_SUBJECTS = 3;
 
 /** The fleet that a message is about. */
 export interface Fleet {
@@ -142,7 +143,7 @@ function buildMessage(
     type: 'trouble',
     title: [
       ...(pendingDeletion.length > 0 ? [`${subject(pendingDeletion)} will be deleted`] : []),
-      ...(unhealthy.length > 0 ? [`${subject(unhealthy)} ${isOrAre(unhealthy)} unhealthy`] : []),
+      ...(unhealthy.length > 0 ? [unhealthyTitle(unhealthy, firing)] : []),
       ...(awaitingConfirmation.length > 0
         ? [`${subject(awaitingConfirmation)} ${awaitingConfirmation.length === 1 ? 'waits' : 'wait'} for confirmation`]
         : []),
@@ -163,6 +164,13 @@ function buildMessage(
     ended: resolved,
     ...recoveries,
   };
+}
+
+/** A phone may show only the title, so that of a single cluster names its services, stacks and nodes. */
+function unhealthyTitle(clusters: readonly string[], firing: readonly TrackedAlert[]): string {
+  const title = `${subject(clusters)} ${isOrAre(clusters)} unhealthy`;
+  const subjects = clusters.length === 1 ? subjectNamesOf(firing.filter(({ cluster }) => cluster === clusters[0])) : [];
+  return subjects.length === 0 ? title : `${title} (${nameList(subjects, MAX_TITLE_SUBJECTS)})`;
 }
 
 /** Without a link to the web UI, the command that shows a failing service's log. */

@@ -37,9 +37,15 @@ export function reportedProblemsOf(firing: readonly TrackedAlert[]): readonly Re
     }));
 }
 
+const withoutSummaries = (firing: readonly TrackedAlert[]) =>
+  reportedProblemsOf(firing.filter(({ policy }) => !policy?.summary));
+
+export const subjectNamesOf = (firing: readonly TrackedAlert[]): readonly string[] => [
+  ...new Set(withoutSummaries(firing).flatMap(({ subject }) => (subject ? printable(subject.name) : []))),
+];
+
 export function problemLines(firing: readonly TrackedAlert[]): readonly string[] {
-  const problems = reportedProblemsOf(firing.filter(({ policy }) => !policy?.summary));
-  const subjects = [...new Set(problems.flatMap(({ subject }) => (subject ? printable(subject.name) : [])))];
+  const [problems, subjects] = [withoutSummaries(firing), subjectNamesOf(firing)];
   const omitted = problems.length - MAX_DETAILED_PROBLEMS;
   return [
     ...(subjects.length >= MIN_LISTED_SUBJECTS ? [`affected: ${nameList(subjects, MAX_NAMED_SUBJECTS)}`] : []),

@@ -111,6 +111,27 @@ describe('a webhook receiver', () => {
     expect(await skep('explain', 'alerts', 'loud')).toContain('node.labels.missing');
   });
 
+  it('hears of a recovery within the delay and the interval between two messages', async () => {
+    await c.swarm(
+      'service',
+      'update',
+      '-d',
+      '--no-resolve-image',
+      '--constraint-rm',
+      'node.labels.missing==yes',
+      'loud',
+    );
+    await untilRunning('loud');
+    const runsAt = Date.now();
+    const { at } = await eventually(
+      'loud is resolved',
+      60_000,
+      async () => receiver.messages.find(({ recovered }) => recovered.includes('loud')) ?? null,
+    );
+    console.log(`resolved after ${Math.round((at - runsAt) / 1_000)} s`);
+    expect(at - runsAt).toBeLessThan(DELAY_MS + 75_000);
+  });
+
   it('hears nothing of a backup and a move that stop a service for twice the delay', async () => {
     const [w1 = '', w2 = ''] = await c.nodes('web');
     const flags = [

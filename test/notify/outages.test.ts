@@ -65,6 +65,7 @@ describe('an outage', () => {
     const [alert, over] = messagesFor([300, withServices(service('web', { cause: CRASHED }))], [200, {}]);
     expect(alert).toMatchObject({
       second: 120,
+      title: 'prod is unhealthy (web)',
       began: ['prod'],
       lines: [
         'prod: ServiceDown. service web is down: 0 of 1 tasks running; its process exits with code 1; to resolve: read its log',
@@ -203,6 +204,7 @@ describe('a lost node', () => {
 
   it('is one message that lists its services, and one when it is back', () => {
     const messages = messagesFor([90, lost], [600, withOutages], [30, withServices(service('db'))], [300, {}]);
+    expect(messages[0]?.title).toBe('prod is unhealthy (w1, db, shop_db)');
     expect(messages.map(({ lines }) => lines)).toEqual([
       [
         'prod: affected: w1, db, shop_db',
