@@ -16,11 +16,16 @@ const isExpectedState = ({ reason, severity }: ClusterProblem): boolean =>
   reason === 'StackDegraded' && severity === 'progress';
 
 /** In a crash loop, all tasks run most of the time. A failed update is reported by its stack. */
-export const crashLoopsOf = ({ services = [], servicesBelowStrength }: WorkloadInputs) =>
-  services.filter(
-    ({ name, cause, job, update, running }) =>
-      cause && !job && !update && running > 0 && !servicesBelowStrength.some((other) => other.name === name),
+export function crashLoopsOf(status: WorkloadInputs) {
+  const { services = [], servicesBelowStrength } = status;
+  const degraded = new Set(
+    workloadProblemsOf(status).flatMap(({ reason, subject }) => (reason === 'ServiceDegraded' ? subject?.name : [])),
   );
+  return services.filter(
+    ({ name, update, running }) =>
+      degraded.has(name) && !update && running > 0 && !servicesBelowStrength.some((other) => other.name === name),
+  );
+}
 
 /** The sentence for a cluster whose nodes are ready. */
 export function describeHealth(problems: readonly HealthProblem[]): string {
