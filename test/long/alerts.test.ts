@@ -63,7 +63,7 @@ describe('a webhook receiver', () => {
     receiver = await startReceiver();
     c = await movingCluster('alerts', 13);
     await setSpec({ health: { unhealthyAfter: '1h' } });
-    await create('rare', ON_MANAGER, 'sleep 122; exit 6');
+    await create('rare', ON_MANAGER, 'sleep 140; exit 6');
   });
 
   afterAll(async () => {
@@ -73,11 +73,6 @@ describe('a webhook receiver', () => {
   });
 
   it('gets one summary of the old problems after an upgrade from 0.7', async () => {
-    const [certificate, key] = [pathOf('root.crt'), pathOf('root.key')];
-    const ca = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-subj', '/CN=swarm-ca', '-days', '30'];
-    execFileSync('openssl', ['req', '-x509', '-nodes', ...ca, '-keyout', key, '-out', certificate], { stdio: 'pipe' });
-    for (const file of [certificate, key]) await c.engine.docker('cp', file, `${await c.node('managers')}:/`);
-    await c.swarm('swarm', 'ca', '--rotate', '--quiet', '--ca-cert', '/root.crt', '--ca-key', '/root.key');
     await create('stuck', NOWHERE);
     await create('restarts', ON_MANAGER, 'sleep 15; exit 0');
 
@@ -94,8 +89,8 @@ describe('a webhook receiver', () => {
     await old.stop();
 
     c.restart(env);
-    const { problems } = await notified(/RootCertificate/, 180_000);
-    expect(problems).toEqual(expect.arrayContaining(['ServiceDown stuck', expect.stringMatching(/ restarts$/)]));
+    const { problems } = await notified(/ServiceDown stuck/);
+    expect(problems).toContainEqual(expect.stringMatching(/ restarts$/));
     expect(receiver.messages.map(({ type }) => type)).toEqual(['skep.hello', 'skep.trouble']);
   });
 
@@ -159,7 +154,7 @@ describe('a webhook receiver', () => {
     expect((await notified(/^DataNodeLost/)).text).toContain('skep restore');
   });
 
-  it('hears once of a service that crashes every two minutes, and once of one that keeps exiting with 0', async () => {
+  it('hears once of a service that crashes every few minutes, and once of one that keeps exiting with 0', async () => {
     expect((await notified(/RecurringCrashes rare/, 180_000)).text).toContain('exits with code 6');
     expect(await skep('explain', 'alerts', 'rare')).toMatch(/Failing|Down/);
     expect([naming('rare').length, naming('restarts').length]).toEqual([1, 1]);

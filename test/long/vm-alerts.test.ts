@@ -208,12 +208,12 @@ describe('alerts on real kernels', () => {
 
   it("name an ingress subnet that contains the swarm's own addresses, and blame no firewall", async () => {
     const moveIngress = async (command: string) => {
-      await on('vm1')('docker service update --quiet --publish-rm 8080 web');
+      await on('vm1')('docker service update --detach --no-resolve-image --replicas 0 --publish-rm 8080 web');
       await untilSucceeds(
         'vm1',
         `docker network inspect ingress || docker network create -d overlay --ingress ingress\n${command}`,
       );
-      await on('vm1')('docker service update --quiet --publish-add 8080:8080 web');
+      await on('vm1')('docker service update --quiet --no-resolve-image --replicas 2 --publish-add 8080:8080 web');
     };
     const since = Date.now();
     onTestFinished(() => moveIngress(ON_SERVER.recreateIngress('ingress', '10.0.0.0/24')), 600_000);
