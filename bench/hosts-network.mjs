@@ -20,6 +20,8 @@ const DROP_VXLAN = ['INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP'];
 /** The CPU time of all processes and their exited children, in 1/100 s. */
 const CPU_TICKS =
   "cat /proc/[0-9]*/stat 2>/dev/null | sed 's/.*) //' | awk '{ sum += $12 + $13 + $14 + $15 } END { print sum }'";
+/** The same for the scripts that have run over SSH: the checks of networks, disks and other host conditions. */
+const SCRIPT_TICKS = "cat /proc/[0-9]*/stat 2>/dev/null | awk '$2 ~ /^.sshd/ { sum += $16 + $17 } END { print sum }'";
 
 export async function measure(cuts = 5, seconds = 180) {
   const { engine, hosts } = await startSystemdHosts('bench-net', NAMES);
@@ -30,12 +32,12 @@ export async function measure(cuts = 5, seconds = 180) {
     phase === 'Ready' && ports.length === 3 && ports.every(({ answering }) => answering.length === NAMES.length);
 
   /** The share of a core that each server uses, in percent. */
-  async function cpuShares() {
-    const read = () => Promise.all(NAMES.map(async (name) => Number(await hosts.on(name, 'sh', '-c', CPU_TICKS))));
+  async function cpuShares(ticks) {
+    const read = () => Promise.all(NAMES.map(async (name) => Number(await hosts.on(name, 'sh', '-c', ticks))));
     const [before, startedAt] = [await read(), performance.now()];
     await sleep(seconds * 1000);
     const after = await read();
-    return after.map((ticks, i) => (ticks - before[i]) / ((performance.now() - startedAt) / 1000));
+    return after.map((total, i) => (total - before[i]) / ((performance.now() - startedAt) / 1000));
   }
 
   try {
@@ -63,12 +65,13 @@ export async function measure(cuts = 5, seconds = 180) {
       await until('healthy', isHealthy);
     }
 
-    const checked = await cpuShares();
+    const [checked, scripts] = await Promise.all([cpuShares(CPU_TICKS), cpuShares(SCRIPT_TICKS)]);
+    console.log(`all scripts: ${scripts.map((share) => share.toFixed(2)).join(', ')} % of a core`);
     const spec = parseDocument(readFileSync(join(place.specs, 'bench.yaml'), 'utf8'));
     spec.setIn(['spec', 'care', 'network'], 'Off');
     await place.commit('bench.yaml', `${spec}`);
     await until('unchecked', ({ ports }) => ports === undefined);
-    const baseline = await cpuShares();
+    const baseline = await cpuShares(CPU_TICKS);
     for (const [i, name] of NAMES.entries())
       console.log(
         `${name}: ${checked[i].toFixed(2)} % of a core with checks, ${baseline[i].toFixed(2)} % without; ` +
