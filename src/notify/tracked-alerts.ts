@@ -41,6 +41,9 @@ const problemsOfRow = ({ problems, troubles = [] }: Row): readonly IndexProblem[
     alert: { reason, because, delayMs: troubleDelayMs(reason) },
   }));
 
+/** A resolution waits for two alert delays at most if others are clearing, and then for the next message. */
+const MAX_RESOLUTION_WAIT_MS = 2 * DEFAULT_ALERT_DELAY_MS + 60_000;
+
 /** Updates the alerts from the fleet index. A problem that clears before it was reported is dropped. */
 export function updateAlerts(
   previous: readonly TrackedAlert[],
@@ -61,7 +64,7 @@ export function updateAlerts(
   const retained = previous.flatMap((alert): readonly TrackedAlert[] => {
     const current = active.get(keyOf(alert));
     // If the receiver has not heard of the resolution, a problem that soon returns is still the one that it knows.
-    const hasReturned = current?.policy !== undefined && monotonic - alert.since < DEFAULT_ALERT_DELAY_MS;
+    const hasReturned = current?.policy !== undefined && monotonic - alert.since < MAX_RESOLUTION_WAIT_MS;
     const isKnown = hasReturned && alert.toldAt !== null && !isDeletion(alert);
     const isOver = !isKnown && isResolved(alert, monotonic);
     if (current?.policy && (isOver || isDeletionPostponed(current, alert))) return [];

@@ -168,6 +168,14 @@ describe('an outage', () => {
     expect(told([30, down], [30, {}], [300, down])).toEqual(['20: ServiceDown a']);
   });
 
+  it('is not notified again if it returns while its resolution waits for another one', () => {
+    const [a, b] = [service('a'), service('b')];
+    const both = withServices(a, b);
+    expect(told([200, both], [100, withServices(b)], [40, {}], [300, both])).toEqual([
+      '120: ServiceDown a, ServiceDown b',
+    ]);
+  });
+
   it('is named when its resolution shares a message with another alert', () => {
     const [a, b, c, d] = [service('a'), service('b'), service('c'), service('d')];
     expect(messagesFor([200, withServices(a, b, c)], [200, withServices(c, d)])[1]?.lines.slice(-2)).toEqual([
