@@ -263,7 +263,7 @@ describe('a cluster that skep create launched on AWS', { timeout: 3 * LIMIT_MS }
   });
 
   it('is deleted although rm is killed after each step, and leaves nothing in the account', async () => {
-    await runWithKills(`skep rm prod ${YES} --delete-account-stack`, [1, 1, 2, 2]);
+    await runWithKills(`skep rm prod ${YES} --delete-account-stack`, [1, 1, 2, 2, 2, 1]);
     const left = [await aws.account.stacks(), await aws.account.bucket(outputs.Bucket).keys()];
     expect([...left, await aws.account.table('skep').exists()]).toEqual([new Map(), [], false]);
     expect(await aws.engine.labelled('skep.region')).toEqual([]);

@@ -20,8 +20,11 @@ const MANIFEST = 'application/vnd.docker.distribution.manifest.v2+json';
  * restic repository, a git server and a webhook receiver.
  */
 export async function startOutsideServices({ engine, directory, host }: LaunchBed) {
-  const importImage = async (tar: string, image: string, changes: readonly string[]) =>
-    void (await engine.docker('import', ...changes.flatMap((change) => ['--change', change]), tar, image));
+  async function importImage(tar: string, image: string, changes: readonly string[]): Promise<void> {
+    // The test engine is Docker 20.10, which refuses this instruction in an import.
+    const supported = changes.filter((change) => !change.startsWith('STOPSIGNAL'));
+    await engine.docker('import', ...supported.flatMap((change) => ['--change', change]), tar, image);
+  }
   await importServer({ importImage }, 'postgres-17');
   await importImage(await made('data-image', 'restic'), DEFAULT_RESTIC_IMAGE, ['ENTRYPOINT ["/entry"]']);
   const serve = ['rclone', 'serve', 'restic', '--addr', `${host}:8000`, '/data'];
