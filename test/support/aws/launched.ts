@@ -77,7 +77,8 @@ export async function openLaunchAccount(name: string) {
   const bed = await prepareLaunch(name);
   const calls = createCallRecorder();
   const engine = createHostEngine(bed.engine.dockerHost, systemClock);
-  const hostConfig = await dindHostConfig(NODE_FLAGS);
+  // A database dump needs this capability.
+  const hostConfig = await dindHostConfig({ ...NODE_FLAGS, capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] });
   const machines = { engine: calls.onInstances(engine), hostConfig, imageOf: () => INSTANCE_IMAGE };
   const region = await startRegion(machines, calls.onLaptop);
   const env = {
