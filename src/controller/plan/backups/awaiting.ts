@@ -46,6 +46,9 @@ export const backupAvailabilityOf = (
 function findBackup(service: StackService, situation: LiveSituation, maxAgeMs: number): BackupAvailability {
   const last = situation.data?.listing?.last;
   if (!last || situation.now - last.at > maxAgeMs) return { kind: 'unknown' };
+  // A listing from before the service's last backup lacks that backup. A future time is from a clock that was wrong.
+  const { triedAt = 0 } = situation.record.backups?.services[service.name] ?? {};
+  if (last.at < triedAt && triedAt <= situation.now) return { kind: 'unknown' };
   if (!last.result.ok) return { kind: 'error', problem: last.result.problem };
   const { snapshots, hasRepository } = last.result.value;
   const restorable = snapshots.filter(isRestorable);
@@ -133,14 +136,14 @@ const isOnSomeNode = (volume: string, { nodes, record }: LiveSituation): boolean
  * @param isDeploymentWaiting a stack waits for the result
  */
 export function listingSteps(isDeploymentWaiting: boolean, situation: LiveSituation): readonly Step[] {
-  const { data, swarm, nodes, now, desired } = situation;
+  const { data, swarm, nodes, desired } = situation;
   if (!data || data.listing?.isRunning || !desired.spec.spec.backups) return [];
   const waiting = swarm.services.filter((service) => isAwaitingRestore(service) && backupMethodOf(service) !== null);
   const maxAgeMs = waiting.every((service) => backupAvailabilityOf(service, situation).kind === 'backup')
     ? REFRESH_MS
     : FRESH_MS;
   const last = data.listing?.last;
-  const isStale = waiting.length > 0 && (!last || now - last.at > maxAgeMs);
+  const isStale = waiting.some((service) => backupAvailabilityOf(service, situation, maxAgeMs).kind === 'unknown');
   if (!isDeploymentWaiting && !isStale) return [];
   const reachable = nodes.flatMap(({ member }) => (member && reachableNode(member.hostname, situation)) ?? []);
   // One node may be unable to reach the repository, so a failed listing is repeated on the next one.

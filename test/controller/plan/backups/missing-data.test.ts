@@ -1,8 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../../src/model/ids.ts';
-import { isAwaitingRestore, pinnedNodeFromConstraints, pinToNode } from '../../../../src/model/policy/pinned-node.ts';
+import {
+  AWAITING_RESTORE,
+  isAwaitingRestore,
+  pinnedNodeFromConstraints,
+  pinToNode,
+} from '../../../../src/model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
-import { aBackupWorld, BACKUPS, DB, HOME, MINUTE } from './support/backup-world.ts';
+import { aBackupWorld, BACKUPS, DB, HOME, MINUTE, waiting } from './support/backup-world.ts';
 
 const PINNED: ServiceView = { ...DB, ...pinToNode(HOME) };
 const IN_DIRECTORY: ServiceView = { ...PINNED, localData: ['/srv/pg'] };
@@ -77,6 +82,19 @@ describe('a reinstalled server', () => {
     world.repository = [];
     world.repeat(3, {}, 2 * MINUTE);
     expect(world.state()).toMatchObject({ state: 'AwaitingRestore', because: expect.stringContaining('--empty') });
+  });
+
+  it('is not offered what a listing from before its last backup says', () => {
+    const world = aBackupWorld([waiting(PINNED)]);
+    world.settle();
+    world.request('save');
+    world.settle();
+    world.update('shop_db', { home: AWAITING_RESTORE });
+    const { backups, batch } = world.reconcile(null, () => false);
+    expect(backups?.[0]?.because).toContain('skep is listing the backups');
+    expect(batch.map(({ kind }) => kind)).toContain('list-backups');
+    world.settle();
+    expect(world.state()?.snapshot?.id).toBe(world.stored().at(-1));
   });
 
   it('runs the service again when it has its old disk back', () => {
