@@ -36,7 +36,9 @@ export function restoreSteps(
       : []),
     ...(planned.some(({ snapshot }) => snapshot.way !== 'files') ? [REPLICA_WARNING] : []),
     ...(isRebuild
-      ? ['Back up the restored data from now on. If the previous swarm is still running, shut it down first']
+      ? [
+          'Back up the restored data from now on. If this swarm replaces one that is still running, shut that one down first',
+        ]
       : []),
   ];
 }

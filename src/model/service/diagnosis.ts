@@ -1,3 +1,4 @@
+import { isAwaitingRestore } from '../policy/pinned-node.ts';
 import { type ConstrainedNode, meetsConstraints } from '../swarm/constraints.ts';
 import type { Member } from '../swarm/swarm-view.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
@@ -70,6 +71,12 @@ const diagnoseOomKill = ({ memoryLimitBytes }: TaskFailure): Cause =>
 /** The texts are those of swarmkit, manager/scheduler/filter.go. */
 function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly Candidate[]): Cause {
   const text = error ?? 'no suitable node';
+  if (isAwaitingRestore({ constraints }))
+    return cause(
+      'ConstraintUnsatisfied',
+      'skep keeps it from starting until it has its data',
+      "follow the service's backup state or hold in skep status, and do not remove the placement constraint",
+    );
   if (/host-mode port already in use/.test(text))
     return cause(
       'PortInUse',

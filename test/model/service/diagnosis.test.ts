@@ -72,6 +72,7 @@ describe('the diagnosis', () => {
       'ConstraintUnsatisfied',
       'constraint node.hostname==w9;',
     ],
+    [pending(UNSATISFIED, 'node.hostname==nowhere/awaiting-restore'), 'ConstraintUnsatisfied', 'until it has its data'],
     [
       pending(UNSATISFIED, 'node.labels.ssd==yes', 'node.hostname==w2'),
       'ConstraintUnsatisfied',

@@ -51,7 +51,8 @@ function waitingState(
   const awaitingRestore = liveServices.filter(isAwaitingRestore).map(({ name }) => name);
   if (awaitingRestore.length === 0) return {};
   const { disks = {}, backups } = situation.record;
-  const withoutBackup = awaitingRestore.find((name) => disks[name]?.missing && !backups?.services[name]);
+  const lacksBackup = (name: string): boolean => disks[name]?.missing !== undefined && !backups?.services[name];
+  const withoutBackup = awaitingRestore.find(lacksBackup);
   const disk = awaitingRestore.some((name) => backups?.services[name]) ? undefined : disks[withoutBackup ?? ''];
   if (disk)
     return {
@@ -61,7 +62,8 @@ function waitingState(
   const remedy = situation.desired.spec.spec.backups
     ? `run ${SKEP.restore(situation.record.cluster)}`
     : 'add spec.backups to the cluster spec again';
-  return { state: 'Held', because: `${awaitingRestore.join(', ')} will not start without a restore: ${remedy}` };
+  const restorable = awaitingRestore.filter((name) => !lacksBackup(name));
+  return { state: 'Held', because: `${restorable.join(', ')} will not start without a restore: ${remedy}` };
 }
 
 /** When a service of the stack was last restored, which restarts the stack's timeout. */
