@@ -2,6 +2,7 @@
 # and copies what has changed. freezer.sh describes further variables.
 #
 # SKEP_TAGS        the snapshot's tags, separated by commas
+# SKEP_WRITABLE    the mount paths that are not the node's own directories, one per line
 # SKEP_CONTAINERS  the IDs of the containers to pause, one per line
 # SKEP_TOO_SLOW    the error if the second pass takes longer than the pause may
 . "${0%/*}/common.sh"
@@ -19,6 +20,14 @@ await_watchdog() {
   done
 }
 
+# restic skips a file whose size and timestamps are unchanged. A chmod that changes nothing still updates the ctime. A
+# file that is not recent now gets a new mtime with its next write.
+invalidate_recent() {
+  find "$1" -name '.skep_*' -prune -o -type f -newer "$TMPDIR/recent" -exec sh -c \
+    'chmod u+ "$@" 2>/dev/null || for file; do [ ! -e "$file" ] || chmod u+ "$file" || exit; done' sh {} + 2>"$TMPDIR/errors" ||
+    ! grep -v 'No such file' "$TMPDIR/errors" >&2 || exit 1
+}
+
 open_repository create
 touch -d "@$(($(date +%s) - RECENT_SECONDS))" "$TMPDIR/recent" || exit
 progress 'copying the files while they are in use'
@@ -28,11 +37,7 @@ first_pass=$(
   create_snapshot --tag "moving,swarm=${SKEP_SWARM-}" --exclude '.skep_*' /data >/dev/null && echo "$snapshot_id"
 ) || exit
 
-# restic skips a file whose size and timestamps are unchanged. A chmod that changes nothing still updates the ctime. A
-# file that is not recent now gets a new mtime with its next write.
-find /data -name '.skep_*' -prune -o -type f -newer "$TMPDIR/recent" -exec sh -c \
-  'chmod u+ "$@" 2>/dev/null || for file; do [ ! -e "$file" ] || chmod u+ "$file" || exit; done' sh {} + 2>"$TMPDIR/errors" ||
-  ! grep -v 'No such file' "$TMPDIR/errors" >&2 || exit 1
+for_each "$SKEP_WRITABLE" invalidate_recent
 
 : >"$SKEP_FREEZE/cgroups"
 for_each "$SKEP_CONTAINERS" add_cgroup

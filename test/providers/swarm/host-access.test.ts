@@ -17,23 +17,25 @@ const MOUNTS = [
   { Type: 'bind', Source: '/data', Target: '/files' },
 ];
 const SOURCES = MOUNTS.map(({ Source }) => Source);
+/** Has no files that can be deleted. */
+const CGROUPS = '/sys/fs/cgroup';
 const FOREIGN = ['/etc', '/home', '/srv/other', '/srv/app/config', '/var/log', `${VOLUMES_DIRECTORY}/other`];
 const lines = (...messages: readonly object[]): string => messages.map((message) => JSON.stringify(message)).join('\n');
 
 /** A node on which the service `app` runs next to other data. */
-const aNode = () =>
+const aNode = (running: readonly object[] = [{ Id: 'task' }], mounts = MOUNTS) =>
   aScriptedNode({
     paths: [...FOREIGN, '/data', '/srv', '/srv/app', '/srv/app/up', TRASH, '/var', '/var/lib'],
     volumes: { pg: {}, other: {}, nfs: { type: 'nfs', device: ':/export' } },
     responses: {
-      '/services/app': { Spec: { TaskTemplate: { ContainerSpec: { Image: 'postgres', Mounts: MOUNTS } } } },
+      '/services/app': { Spec: { TaskTemplate: { ContainerSpec: { Image: 'postgres', Mounts: mounts } } } },
       '/tasks': [{ Status: { State: 'running', ContainerStatus: { ContainerID: 'task' } } }],
-      '/containers/json': [{ Id: 'task' }],
+      '/containers/json': running,
       '/containers/task/json': {
         Image: 'postgres',
         State: { Pid: 1 },
         Config: {},
-        Mounts: MOUNTS.map(({ Type, Source, Target }) => ({
+        Mounts: mounts.map(({ Type, Source, Target }) => ({
           Type,
           Name: Source,
           Source,
@@ -59,6 +61,7 @@ const move = { way: 'files', backup: 'one', bytes: 1, sources: ['pg'], mark: '_b
 const ACTIONS: { readonly [Kind in DataAction['kind']]: readonly Extract<DataAction, { kind: Kind }>[] } = {
   backup: [
     { kind: 'backup', way: 'postgres' },
+    { kind: 'backup', way: 'postgres', isolated: true },
     { kind: 'backup', way: 'files' },
     { kind: 'backup', way: 'files', sources: SOURCES },
   ],
@@ -85,6 +88,10 @@ const ACTIONS: { readonly [Kind in DataAction['kind']]: readonly Extract<DataAct
   forget: [{ kind: 'forget', backups: ['one'] }],
 };
 
+/** Needs a task that is using its volume, which the other actions would refuse. */
+const FREEZE: DataAction = { kind: 'backup', way: 'files', freeze: true };
+const USING_VOLUME = [{ Id: 'task', Mounts: [{ Name: 'pg' }] }];
+
 /** The containers of all jobs. */
 async function allContainers() {
   const { context, containers } = aNode();
@@ -92,7 +99,9 @@ async function allContainers() {
   await removeReplaced(context, [], 'app_before_1');
   await deleteRequested(context, lines({ deleteDirectory: '/volumes/nfs/.skep_trash_0123456789ab_0', inode: '7' }));
   await listSnapshots(context, 'prod');
-  return containers;
+  const busy = aNode(USING_VOLUME);
+  await runScript(busy.context, await prepareJob(FREEZE, busy.context));
+  return [...containers, ...busy.containers];
 }
 
 /** The text of a script and of all that it sources, without comments. */
@@ -128,7 +137,7 @@ describe('the container of every job', async () => {
 
   it("cannot delete a file or see foreign data, if it gets more than the service's own mounts", () => {
     const wide = containers.filter(({ hostConfig }) =>
-      writableIn(hostConfig).some((source) => !isCreatedBySkep(source) && !SOURCES.includes(source)),
+      writableIn(hostConfig).some((source) => !isCreatedBySkep(source) && ![...SOURCES, CGROUPS].includes(source)),
     );
     expect([...new Set(wide.map(({ script }) => script))].sort()).toEqual([
       'discard.sh',
@@ -149,7 +158,12 @@ describe('the container of every job', async () => {
       ({ hostConfig }) =>
         !cannotUnlink(hostConfig) && writableIn(hostConfig).some((source) => SOURCES.includes(source)),
     );
-    expect(writers.map(({ script }) => script)).toEqual(['backup-files.sh', 'copy.sh', 'receive.sh']);
+    expect(writers.map(({ script }) => script)).toEqual([
+      'backup-files.sh',
+      'copy.sh',
+      'receive.sh',
+      'backup-frozen.sh',
+    ]);
   });
 });
 
@@ -160,6 +174,31 @@ describe('a backup of a stopped service', () => {
   ])("gets the node's own directories read-only: $kind", async (action) =>
     expect(writableIn({ Mounts: (await prepareJob(action, aNode().context)).mounts ?? [] })).toEqual(['pg']),
   );
+});
+
+describe('a service that binds /etc and a socket', () => {
+  const binds = ['/etc', '/run/postgresql'].map((Source) => ({ Type: 'bind', Source, Target: Source }));
+  const mounts = [...MOUNTS, ...binds];
+
+  it('gives a backup with freeze only its own data writable', async () => {
+    const job = await prepareJob(FREEZE, aNode(USING_VOLUME, mounts).context);
+    expect(writableIn({ Mounts: job.mounts ?? [] })).toEqual([CGROUPS, 'skep-data-thaw', ...SOURCES]);
+    expect(job.variables?.SKEP_WRITABLE).toBe('/data/pg\n/data/srv/app/up\n/data/data');
+  });
+
+  it('gives the server that loads a dump only what skep has created', async () => {
+    const { context, services } = aNode(undefined, mounts);
+    for (const action of [...ACTIONS.prove, ...ACTIONS.stage]) await prepareJob(action, context);
+    expect(services).toHaveLength(2);
+    expect(services.flatMap(writableIn).filter((source) => !isCreatedBySkep(source))).toEqual([]);
+  });
+
+  it('gives the isolated server of an upgrade its mounts except the socket, and the dump none', async () => {
+    const { context, services } = aNode(undefined, mounts);
+    const job = await prepareJob({ kind: 'backup', way: 'postgres', isolated: true }, context);
+    expect(services.map(writableIn)).toEqual([[...SOURCES, '/etc']]);
+    expect(job.mounts).toBeUndefined();
+  });
 });
 
 describe('a job that renames', () => {

@@ -33,6 +33,8 @@ export function aScriptedNode({
   output = {},
 }: ScriptedNodeOptions = {}) {
   const containers: { hostConfig: HostConfig; input: string; readonly script: string }[] = [];
+  /** The container specs of the services that jobs create. */
+  const services: Pick<HostConfig, 'Mounts'>[] = [];
   const volumes = new Map<string, object>();
   const deleted: string[] = [];
   const addVolume = (Name: string, Options: unknown, Labels: unknown = {}) => {
@@ -79,6 +81,8 @@ export function aScriptedNode({
       };
       return { Id: String(containers.push(container) - 1) };
     }
+    if (path === '/services/create')
+      services.push((body as { TaskTemplate: { ContainerSpec: object } }).TaskTemplate.ContainerSpec);
     if (path.startsWith('/services/') && method === 'GET') throw new EngineError(404, 'no such service');
     return method === 'GET' ? [] : { StatusCode: 0 };
   }
@@ -110,5 +114,5 @@ export function aScriptedNode({
     repository: { to: 'none', env: {}, image: 'restic' },
     signal: new AbortController().signal,
   };
-  return { context, containers, deleted };
+  return { context, containers, services, deleted };
 }

@@ -1,5 +1,6 @@
 import type { Engine } from '../../../docker/engine.ts';
 import { removeVolume } from '../../../docker/label-volume.ts';
+import { isSystemPath } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
 import { inspectVolume } from './journal.ts';
@@ -75,15 +76,17 @@ export async function frozenBackupJob(mounts: readonly Mount[], tags: string, co
     {},
     { script: 'thaw.sh', isOffline: true, mounts: MOUNTS, variables, hostConfig },
   );
+  // The script updates the ctime of files that restic must read again, except in the node's own directories.
+  const data = mounts.map((mount) => ({ ...mount, ReadOnly: isSystemPath(mount.Source ?? '') }));
   return {
     script: 'backup-frozen.sh',
-    // Writable, because the script updates the ctime of files that restic must read again.
-    mounts: [...MOUNTS, ...mounts.map((mount) => ({ ...mount, ReadOnly: false }))],
+    mounts: [...MOUNTS, ...data],
     hostConfig,
     variables: {
       ...variables,
       SKEP_KEEP_PRIORITY: '1',
       SKEP_TAGS: tags,
+      SKEP_WRITABLE: asLines(data.filter(({ ReadOnly }) => !ReadOnly).map(({ Target }) => Target)),
       SKEP_CONTAINERS: asLines(writers.map(({ id }) => id)),
       SKEP_TOO_SLOW: `the latest changes could not be copied within a pause of ${seconds}s, so the service was resumed without a backup. The repository is slow, or the changed files are large. ${remedy} skep.backup: stop`,
     },
