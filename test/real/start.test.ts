@@ -28,6 +28,9 @@ describe('npm start where a Docker engine can run nodes', () => {
     engine = await startEngine('start', ['--images', '28.5,service']);
     await engine.docker('tag', NODE_IMAGES.newest, 'docker:28-dind');
     await engine.docker('tag', 'skep-test-service:1', 'nginx:alpine');
+    const base = await engine.docker('create', 'nginx:alpine');
+    await engine.docker('commit', base, 'nginx:stable-alpine');
+    await engine.docker('commit', '--change', 'ENTRYPOINT ["/bin/sh"]', '--change', 'CMD ["-s"]', base, 'alpine:3');
     workspace = await createWorkspace();
     type = await openTerminal(workspace, engine.dockerHost);
     started = startProgram(program, workspace, ['run', '--demo', '--deletion-grace', '1s'], {
@@ -57,8 +60,20 @@ describe('npm start where a Docker engine can run nodes', () => {
 
   it('runs the stack', async () => {
     // The test's nodes reach no registry.
-    await type('skep update demo --set "local.preloadImages=[nginx:alpine]"');
+    await type('skep update demo --set "local.preloadImages=[nginx:alpine,nginx:stable-alpine,alpine:3]"');
     await workspace.until('demo', 'running its stack', isDeployed);
+  });
+
+  it.runIf(process.env.SKEP_TEST_LONG)('ships a version, breaks it, diagnoses it and goes back', async () => {
+    const ship = (image: string) => runAdvice(started.log(), SKEP.setImage('demo', 'shop_web', image), type);
+    await ship('nginx:stable-alpine');
+    expect(await type('skep wait demo --for Deployed')).toContain('is Deployed');
+    await ship('alpine:3');
+    expect(await type.said('skep wait demo --for Deployed || echo "exit $?"')).toMatch(/skep rollback demo.*exit 1/s);
+    expect(await runAdvice(started.log(), SKEP.explain('demo', 'shop_web'), type.said)).toMatch(/Cause .*exits/);
+    expect(await runAdvice(started.log(), SKEP.rollback('demo'), type)).toContain('runs its last healthy deployment');
+    expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
+    await type('skep set-image demo shop_web nginx:stable-alpine && skep wait demo --for Deployed');
   });
 
   it('suggests a command that scales a pool', async () => {
