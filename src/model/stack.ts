@@ -176,6 +176,8 @@ export interface ImagePull {
 }
 
 export interface PulledImages {
+  /** The nodes that can run a service's image. */
+  readonly successes: readonly { readonly service: string; readonly hostname: string }[];
   /** The nodes that cannot run a service's image. `isUnknown`: the node did not respond, so it may be able to. */
   readonly failures: readonly {
     readonly service: string;

@@ -45,10 +45,15 @@ const resultOf = (result: Result<void, Problem>): WorkResult => ({
 
 /** Simulated registries have every tag except `no-image`. */
 function pull(pulls: readonly ImagePull[]): PulledImages {
-  const failures = pulls
-    .filter(({ image }) => parseImageName(image).tag === 'no-image')
-    .flatMap(({ service, image, nodes }) =>
-      nodes.map(({ hostname }) => ({ service, hostname, problem: `manifest for ${image} not found` })),
-    );
-  return { failures, env: {} };
+  const checks = pulls.flatMap(({ service, image, nodes }) =>
+    nodes.map(({ hostname }) => ({ service, image, hostname })),
+  );
+  const isMissing = ({ image }: { readonly image: string }): boolean => parseImageName(image).tag === 'no-image';
+  return {
+    successes: checks.filter((check) => !isMissing(check)),
+    failures: checks
+      .filter(isMissing)
+      .map(({ image, ...rest }) => ({ ...rest, problem: `manifest for ${image} not found` })),
+    env: {},
+  };
 }

@@ -46,6 +46,7 @@ export async function pullImages(
   options: PullOptions,
   signal: AbortSignal,
 ): Promise<PulledImages> {
+  const successes: PulledImages['successes'][number][] = [];
   const failures: PulledImages['failures'][number][] = [];
   const env: Record<string, PulledImages['env'][string]> = {};
   const nodes = new Map(pulls.flatMap((pull) => pull.nodes).map((node) => [node.machine, node]));
@@ -57,6 +58,7 @@ export async function pullImages(
       outcomes.set(image, started);
       const outcome = await started;
       if (!('image' in outcome)) return void failures.push({ service, hostname, ...outcome });
+      successes.push({ service, hostname });
       const running = current === undefined ? undefined : await inspect(engine, current, signal).catch(() => undefined);
       env[service] = {
         ...env[service],
@@ -68,7 +70,7 @@ export async function pullImages(
     await Promise.all(own.map(check)).finally(() => engine.close());
   });
   signal.throwIfAborted();
-  return { failures: failures.sort((a, b) => a.hostname.localeCompare(b.hostname)), env };
+  return { successes, failures: failures.sort((a, b) => a.hostname.localeCompare(b.hostname)), env };
 }
 
 const engineOf = (machine: MachineId, { cluster, provider }: PullOptions): Engine =>

@@ -43,7 +43,11 @@ async function check({ hasImage = false, architecture = 'amd64', isDown, stalls 
 }
 
 it('a node pulls with the given login, and reports only the version variables of the image', async () => {
-  expect(await check({}, LOGINS)).toEqual({ failures: [], env: { shop_web: { pulled: { PG_MAJOR: '18' } } } });
+  expect(await check({}, LOGINS)).toEqual({
+    successes: [{ service: 'shop_web', hostname: 'w1' }],
+    failures: [],
+    env: { shop_web: { pulled: { PG_MAJOR: '18' } } },
+  });
 });
 
 it('a node that has the image needs no registry', async () => {

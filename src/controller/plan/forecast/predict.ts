@@ -345,7 +345,10 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
     case 'rebalance-service':
       return withService(observed, step.service, ({ forceUpdate }) => ({ forceUpdate: forceUpdate + 1 }));
     case 'check-deployment': {
-      const pulled = { hash: step.hash, failures: [], env: {} };
+      const successes = step.pulls.flatMap(({ service, nodes }) =>
+        nodes.map(({ hostname }) => ({ service, hostname })),
+      );
+      const pulled = { hash: step.hash, successes, failures: [], env: {} };
       const stacks = (observed.stacks ?? []).map((stack) => (stack.name === step.stack ? { ...stack, pulled } : stack));
       return { ...observed, stacks };
     }

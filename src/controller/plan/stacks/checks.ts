@@ -1,6 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Difference } from '../../../model/plan.ts';
-import type { DeploymentCheck, ImagePull, PulledImages, StackRecord } from '../../../model/stack.ts';
+import type { DeploymentCheck, ImagePull, StackRecord } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
 import type { Stage } from '../nodes.ts';
@@ -40,7 +40,10 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
     (declared) => liveServices.find(({ name }) => name === declared.name)?.labels[LABEL.deployed] !== declared.hash,
   );
   const unplaceable = firstUnplaceable(changed, stack);
-  const pulls = unplaceable === null ? imagePullsOf(changed, stack) : [];
+  // A refusal also stands while no node is eligible, as during a reboot.
+  const pulls = (unplaceable === null ? imagePullsOf(changed, stack) : []).filter(
+    ({ service, nodes }) => nodes.length > 0 || known?.refusal?.startsWith(refusalPrefix(service)),
+  );
   if (unplaceable === null && pulls.length === 0) return { record: previous, warnings: [] };
 
   const withCheck = (fields: Partial<DeploymentCheck> = {}): StackRecord => ({
@@ -89,7 +92,7 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
   // A check that a placement problem cut short has pulled nothing.
   const isComplete = observed.pulled?.hash === hash && !(isLast && observed.last?.services?.length === 0);
   if (!known || isRetry || !(error || isComplete)) return { plan: start(lastRefusal) };
-  const { refusal = error, warnings } = evaluatePulls(pulls, observed.pulled?.failures ?? [], stack);
+  const { refusal = error, warnings } = evaluatePulls(pulls, lastRefusal, stack);
   if (!refusal) return { record: previous, warnings };
   // A pipeline may push the image after the commit, so the check is repeated.
   const dueMs = known.refusal === undefined ? STACK_RECHECK_MS : remainingBackoffMs(observed.name, hash, situation);
@@ -111,11 +114,18 @@ export function firstDeploymentWarnings(situation: LiveSituation): readonly Diff
 
 const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;
 
+const refusalPrefix = (service: string): string => `no node can run the image of ${service}: `;
+
+/**
+ * Once a node has failed to pull an image, only another node's success lets the deployment start. A node that did not
+ * respond, or became eligible after the check, proves nothing.
+ */
 function evaluatePulls(
   pulls: readonly ImagePull[],
-  failures: PulledImages['failures'],
-  { declared }: StackSituation,
+  lastRefusal: string | undefined,
+  { declared, observed }: StackSituation,
 ): { readonly refusal?: string; readonly warnings: readonly string[] } {
+  const { successes = [], failures = [] } = observed.pulled ?? {};
   const warnings: string[] = [];
   const hostnames = (list: typeof failures): string => list.map(({ hostname }) => hostname).join(', ');
   for (const { service, image, current, nodes } of pulls) {
@@ -131,8 +141,11 @@ function evaluatePulls(
       );
     const [failed, unknown] = [own.filter(({ isUnknown }) => !isUnknown), own.filter(({ isUnknown }) => isUnknown)];
     const cause = explainTaskError(failed[0]?.problem ?? '', declared);
-    if (nodes.every((node) => failed.some(({ hostname }) => hostname === node.hostname)))
-      return { refusal: `no node can run the image of ${service}: ${cause}`, warnings };
+    const canRun = successes.some(
+      (success) => success.service === service && nodes.some(({ hostname }) => hostname === success.hostname),
+    );
+    if (!canRun && failed.length > 0) return { refusal: refusalPrefix(service) + cause, warnings };
+    if (!canRun && lastRefusal?.startsWith(refusalPrefix(service))) return { refusal: lastRefusal, warnings };
     if (failed.length > 0) warnings.push(`${hostnames(failed)} cannot run the image of ${service}: ${cause}`);
     if (unknown.length > 0)
       warnings.push(`the image of ${service} was not checked on ${hostnames(unknown)}: ${unknown[0]?.problem}`);

@@ -41,8 +41,7 @@ export function imagePullsOf(services: readonly DesiredService[], stack: StackSi
     );
     const digest = service?.deployment?.spec?.digest;
     const current = service?.image && (digest ? `${service.image}@${digest}` : service.image);
-    const pull = { service: declared.name, image: declaredImage(declared, stack), ...(current && { current }), nodes };
-    return nodes.length > 0 ? pull : [];
+    return { service: declared.name, image: declaredImage(declared, stack), ...(current && { current }), nodes };
   });
 }
 

@@ -43,7 +43,7 @@ function changing(from: string, to: string, { targets = NEW_MOUNT, env = {}, bac
   const services = [
     { name: 'shop_db', hash: 'new', ports: [], isLive: false, image: to, ...(!live.networkData && { data }) },
   ];
-  const pulled = { hash: 'new', failures: [], env: { shop_db: env } };
+  const pulled = { hash: 'new', successes: [], failures: [], env: { shop_db: env } };
   world.stacks = [{ name: 'shop', desired: ok({ hash: 'new', services }), doing: null, last: null, pulled }];
   world.begun.length = 0;
   const stack = () => world.reconcile(null, () => false).stacks?.[0];

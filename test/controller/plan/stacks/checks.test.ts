@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Stacks } from '../../../../src/controller/stacks/stacks.ts';
 import { aReleaseCluster, migration } from './release-cluster.ts';
 
 const V1 = { web: { image: 'web:1' }, api: { image: 'api:1' } };
@@ -32,6 +33,53 @@ describe('the check before a deployment', () => {
     cluster.ask('confirm-change', { change: cluster.stack()?.change ?? '' });
     await cluster.reconcileFor(6_000);
     expect(await cluster.images()).toContain('api:2');
+  });
+
+  it('still refuses an image after a node has joined', async () => {
+    const cluster = await aReleaseCluster();
+    await cluster.deploy(V1);
+    const before = await cluster.versions();
+    await cluster.deploy({ ...V1, web: { image: 'web:no-image' } }, 20_000);
+    const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m' }];
+    cluster.sim.declare({ workers: { web: 3 }, spec: { stacks } });
+    await cluster.reconcileFor(30_000);
+    expect([cluster.status().nodes.length, await cluster.versions()]).toEqual([4, before]);
+  });
+
+  describe('with nodes that do not respond', () => {
+    /** Reports the nodes for which `isDown` holds as unreachable in every check. */
+    function disconnect(
+      { sim: { ports } }: Awaited<ReturnType<typeof aReleaseCluster>>,
+      isDown: (index: number) => boolean,
+    ) {
+      const { stacks } = ports as typeof ports & { readonly stacks: Stacks };
+      const { observe } = stacks;
+      const unknown = { problem: 'no route', isUnknown: true } as const;
+      stacks.observe = async (...args) =>
+        (await observe(...args)).map(({ pulled, ...stack }) => {
+          const failures = pulled?.failures.map((failure, i) => (isDown(i) ? { ...failure, ...unknown } : failure));
+          return { ...stack, ...(pulled && failures && { pulled: { ...pulled, failures } }) };
+        });
+    }
+
+    it('refuses an image that all other nodes fail to pull', async () => {
+      const cluster = await aReleaseCluster();
+      await cluster.deploy(V1);
+      const before = await cluster.versions();
+      disconnect(cluster, (index) => index === 0);
+      await cluster.deploy({ ...V1, web: { image: 'web:no-image' } });
+      expect([cluster.stack()?.state, await cluster.versions()]).toEqual(['Failed', before]);
+    });
+
+    it('retains a refusal if no node responds to a later check', async () => {
+      const cluster = await aReleaseCluster();
+      await cluster.deploy(V1);
+      const before = await cluster.versions();
+      await cluster.deploy({ ...V1, web: { image: 'web:no-image' } }, 6_000);
+      disconnect(cluster, () => true);
+      await cluster.reconcileFor(30_000);
+      expect([cluster.stack()?.state, await cluster.versions()]).toEqual(['Failed', before]);
+    });
   });
 
   it('is forgotten when the files are reverted', async () => {

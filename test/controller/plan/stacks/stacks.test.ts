@@ -337,7 +337,7 @@ describe('a compose stack', () => {
         hostname,
         problem,
       }));
-      const look = { desired, pulled: { hash: 'h3', failures, env: {} } };
+      const look = { desired, pulled: { hash: 'h3', successes: [], failures, env: {} } };
       const services = [aStackService('shop_web', { image: 'r.test/web:1' })];
       return plan({ look, services, stack, note: { ...NOTE, check: { hash: 'h3', at: START } } }).state;
     };
