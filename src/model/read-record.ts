@@ -128,6 +128,7 @@ const recordSchema = z.object({
               hash: z.string(),
               at: z.number(),
               commit: z.string().nullable(),
+              lastCommit: z.exactOptional(z.string()),
               services: z.record(z.string(), z.string()),
               verified: verifiedSchema,
               jobs: z.array(z.string()),

@@ -243,6 +243,8 @@ export interface Release {
   /** When it became healthy, in ms since the epoch. */
   readonly at: number;
   readonly commit: string | null;
+  /** The newest commit at which the stack still had these files, if that is not `commit`. */
+  readonly lastCommit?: string;
   /** Service → the hash of its files. */
   readonly services: Readonly<Record<string, string>>;
   /** Has the image digests that it ran. */
@@ -336,7 +338,7 @@ export interface StackState {
   /** True if the swarm was unreachable, so this is the last known state. */
   readonly isUnseen?: true;
   /** See the status schema for these three. */
-  readonly lastHealthy?: { at: string; commit: string | null; changedJobs?: string[] };
+  readonly lastHealthy?: { at: string; commit: string | null; lastCommit?: string; changedJobs?: string[] };
   readonly rollback?: { at: string; by: string | null; isComplete: boolean };
   readonly lateFailure?: string;
 }

@@ -17,7 +17,7 @@ export function revertWarnings({ lastHealthy }: StackStatus): readonly string[] 
   const jobs = lastHealthy?.changedJobs?.join(', ');
   return jobs
     ? [
-        `Reverting the files would run the old version of ${jobs} again. To avoid that, leave its definition as it is now.`,
+        `Reverting the files would run the old version of ${jobs} again. To avoid that, restore its current definition before you push the revert.`,
       ]
     : [];
 }

@@ -60,7 +60,7 @@ export async function runRollback(
     if (stack.rollback?.isComplete && !status.staleSince) {
       const summary = `${cluster}: ${stack.name} runs ${describeLastHealthy(stack)}, and stays there until its files change.`;
       const advice = await revertAdvice(cluster, status, stack, paths, context);
-      print(context, [summary, advice, ...revertWarnings(stack)].map(printable));
+      print(context, [summary, ...revertWarnings(stack), advice].map(printable));
       return EXIT.success;
     }
     const isAbandoned = !stack.rollback && (lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy.at);
@@ -102,7 +102,7 @@ async function revertAdvice(
   context: CliContext,
 ): Promise<string> {
   const [located] = specsNamed(await readSpecDirectory(specs), cluster);
-  const since = stack.lastHealthy?.commit;
+  const since = stack.lastHealthy?.lastCommit ?? stack.lastHealthy?.commit;
   const inGit = located && since ? await commitsOfStack(located, stack.name, since, context) : null;
   const commits = inGit ?? commitsDeployedSince(status, stack);
   return `To make this permanent, ${commits.length > 0 ? `run: ${ON_CONTROLLER_HOST.revertCommits(commits)}` : 'undo the change in its files.'}`;

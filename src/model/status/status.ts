@@ -121,6 +121,10 @@ const stack = z.strictObject({
     .strictObject({
       at: time('When it became healthy'),
       commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
+      lastCommit: z
+        .string()
+        .optional()
+        .describe("Newest git commit at which the stack still had this deployment's files; if absent: `commit`"),
       changedJobs: z
         .array(z.string())
         .optional()

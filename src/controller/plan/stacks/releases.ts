@@ -36,6 +36,14 @@ export function releasesAfter(stack: StackSituation, record: StackRecord): reado
   return [release, ...[lastHealthyRelease(stack, record) ?? []].flat()];
 }
 
+/** Files may be deployed before they are committed. The commit that then adds them must not be reverted after a rollback. */
+export function withLastCommit(stack: StackSituation, record: StackRecord): StackRecord {
+  const current = currentRelease(stack, record);
+  const { commit } = stack.situation.desired.source;
+  if (!current || commit === null || commit === (current.lastCommit ?? current.commit)) return record;
+  return { ...record, releases: [{ ...current, lastCommit: commit }, ...(record.releases ?? []).slice(1)] };
+}
+
 /** Includes migrations that are not declared as jobs. Erring here only keeps a rollback from touching a service. */
 const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
 
@@ -78,7 +86,8 @@ export function lastHealthyStatus(
   services: readonly ServiceView[],
 ): NonNullable<StackState['lastHealthy']> {
   const changedJobs = changedSince(release, services).flatMap(({ name }) => (release.jobs.includes(name) ? name : []));
-  return { at: isoTime(release.at), commit: release.commit, ...(changedJobs.length > 0 && { changedJobs }) };
+  const { at, commit, lastCommit } = release;
+  return { at: isoTime(at), commit, ...(lastCommit && { lastCommit }), ...(changedJobs.length > 0 && { changedJobs }) };
 }
 
 export const rollbackStatus = (

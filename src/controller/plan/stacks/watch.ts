@@ -12,6 +12,7 @@ import {
   rollbackStatus,
   watchEndOf,
   withFailure,
+  withLastCommit,
 } from './releases.ts';
 import { REQUEUE_MS, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
@@ -20,7 +21,8 @@ import { REQUEUE_MS, STACK_RECHECK_MS, type StackPlan, type StackSituation } fro
 /** @param plan the plan for the stack's current files */
 export function withWatch(stack: StackSituation, previous: StackRecord | undefined, plan: StackPlan): StackPlan {
   if (!previous || !plan.note) return plan;
-  const note = withLateFailure(stack, { ...(previous.releases && { releases: previous.releases }), ...plan.note });
+  const planned = { ...(previous.releases && { releases: previous.releases }), ...plan.note };
+  const note = withLateFailure(stack, withLastCommit(stack, planned));
   const current = currentRelease(stack, note);
   const watched = {
     ...withRecentCrashes(stack, note, plan),

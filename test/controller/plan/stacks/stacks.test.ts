@@ -29,6 +29,7 @@ const aStackService = (name: string, over: Partial<ServiceView> = {}, facts: Par
   });
 
 interface Case {
+  readonly commit?: string;
   readonly look?: Partial<ObservedStack>;
   readonly services?: readonly ServiceView[];
   readonly tasks?: readonly TaskView[];
@@ -42,7 +43,8 @@ interface Case {
 /** A healthy stack, deployed a minute ago. Each test changes what it is about. */
 function plan({ look, services = [aStackService('shop_web')], note = NOTE, ...rest }: Case = {}) {
   const declared = [{ name: 'shop', compose: ['shop.yaml'], ...rest.stack }];
-  const desired = aDesired({ spec: { provider: 'local', stacks: declared, ...rest.spec } });
+  const wanted = aDesired({ spec: { provider: 'local', stacks: declared, ...rest.spec } });
+  const desired = { ...wanted, source: { ...wanted.source, commit: rest.commit ?? null } };
   const record = { ...(note && { deployments: { shop: note } }), ...rest.record };
   const world = aSituation({ managers: 1 }, {}, { spec: desired.spec, specHash: desired.specHash, ...record });
   const tasks = rest.tasks ?? services.map(({ name }) => aTask(name, 'n-demo-managers-0001'));
@@ -358,6 +360,13 @@ describe('a compose stack', () => {
     });
     const note = { ...NOTE, releases: [release('h2', 'w2', START - 50_000), release('h1', 'w1', 0)] };
     const crashing = (...crashedAt: number[]) => ({ note, services: [aStackService('shop_web', {}, { crashedAt })] });
+
+    it('is reverted only as far as the commit that added the files of the last healthy release', () => {
+      const committed = plan({ note, commit: 'later' }).note;
+      const desired = ok({ ...WISH, hash: 'h3' }) as never;
+      const { states } = plan({ note: committed ?? note, commit: 'bad', look: { desired } });
+      expect(states[0]?.lastHealthy).toMatchObject({ commit: 'h2abcdef99', lastCommit: 'later' });
+    });
 
     it('is no longer a healthy release after two crashes within the watch period', () => {
       const failed = plan(crashing(START - 20_000, START - 5_000));
