@@ -56,9 +56,21 @@ function describeDrift(drifted: readonly DriftedService[]): string {
   );
 }
 
+/** Whether the stack was last deployed to a swarm that `skep recover --start-over` abandoned. */
+function wasLostWithSwarm({ liveServices, situation }: StackSituation, { at }: StackRecord): boolean {
+  const { recoveredAt, firstReadyAt } = situation.record;
+  if (!recoveredAt || liveServices.length > 0) return false;
+  // Only a new swarm resets firstReadyAt.
+  return at < recoveredAt && (firstReadyAt === null || firstReadyAt >= recoveredAt);
+}
+
 /** Returns null if no service has drifted. */
 export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): StackPlan | null {
   const { observed, desired, situation, declared } = stack;
+  if (wasLostWithSwarm(stack, stackRecord)) {
+    const all = desired.services.map(({ name }) => name);
+    return deployNextWave(stack, all, 'its services were lost with the previous swarm', stackRecord);
+  }
   const inherited = inheritedDrift(stack, stackRecord);
   const drifted = driftedServices(stack, stackRecord).filter(({ name }) => !inherited?.names.includes(name));
   const isUpdating = stack.liveServices.some(

@@ -146,6 +146,15 @@ describe('a compose stack', () => {
     expect(plan({ services, stack: { drift: 'Report' } })).toMatchObject({ state: 'Drifted', steps: [] });
   });
 
+  it('is deployed to a new swarm even with drift: Report, and is not reported as changed manually', () => {
+    const lost = (firstReadyAt: number, recoveredAt: number) =>
+      plan({ services: [], stack: { drift: 'Report' }, record: { firstReadyAt, recoveredAt } });
+    expect(lost(START, START - 1)).toMatchObject({ state: 'Deploying', steps: [{ kind: 'deploy' }], drift: [] });
+    // Recovered from a surviving manager, and deployed after the recovery.
+    for (const removed of [lost(1, START - 1), lost(2, 1)])
+      expect(removed).toMatchObject({ state: 'Drifted', steps: [] });
+  });
+
   it('suggests the label for services whose replicas are set externally', () => {
     const services = [aStackService('shop_web', {}, { specHash: 'scaled' })];
     expect(plan({ services }).drift[0]?.answer).toBe(
