@@ -54,6 +54,15 @@ describe('skep create --provider aws', { timeout: 240_000 }, () => {
     expect([await aws.stackNames(), existsSync(join(aws.dir, 'clusters/prod.yaml'))]).toEqual([[], false]);
   });
 
+  it('is also started by skep up, with the same prompt', async () => {
+    const aws = await openEmptyAccount();
+    const line = `up prod --provider aws --size 2 --archive ${aws.release()}`;
+    expect(await aws.run(line)).toEqual({ code: 1, text: expect.stringMatching(/a month.*Nothing was done/s) });
+    expect(await aws.stackNames()).toEqual([]);
+    expect(await aws.run(line, { ask: async () => 'yes' })).toMatchObject({ code: 0 });
+    expect(await aws.stackNames()).toEqual(BOTH);
+  });
+
   it('writes a short spec, and uploads a release in which the nodes find their agent', async () => {
     const aws = await openEmptyAccount();
     expect(await aws.create('prod', '--instance-type m7g.large')).toMatchObject({ code: 0 });
