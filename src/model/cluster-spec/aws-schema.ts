@@ -123,7 +123,7 @@ export const awsSchema = z.strictObject({
     .array(z.string().regex(/^arn:aws[a-z-]*:iam::(aws|\d{12}):policy\/[\w+=.@/-]{1,512}$/, 'the ARN of a policy'))
     .max(MAX_POLICIES)
     .default([])
-    .describe('IAM policies for the machines, e.g. to pull from ECR. Requires templateVersion 2'),
+    .describe('IAM policies for the machines, e.g. for Session Manager. Requires templateVersion 2'),
   parameters: awsParametersSchema,
   template: awsTemplateSchema.nullable().default(null).describe("Custom CloudFormation template, instead of skep's"),
   tableName: z
