@@ -85,7 +85,7 @@ export function newTask(
     startedAt: null,
     detail: 'no suitable node',
     constraints: [...service.constraints],
-    hostPorts: [...service.hostPorts],
+    ...(service.hostPorts.length > 0 ? { hostPorts: [...service.hostPorts] } : {}),
     forceUpdate: service.forceUpdate,
     ...(service.broken ? { broken: true } : {}),
     ...(service.stack ? { program: service.stack.program } : {}),

@@ -75,7 +75,7 @@ export interface WorldTask {
   detail: string | null;
   /** The service's constraints when the task was created. */
   constraints: string[];
-  /** The service's host-mode ports at that time. Older releases did not store them. */
+  /** The service's host-mode ports at that time, if it had any. */
   hostPorts?: string[];
   forceUpdate: number;
   broken?: true;
@@ -90,7 +90,7 @@ export interface WorldTask {
 
 /** Whether a new task of the service would have the same spec, apart from constraints. */
 export const matchesServiceSpec = (task: WorldTask, service: WorldService): boolean =>
-  (task.hostPorts ?? service.hostPorts).join() === service.hostPorts.join() &&
+  (task.hostPorts ?? []).join() === service.hostPorts.join() &&
   task.forceUpdate === service.forceUpdate &&
   task.broken === service.broken &&
   task.program === service.stack?.program;
