@@ -67,11 +67,21 @@ const untilHealthy = async () => {
   await sleep(1_000);
 };
 
+/** Tells a missing task from a missing DNS record or a broken overlay path. */
+async function describeOutage(): Promise<string> {
+  const { swarm } = shop.cluster;
+  const tasks = (await swarm('service', 'ps', '-q', 'shop_one')).split('\n');
+  const format = '{{.NodeID}} {{.Status.State}} {{range .NetworksAttachments}}{{.Addresses}}{{end}}';
+  const probe = 'busybox timeout 3 busybox nslookup one; busybox timeout 3 busybox wget -O - http://one:8080/; true';
+  return `${await swarm('inspect', '-f', format, ...tasks)}\n${await swarm('exec', 'client-one', 'sh', '-c', `exec 2>&1; ${probe}`)}`;
+}
+
 /** What the clients saw since the last call. */
 async function seen(what: string) {
   await sleep(1_000);
   const [one, two] = await Promise.all(clients.map((client) => client()));
   console.log(`${what}: one ${JSON.stringify(one)}, two ${JSON.stringify(two)}\n  ${(await shop.stack())?.because}`);
+  if (one?.answer === 'failed') console.log(await describeOutage());
   return { failed: [one?.failed, two?.failed], answers: [one?.answer, two?.answer] };
 }
 
