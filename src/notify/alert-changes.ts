@@ -31,8 +31,9 @@ const REPEAT_INTERVAL_MS = 24 * 3_600_000;
  * reported together are resolved together, so one outage ends with one message, regardless of other alerts. If only a
  * few of many remain, the others are resolved in one earlier message.
  */
-export function alertChangesOf(alerts: readonly TrackedAlert[], moment: Moment): AlertChanges | null {
+export function alertChangesOf(tracked: readonly TrackedAlert[], moment: Moment): AlertChanges | null {
   const { monotonic } = moment;
+  const alerts = tracked.filter((alert) => !isPaused(alert));
   const firing = firingAlertsOf(alerts, moment);
   const open = alerts.filter((alert) => !isResolved(alert, monotonic));
   const openClusters = new Set(open.map(({ cluster }) => cluster));
@@ -48,6 +49,10 @@ export function alertChangesOf(alerts: readonly TrackedAlert[], moment: Moment):
   if (firing.length + resolved.length === 0 && !recovered.some(isAnnounced)) return null;
   return { firing, resolved: [...new Set(resolved.map(({ cluster }) => cluster))], recovered };
 }
+
+/** An error that ended before it was reported. It is tracked only in case it returns, and delays no resolution. */
+const isPaused = ({ stands, toldAt, isIntermittent }: TrackedAlert): boolean =>
+  !stands && toldAt === null && !isIntermittent;
 
 /** Whether the message may not wait for the minimum interval: it names a service that is down or failing. */
 export const namesNewOutage = ({ firing }: AlertChanges): boolean =>
@@ -101,11 +106,12 @@ export function afterDelivery(
 ): readonly TrackedAlert[] {
   const resolvedClusters = new Set(resolved);
   const [sent, ended] = [new Set(firing), new Set(recovered)];
+  const isOver = (alert: TrackedAlert): boolean => resolvedClusters.has(alert.cluster) && !isPaused(alert);
   const resolvedSendTimes = new Set(
-    alerts.filter(({ cluster }) => resolvedClusters.has(cluster)).map(({ toldAt }) => toldAt),
+    alerts.filter(isOver).map(({ toldAt }) => toldAt),
   );
   return alerts
-    .filter((alert) => !resolvedClusters.has(alert.cluster) && !ended.has(alert))
+    .filter((alert) => !isOver(alert) && !ended.has(alert))
     .map((alert): TrackedAlert => {
       if (sent.has(alert)) return asSent(alert, now);
       return resolvedSendTimes.has(alert.toldAt) ? { ...alert, isRest: true } : alert;

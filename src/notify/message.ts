@@ -100,7 +100,10 @@ function buildMessage(
   );
   const unresolvedLines =
     others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
-  const recovered = changes.recovered.filter(isAnnounced);
+  // The problems of a stack share one reason, so one may follow another.
+  const recovered = changes.recovered.filter(
+    (alert) => isAnnounced(alert) && !firing.some((other) => describeAlert(other) === describeAlert(alert)),
+  );
   const recoveries = recovered.length > 0 && {
     recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
   };
@@ -190,10 +193,13 @@ interface Resolution {
   readonly line: readonly string[];
 }
 
+const describeAlert = ({ cluster, reason, subject }: TrackedAlert): string =>
+  `${reason} of ${subject?.name} in ${cluster}`;
+
 /** Names what is resolved in clusters that remain unhealthy. */
 function recoveriesOf(recovered: readonly TrackedAlert[]): readonly Resolution[] {
   if (recovered.length === 0) return [];
-  const described = recovered.map(({ cluster, reason, subject }) => `${reason} of ${subject?.name} in ${cluster}`);
+  const described = recovered.map(describeAlert);
   if (described.length === 1) return [{ title: `${described[0]} is resolved`, line: [] }];
   const title = `${described.length} problems of ${subject(namesOf(recovered))} are resolved`;
   return [{ title, line: [`${nameList(described, MAX_NAMED_CLUSTERS)}.`] }];

@@ -14,7 +14,7 @@ export interface TrackedAlert extends Omit<SentAlert, 'toldAt'> {
   readonly stands: boolean;
   /** When `stands` last changed, in ms. */
   readonly since: number;
-  /** When the problem started, in ms. The gaps of an intermittent problem do not reset it. */
+  /** When the problem started, in ms. The gaps of an intermittent problem do not reset it; those of an error postpone it. */
   readonly startedAt: number;
   /** Since when the problem has been an error without interruption, in ms. Omitted if it is none. */
   readonly errorSince?: number | undefined;
@@ -24,6 +24,8 @@ export interface TrackedAlert extends Omit<SentAlert, 'toldAt'> {
   readonly clearMs: number;
   /** True if the problem was intermittent at any time. */
   readonly isIntermittent?: boolean;
+  /** True if the problem was an error at any time, so that its short outages add up. */
+  readonly wasError?: boolean;
   /** When the receiver was notified, in ms since the epoch. Null if not yet. */
   readonly toldAt: number | null;
 }
@@ -44,7 +46,7 @@ const problemsOfRow = ({ problems, troubles = [] }: Row): readonly IndexProblem[
 /** A resolution waits for two alert delays at most if others are clearing, and then for the next message. */
 const MAX_RESOLUTION_WAIT_MS = 2 * DEFAULT_ALERT_DELAY_MS + 60_000;
 
-/** Updates the alerts from the fleet index. A problem that clears before it was reported is dropped. */
+/** Updates the alerts from the fleet index. A problem that is resolved before it was reported is dropped. */
 export function updateAlerts(
   previous: readonly TrackedAlert[],
   rows: readonly Row[],
@@ -71,7 +73,7 @@ export function updateAlerts(
     active.delete(keyOf(alert));
     // A problem that is muted or expected is not resolved, but it starts no alert.
     if (current && !isOver && (current.policy || alert.toldAt !== null)) return [continued(alert, current)];
-    if (alert.toldAt === null && (isOver || !alert.isIntermittent)) return [];
+    if (alert.toldAt === null && (isOver || !(alert.isIntermittent || alert.wasError))) return [];
     if (alert.stands && isUnknown(alert, rowsByName.get(alert.cluster))) return [{ ...alert, policy: undefined }];
     return [
       alert.stands ? { ...alert, stands: false, since: monotonic, policy: undefined, errorSince: undefined } : alert,
@@ -108,23 +110,27 @@ function newAlert({ name, deletesAt, alertDelayMs }: Row, problem: IndexProblem,
     policy,
     clearMs: Math.min(alertDelayMs ?? DEFAULT_ALERT_DELAY_MS, DEFAULT_ALERT_DELAY_MS),
     isIntermittent: policy?.intermittent === true,
+    // The phase may have another cause each time.
+    wasError: policy !== undefined && severity === 'error' && reason !== 'Degraded',
     toldAt: null,
   };
 }
 
 function continued(alert: TrackedAlert, current: TrackedAlert): TrackedAlert {
   const { policy, clearMs, errorSince } = current;
+  const gapMs = alert.stands || alert.isIntermittent || alert.toldAt !== null ? 0 : current.since - alert.since;
   return {
     ...alert,
     ...(policy && { reason: current.reason, ...(alert.id === undefined && current.id && { id: current.id }) }),
     stands: true,
     since: alert.stands ? alert.since : current.since,
     // A summary becomes a problem of its own only when nothing else explains it.
-    startedAt: alert.policy?.summary ? current.startedAt : alert.startedAt,
+    startedAt: alert.policy?.summary ? current.startedAt : alert.startedAt + gapMs,
     errorSince: errorSince === undefined ? undefined : (alert.errorSince ?? errorSince),
     policy,
     clearMs,
     isIntermittent: alert.isIntermittent === true || current.isIntermittent === true,
+    wasError: alert.wasError === true || current.wasError === true,
   };
 }
 
@@ -139,7 +145,7 @@ export const fromSentAlert = (sent: SentAlert, monotonic: number): TrackedAlert 
 
 /** What the next controller needs to know of an alert. Null if it was not sent. */
 export function toSentAlert(alert: TrackedAlert): SentAlert | null {
-  const { stands, since, startedAt, errorSince, policy, clearMs, isIntermittent, toldAt, ...sent } = alert;
+  const { stands, since, startedAt, errorSince, policy, clearMs, isIntermittent, wasError, toldAt, ...sent } = alert;
   return toldAt === null ? null : { ...sent, toldAt };
 }
 

@@ -7,7 +7,7 @@ import { parseDocument } from 'yaml';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { type Received, startReceiver } from '../support/outage-drill/observer.ts';
-import { startProgram, startSkep } from '../support/real-cluster/controller-process.ts';
+import { launcher, startProgram } from '../support/real-cluster/controller-process.ts';
 import { type MovingCluster, movingCluster } from '../support/real-cluster/moving-cluster.ts';
 import { unpackRelease } from '../support/released-source.ts';
 import { removeFolder } from '../support/remove-folder.ts';
@@ -47,7 +47,8 @@ describe('a webhook receiver', () => {
       async () => receiver.messages.find(({ problems }) => problems.some((other) => problem.test(other))) ?? null,
     );
   async function skep(...args: string[]): Promise<string> {
-    const command = startSkep(c.workspace, args, { DOCKER_HOST: c.engine.dockerHost });
+    const env = { DOCKER_HOST: c.engine.dockerHost, SKEP_SPECS: c.workspace.specs, SKEP_STATE: c.workspace.state };
+    const command = startProgram(launcher, c.workspace, args, env, ['status']);
     expect(await command.ended, command.log()).toBe(0);
     return command.log();
   }

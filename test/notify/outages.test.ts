@@ -122,6 +122,23 @@ describe('an outage', () => {
     expect(told(...repeated<Period>(10, down, failing, [80, {}]))).toEqual(['120: ServiceDown web']);
   });
 
+  it('without failing tasks is notified once its short periods add up to the delay', () => {
+    const down = withServices(service('web', { cause: PENDING }));
+    expect(told(...repeated<Period>(5, [90, down], [20, {}]))).toEqual(['140: ServiceDown web']);
+    expect(told(...repeated<Period>(5, [10, down], [60, {}]))).toEqual([]);
+    expect(told(...repeated<Period>(5, [90, down], [130, {}]))).toEqual([]);
+  });
+
+  it('of a stack is not reported as resolved by the message about its next state', () => {
+    const [failed, rolledBack] = [stack('shop', 'Failed'), stack('shop', 'RolledBack')];
+    const other = withServices(service('web'));
+    const messages = messagesFor([200, { ...other, stacks: [failed] }], [300, { ...other, stacks: [rolledBack] }]);
+    expect(messages.map(({ type, recovered }) => [type, recovered])).toEqual([
+      ['trouble', undefined],
+      ['trouble', undefined],
+    ]);
+  });
+
   it('that recurs every few minutes is one alert, which the crashes neither repeat nor resolve', () => {
     const subject = { kind: 'Service', name: 'web' } as const;
     const running: Fields = { notices: [{ kind: 'RecurringCrashes', subject, what: 'it crashes', cure: 'fix it' }] };
