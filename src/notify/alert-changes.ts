@@ -107,9 +107,7 @@ export function afterDelivery(
   const resolvedClusters = new Set(resolved);
   const [sent, ended] = [new Set(firing), new Set(recovered)];
   const isOver = (alert: TrackedAlert): boolean => resolvedClusters.has(alert.cluster) && !isPaused(alert);
-  const resolvedSendTimes = new Set(
-    alerts.filter(isOver).map(({ toldAt }) => toldAt),
-  );
+  const resolvedSendTimes = new Set(alerts.filter(isOver).map(({ toldAt }) => toldAt));
   return alerts
     .filter((alert) => !isOver(alert) && !ended.has(alert))
     .map((alert): TrackedAlert => {

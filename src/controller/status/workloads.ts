@@ -1,4 +1,5 @@
 import { diagnose } from '../../model/service/diagnosis.ts';
+import { notRestartedCause } from '../../model/service/idle-cause.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ServiceStatus } from '../../model/status/service-status.ts';
@@ -58,16 +59,19 @@ export function servicesOf({ members, services, tasks }: SwarmView): NonNullable
 }
 
 function stateOf(service: ServiceView, members: SwarmView['members']): Partial<ServiceStatus> {
-  const { labels, mode, updating, deployment, failure } = service;
+  const { labels, mode, updating, deployment, failure, restart } = service;
   const stack = labels[STACK_LABEL];
   const job = mode.endsWith('-job');
   const isRolledBack = deployment?.stopped === 'rolled back' && !deployment.isManualRollback;
   const halted = deployment?.stopped === 'paused' ? 'paused' : isRolledBack && 'rolled-back';
   const update = halted || (updating && 'updating');
+  // With this condition, Docker restarts every task that fails.
+  const hasExitedCleanly = deployment?.givenUp && restart === 'on-failure' && !service.restartMaxAttempts && !update;
+  const cause = failure ? diagnose(failure, members) : hasExitedCleanly && notRestartedCause(restart);
   return {
     ...(stack && { stack }),
     ...(job && { job }),
     ...(update && !job && { update }),
-    ...(failure && { cause: diagnose(failure, members) }),
+    ...(cause && { cause }),
   };
 }

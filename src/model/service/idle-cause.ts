@@ -21,9 +21,12 @@ export function idleCauseOf({ service, tasks, nodes }: ServiceInspection, now: n
       nextStep: 'if it should have started by now, fix the application or healthcheck.test',
     };
   if (last.state !== 'complete' || ports.length === 0 || restart === 'any' || !tasks.every(hasExited)) return null;
-  return {
-    reason: 'Exited',
-    message: `its process exited with code 0, and the restart condition ${restart} does not restart it`,
-    nextStep: 'set deploy.restart_policy.condition: any',
-  };
+  return notRestartedCause(restart);
 }
+
+/** Of a server that exited cleanly, which Docker does not count as a failure. */
+export const notRestartedCause = (restart: string): Cause => ({
+  reason: 'Exited',
+  message: `its process exited with code 0, and the restart condition ${restart} does not restart it`,
+  nextStep: 'set deploy.restart_policy.condition: any',
+});

@@ -22,3 +22,17 @@ it('a service that has completed is not reported as missing tasks', () => {
     [1, 2],
   ]);
 });
+
+it('a server that exited with 0 and is not restarted has a cause', () => {
+  const { swarm } = aSituation({ managers: 1 }, {});
+  if (!swarm) throw new Error('there is one');
+  const facts = { specHash: '', monitorMs: 0, startedAt: null };
+  const services = [
+    aService('migration', { restart: 'on-failure', deployment: { ...facts, done: 1 } }),
+    aService('web', { restart: 'on-failure', deployment: { ...facts, givenUp: 1 } }),
+  ];
+  expect(servicesOf({ ...swarm, services, tasks: [] }).map(({ cause }) => cause?.nextStep)).toEqual([
+    undefined,
+    'set deploy.restart_policy.condition: any',
+  ]);
+});
