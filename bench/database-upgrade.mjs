@@ -16,7 +16,7 @@ const DATA = '/var/lib/postgresql/data';
 const ROW = 'repeat(md5(random()::text), 30)';
 const ROWS_PER_MB = 1_000;
 
-const place = await openPlace('bench-db-upgrade');
+const place = await openPlace('bench-major');
 const run = async (...command) =>
   (await promisify(execFile)(command[0], command.slice(1), { env: place.env })).stdout.trim();
 const skep = (...args) => run(process.execPath, `${root}/bin/skep.js`, ...args, ...place.paths);
@@ -36,9 +36,13 @@ try {
     ${trust('shop_db')}; docker kill -s HUP $task`);
   const database = await connected();
   await database.query('create table orders (id bigserial primary key, item text)');
+  // The first backup is followed by a restore test, which must not run during a measurement.
+  await skep('backup', 'db', 'shop_db');
+  await place.until('db', 'tested', ({ backups }) => backups?.[0]?.restore, 250);
   await database.query(`insert into orders (item) select ${ROW} from generate_series(1, ${MEGABYTES * ROWS_PER_MB})`);
   for (const sql of ['vacuum freeze analyze', 'checkpoint']) await database.query(sql);
   database.close();
+  await skep('backup', 'db', 'shop_db');
 
   /** The sum of all outages, including the restart by the deployment that follows an upgrade. */
   async function downtimeOf(upgrade) {
@@ -55,8 +59,7 @@ try {
     await untilStack('Held');
     const { stacks } = JSON.parse(await skep('status', 'db', '-o', 'json')).status;
     const ms = await downtimeOf(async () => {
-      await skep('confirm', 'db', '--change', stacks[0].change);
-      await untilStack('Healthy');
+      await Promise.all([skep('confirm', 'db', '--change', stacks[0].change), printPhasesUntilHealthy()]);
     });
     await skep('restore', 'db', 'shop_db', '--undo', '--yes-i-know', 'db');
     await untilStack('Held');
@@ -69,7 +72,7 @@ try {
   async function byHand() {
     await skep('pause', 'db');
     const start = (name, volume, version, flags = '') => `
-      docker run -d --name ${name} ${flags} -e POSTGRES_PASSWORD=bench -v ${volume}:${DATA} postgres:${version}
+      docker run -d --name ${name} ${flags} --stop-signal INT -e POSTGRES_PASSWORD=bench -v ${volume}:${DATA} postgres:${version}
       until docker exec ${name} pg_isready -qh 127.0.0.1; do sleep 0.2; done`;
     const ms = await downtimeOf(() =>
       on(`task=$(docker ps -q --filter name=shop_db); docker service scale --detach shop_db=0; docker wait $task
@@ -91,10 +94,25 @@ try {
   await place.close();
 }
 
+async function printPhasesUntilHealthy() {
+  const start = performance.now();
+  let previous;
+  const check = ({ stacks: [stack], backups: [backup] }) => {
+    const phase = backup.state === 'Running' ? backup.because : stack.state;
+    if (phase !== previous) console.log(`  ${((performance.now() - start) / 1_000).toFixed(1)} s: ${phase}`);
+    if (stack.state === 'Held' && stack.because.includes(' failed: ')) throw new Error(stack.because);
+    previous = phase;
+    return stack.state === 'Healthy';
+  };
+  await place.until('db', 'Healthy', check, 250);
+}
+
 function declare(version) {
   const db = {
     image: `postgres:${version}`,
     environment: { POSTGRES_PASSWORD: 'bench' },
+    // The official image sets this, and Docker 20.10 cannot import it.
+    stop_signal: 'SIGINT',
     volumes: [`db:${DATA}`],
     ports: [{ target: 5432, published: 5432, mode: 'host' }],
   };
@@ -108,7 +126,6 @@ async function createCluster() {
   for (const version of [15, 17]) {
     const settings = [
       `ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/usr/lib/postgresql/${version}/bin LANG=C.UTF-8 PGDATA=${DATA}`,
-      'STOPSIGNAL SIGINT',
       'ENTRYPOINT ["docker-entrypoint.sh"]',
       'CMD ["postgres"]',
     ];
