@@ -40,7 +40,7 @@ export function leaseWarnings(managers: readonly ServerFacts[]): readonly string
   const affected = managers.filter(({ dockerEngine }) => dockerEngine && hasRaftChunkBug(dockerEngine));
   if (managers.length < 2 || !affected[0]?.dockerEngine) return [];
   return [
-    `${affected.map(({ name }) => name).join(', ')}: ${describeEngineBug(affected[0].dockerEngine)}. With skep installed, that can also happen when a manager returns after 40 minutes or more.`,
+    `${affected.map(({ name }) => name).join(', ')}: ${describeEngineBug(affected[0].dockerEngine)}. With the controller on the managers, that can also happen when a manager returns after 40 minutes or more.`,
   ];
 }
 

@@ -16,7 +16,7 @@ export interface PlainService {
   readonly hostPort?: number;
 }
 
-export interface JobCase {
+interface JobCase {
   readonly name: string;
   readonly isLabelled: boolean;
   readonly state: 'running' | 'complete' | 'failed';

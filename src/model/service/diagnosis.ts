@@ -75,7 +75,7 @@ function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly
     return cause(
       'ConstraintUnsatisfied',
       'skep keeps it from starting until it has its data',
-      "follow the service's backup state or hold in skep status, and do not remove the placement constraint",
+      "follow the service's backup state or hold in the status, and do not remove the placement constraint",
     );
   if (/host-mode port already in use/.test(text))
     return cause(
