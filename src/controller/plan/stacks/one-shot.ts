@@ -31,6 +31,12 @@ export const isJobRunning = ({ deployment, replicas, constraints }: ServiceView,
   deployment?.job?.state === 'running' &&
   (replicas !== null || members.some((member) => acceptsTasks(member) && meetsConstraints(constraints, member)));
 
+/** Whether a task of the job runs, and none has failed. */
+export const isJobInProgress = ({ id, deployment }: ServiceView, { tasks }: SwarmView): boolean =>
+  deployment?.job?.state === 'running' &&
+  !deployment.job.why &&
+  tasks.some((task) => task.serviceId === id && task.nodeId !== null && occupiesNode(task));
+
 /** Describes the first job that Docker no longer retries, or returns null. */
 export function firstFailedJob(services: readonly ServiceView[], declared: StackDeclaration): string | null {
   const failed = services.find(hasJobFailed);

@@ -8,7 +8,7 @@ import { recheckAfter } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
 import { firstHealthProblem } from './health.ts';
-import { firstFailedJob, firstRunningJob } from './one-shot.ts';
+import { firstFailedJob, firstRunningJob, isJobInProgress } from './one-shot.ts';
 import { evaluateStoppedUpdates, retryHint, rollbackReasonsOf } from './stopped-updates.ts';
 import { emptyRecord, retryRequestedAt, type StackPlan, type StackSituation } from './verdict.ts';
 
@@ -35,6 +35,22 @@ export function isSubmitted(name: string, stack: StackSituation, record: StackRe
 
 const hasDesiredVersion = ({ name, labels }: ServiceView, { desired }: StackSituation): boolean =>
   desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]);
+
+/**
+ * The jobs among these services whose previous version is still at work. Docker would start the new version next to it
+ * and then kill it, which can leave a migration half applied. A job that hangs is replaced after the stack's timeout.
+ */
+export function unfinishedJobs(
+  stack: StackSituation,
+  names: readonly string[],
+  record: StackRecord | undefined,
+): readonly string[] {
+  const { declared, liveServices, situation } = stack;
+  if (!isOrdered(stack) || !record || situation.now - record.at >= durationMs(declared.timeout)) return [];
+  return names.filter((name) =>
+    liveServices.some((service) => service.name === name && isJobInProgress(service, situation.swarm)),
+  );
+}
 
 /** Queues these services again and marks the retry request as handled, so that each request reruns a job only once. */
 export function withRetryQueued(stack: StackSituation, record: StackRecord, names: readonly string[]): StackRecord {

@@ -19,7 +19,7 @@ import {
 } from './differences.ts';
 import { isUnderReplicated } from './health.ts';
 import { hasJobFailed, isJobRunning } from './one-shot.ts';
-import { attemptOf, deployNextWave, isOrdered, isSubmitted, withRetryQueued } from './order.ts';
+import { attemptOf, deployNextWave, isOrdered, isSubmitted, unfinishedJobs, withRetryQueued } from './order.ts';
 import {
   backoffKeyOf,
   isRetryRequested,
@@ -89,8 +89,7 @@ function evaluateOutstanding(
     names.length === 0 || (!isOrdered(stack) && isDone && deployable.every(({ name }) => isInLast(name)));
   if (doing === null && isDeployed) {
     const busy = changed.filter((service) => !deployable.includes(service)).map(({ name }) => name);
-    if (busy.length > 0)
-      return deploying(`waiting for the current job run to finish before updating: ${busy.join(', ')}`);
+    if (busy.length > 0) return awaitingJobs(busy);
     return {
       ...deploying('its services were updated'),
       recheckMs: REQUEUE_MS,
@@ -102,6 +101,8 @@ function evaluateOutstanding(
     situation.now - (stackRecord?.at ?? 0) < MAX_REPORT_DELAY_MS;
   if (isUnreported || (doing?.kind === 'deploy' && doing.hash === desired.hash))
     return deploying('Docker is updating the services');
+  const unfinished = unfinishedJobs(stack, names, stackRecord);
+  if (unfinished.length > 0) return awaitingJobs(unfinished);
   const pendingDependencies = declared.after.filter(
     (name) =>
       !isSettled(
@@ -152,6 +153,9 @@ function evaluateOutstanding(
 }
 
 const deploying = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
+
+const awaitingJobs = (names: readonly string[]): StackPlan =>
+  deploying(`waiting for the current job run to finish before updating: ${names.join(', ')}`);
 
 /** Whether the stacks after this one may be deployed. Drift is reported in preference to a running job. */
 function isSettled(stack: StackState | undefined, { swarm }: LiveSituation): boolean {

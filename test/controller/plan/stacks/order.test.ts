@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { unfinishedJobs } from '../../../../src/controller/plan/stacks/order.ts';
 import { dependencyErrors } from '../../../../src/controller/stacks/refusals/dependency-rules.ts';
 import { aReleaseCluster, migration } from './release-cluster.ts';
 
@@ -51,6 +52,36 @@ describe('a stack with order: DependsOn', () => {
     expect(await cluster.versions()).toEqual(retried);
     await cluster.deploy(shop('1', '3', '3'));
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Healthy', ['db:1', 'migrate:3', 'web:3']]);
+  });
+
+  it("lets a running migration complete before it submits a newer one, for at most the stack's timeout", async () => {
+    const cluster = await aReleaseCluster(ORDERED);
+    const migrate = () => cluster.service('shop_migrate');
+    async function stateBeforeSubmitting(tag: string): Promise<string | undefined> {
+      await cluster.deploy(shop('1', tag, tag), 0);
+      let state: string | undefined;
+      for (let step = 0; step < 100 && (await migrate()).image !== `migrate:${tag}`; step++) {
+        state = (await migrate()).deployment?.job?.state;
+        await cluster.reconcileFor(500, 500);
+      }
+      return state;
+    }
+    await cluster.deploy(shop('1', '1', '1'), 60_000);
+    await stateBeforeSubmitting('2');
+    const { swarm } = await cluster.sim.world();
+    expect(await stateBeforeSubmitting('3')).toBe('complete');
+    await cluster.reconcileFor(40_000);
+    expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Healthy', ['db:1', 'migrate:3', 'web:3']]);
+
+    const awaitedAt = (now: number) => {
+      const stack = {
+        declared: { ...ORDERED, timeout: '2m' },
+        liveServices: swarm?.services,
+        situation: { now, swarm },
+      };
+      return unfinishedJobs(stack as never, ['shop_migrate', 'shop_web'], { at: 0 } as never);
+    };
+    expect([awaitedAt(119_999), awaitedAt(120_000)]).toEqual([['shop_migrate'], []]);
   });
 
   it('does not repeat an update that Docker rolled back, and deploys nothing that depends on it', async () => {
