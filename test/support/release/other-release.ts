@@ -17,14 +17,15 @@ export const grown: Change = (value, name = '') => {
 };
 
 /** Fields of a look, an order and a report that items of an older release may lack. A common name has its parent's prefix. */
-export const LATER = ['managers', 'by', 'peers', 'hash', 'security', 'things', 'engine.id'];
+export const LATER = ['managers', 'by', 'peers', 'hash', 'security', 'things', 'engine.id', 'poll.at'];
 
 /** A value as an older release writes and reads it: without the fields that came later. */
 const shrunk: Change = (value, name = '') => {
   if (Array.isArray(value)) return value.map((item) => shrunk(item));
   if (value === null || typeof value !== 'object' || MAPS.includes(name)) return value;
   if ('members' in value) return shrunkView(value as SwarmView);
-  const known = Object.entries(value).filter(([key]) => !LATER.includes(key) && !LATER.includes(`${name}.${key}`));
+  const parent = name === '' && 'look' in value && 'term' in value ? 'poll' : name;
+  const known = Object.entries(value).filter(([key]) => !LATER.includes(key) && !LATER.includes(`${parent}.${key}`));
   return Object.fromEntries(known.map(([key, item]) => [key, shrunk(item, key)]));
 };
 
