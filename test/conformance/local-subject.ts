@@ -81,6 +81,7 @@ function aSubject(engine: RealEngine, { image }: EngineCase, nextNetwork: () => 
     ...acts,
     deployService: (ref, ...rest) => loadImage(ref).then(() => acts.deployService(ref, ...rest)),
     deployExitingService: (ref, ...rest) => loadImage(ref).then(() => acts.deployExitingService(ref, ...rest)),
+    deployJob: (ref, ...rest) => loadImage(ref).then(() => acts.deployJob(ref, ...rest)),
     deployPlainService: (ref, ...rest) => loadImage(ref).then(() => acts.deployPlainService(ref, ...rest)),
     async cleanup() {
       await Promise.all(providers.map((provider) => provider.close()));
