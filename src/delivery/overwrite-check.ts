@@ -5,7 +5,7 @@ import { SKEP } from '../model/commands.ts';
 import type { FileSet, Files } from '../model/installed/file-set.ts';
 import type { Paths } from '../model/paths.ts';
 import { dayAndTime } from '../report/time.ts';
-import { describeChanges, filterFiles, isProjectPath } from './cluster-files.ts';
+import { describeChanges, filterFiles, isProjectPath, specsPath } from './cluster-files.ts';
 import { filesAt, ignoredPaths } from './git/work-tree.ts';
 import { digestOf, readLastPush } from './last-push.ts';
 
@@ -33,11 +33,19 @@ export async function assertNoUnseenPush(
   const isUnseen = (path: string): boolean => unknown.includes(path) && !seen.includes(path);
   const changes = describeChanges(filterFiles(pushed.files, isUnseen), filterFiles(project, isUnseen));
   if (changes.length === 0) return;
+  const ignored = await ignoredPaths(paths.specs, unknown.filter(isUnseen), caller).catch((): readonly string[] => []);
+  const remedies = [
+    ...(ignored.length < changes.length ? ['Pull or merge those changes first.'] : []),
+    ...ignored.map(
+      (path) =>
+        `git ignores ${specsPath(path)}: get the current version from whoever pushed it, or move yours away to keep that version.`,
+    ),
+  ];
   throw new CliError(
     [
       `The controller has files that did not come from this directory or its git history (last push: ${pushed.by}, ${dayAndTime(pushed.at)}). Your push would have:`,
       ...changes.map((line) => `  ${line}`),
-      `Nothing was sent. Pull or merge those changes first. To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
+      `Nothing was sent. ${remedies.join(' ')} To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
     ].join('\n'),
   );
 }

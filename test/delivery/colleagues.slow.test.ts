@@ -1,4 +1,4 @@
-import { rename, symlink } from 'node:fs/promises';
+import { rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { describe, expect, it } from 'vitest';
@@ -90,7 +90,7 @@ describe('a push without --force', () => {
     await bob.edit('shop.yaml', compose('two'));
     bob.commit();
     expect((await bob.push()).changes).toEqual(['changed stacks/shop.yaml']);
-    await expect(ada.push()).rejects.toThrow('changed stacks/shop.yaml');
+    await expect(ada.push()).rejects.toThrow('changed stacks/shop.yaml\nNothing was sent. Pull or merge');
     ada.git('pull', '--quiet', '../bob', 'main');
     await ada.edit('shop.yaml', compose('three'));
     await ada.edit('key.secret', 'two');
@@ -101,7 +101,11 @@ describe('a push without --force', () => {
     const { bob } = await team();
     await bob.push();
     await bob.edit('key.secret', 'outdated');
-    await expect(bob.push()).rejects.toThrow('changed stacks/key.secret');
+    await expect(bob.push()).rejects.toThrow(
+      /changed stacks\/key.secret\nNothing was sent. git ignores .* move yours away/,
+    );
+    await rm(join(bob.specs, 'stacks/key.secret'));
+    expect((await bob.push()).changes).toEqual([]);
   });
 
   it('replaces an ignored file whose pushed version was once committed', async () => {

@@ -154,6 +154,17 @@ describe.each([
     expect([await poll(), await read('pw.txt')]).toEqual(['', 'two']);
   });
 
+  it('accepts a filtered file after the commands that it advises', async () => {
+    const { origin, poll, read } = await start();
+    origin.git('config', 'filter.lfs.clean', 'cat >/dev/null; echo version https://git-lfs.github.com/spec/v1');
+    await origin.commit({ 'pw.txt': 'two', '.gitattributes': 'pw.txt filter=lfs' });
+    expect(await poll()).toContain('remove its filter from .gitattributes, run git add --renormalize FILE, and commit');
+    await put(origin.directory, 'clusters/.gitattributes', '');
+    origin.git('add', '--renormalize', 'clusters/pw.txt');
+    await origin.commit({});
+    expect([await poll(), await read('pw.txt')]).toEqual(['', 'two']);
+  });
+
   it('publishes the status as one commit, and only if the branch exists', async () => {
     const { dir, origin, poll } = await start();
     await put(dir, 'status/prod.json', '1');

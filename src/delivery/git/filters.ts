@@ -11,7 +11,7 @@ const MARKERS = [
 const RECOGNIZED_FILTER = /^(lfs|git-crypt(-.+)?)$/;
 
 const REMEDY =
-  'encrypt secrets with sops, commit other files without a filter, or let git ignore the file and deliver it to the controller separately';
+  'encrypt a secret with sops, or let git ignore it and deliver it to the controller separately. For any other file, remove its filter from .gitattributes, run git add --renormalize FILE, and commit';
 
 /**
  * Throws if a file is not in the form that a service could use.
