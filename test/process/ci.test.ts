@@ -245,6 +245,7 @@ describe.each(process.env.SKEP_TEST_LONG ? (['github', 'gitlab'] as const) : (['
       const late = await run(lines.wait, { TIMEOUT: '1s' });
       expect(late.code).toBe(1);
       expect(late.stderr).toContain('has not seen this version');
+      expect(late.stderr).toContain('commit and push them if it follows git');
 
       await rename(path('clusters/simulated.yaml'), path('kept.yaml'));
       const gone = await run(lines.plan);

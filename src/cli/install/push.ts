@@ -57,7 +57,12 @@ export function printPushResult(
       : `${cluster}: pushed. To wait for the result: ${SKEP.waitUntilDeployed(cluster)}`,
   ]);
   if (git)
-    printStderr(context, printable(`Files that git does not ignore come from the branch ${git.branch} of ${git.url}.`));
+    printStderr(
+      context,
+      printable(
+        `Only files that git ignores are sent. To deploy a change to any other file, commit it and push it to the branch ${git.branch} of ${git.url}.`,
+      ),
+    );
   for (const file of overridden)
     printStderr(context, printable(`${file} is not in effect, because that branch tracks a file with the same path.`));
 }

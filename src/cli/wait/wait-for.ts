@@ -1,5 +1,6 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
+import { SKEP } from '../../model/commands.ts';
 import { headlineProblemOf } from '../../model/status/health.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { assertFleetComplete } from '../../report/complete-fleet.ts';
@@ -77,6 +78,11 @@ export async function waitFor(
     if (polls === 0) await warnIfNoController(statusDir, context);
     if (signal.aborted) return EXIT.failure;
     if (!isHealthy && remainingMs <= 0) {
+      if (result.isUnseen)
+        printStderr(
+          context,
+          `A controller on another machine gets your files only when you send them: commit and push them if it follows git, and run ${SKEP.push(name)} for all others.`,
+        );
       report(`not ${target.for} after ${describeDuration(timeoutMs)}: ${result.reason}`);
       return EXIT.failure;
     }
