@@ -5,7 +5,7 @@ import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { operatorOf } from '../install/open-servers.ts';
+import { operatorOf } from '../operator.ts';
 
 /** @param region null selects the default of the AWS configuration */
 export async function withLauncher<T>(

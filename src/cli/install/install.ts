@@ -23,7 +23,8 @@ import { saveSpec } from '../../spec-files/save-spec.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { type OpenServers, operatorOf } from './open-servers.ts';
+import { operatorOf } from '../operator.ts';
+import type { OpenServers } from './open-servers.ts';
 import { type InstallPlan, type InstallRequest, planInstall } from './plan-install.ts';
 import { needsUpgrade, upgrade } from './upgrade.ts';
 

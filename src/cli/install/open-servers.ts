@@ -57,6 +57,3 @@ async function onlyInstalledCluster({ specs }: Paths, context: CliContext): Prom
   if (names.length > 1) throw badInput(`Specify the cluster: ${names.join(' or ')}.`);
   return only;
 }
-
-export const operatorOf = ({ env }: CliContext): string =>
-  env.SUDO_USER || env.USER || env.LOGNAME || 'an unnamed operator';

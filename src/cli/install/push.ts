@@ -10,8 +10,9 @@ import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
+import { operatorOf } from '../operator.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
-import { type OpenServers, operatorOf } from './open-servers.ts';
+import type { OpenServers } from './open-servers.ts';
 
 export interface PushOptions {
   readonly settings: Settings;

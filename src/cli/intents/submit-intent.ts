@@ -8,6 +8,7 @@ import { isAlive, readController, readStatus } from '../../report/status-files.t
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
+import { operatorOf } from '../operator.ts';
 import { warnIfNoController } from '../wait/wait-for.ts';
 import { assertInboxExists } from './expect-inbox.ts';
 import { withInbox } from './with-inbox.ts';
@@ -36,7 +37,7 @@ export async function queueIntent(
 ): Promise<string> {
   await assertInboxExists(paths, context);
   const { random, clock, env } = context;
-  const by = env.SUDO_USER || env.USER || env.LOGNAME || 'an unnamed operator';
+  const by = operatorOf(context);
   const intent: Intent = { id: random.id(16), by, at: clock.now(), ...request };
   const pending = { cluster: name as ClusterName, intent };
   if (env.SKEP_INSTALLED) {

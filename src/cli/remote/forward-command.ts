@@ -10,7 +10,7 @@ import { INSTALLED_HOME } from '../../model/installed/layout.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { operatorOf } from '../install/open-servers.ts';
+import { operatorOf } from '../operator.ts';
 import { waitForCopy } from './find-leader.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 
