@@ -171,7 +171,7 @@ async function reportStatus(
     record: nextRecord,
     nextLookAt,
     author,
-    stackAuthors: await stackAuthorsOf(done, desired, before?.status.deployments ?? [], context),
+    stackAuthors: await stackAuthorsOf(done, desired, before?.status, context),
   });
   const isUntracked = declared.kind === 'absent' && statuses.previous === null && !(record.ok && record.value);
   if (isUntracked) return null;

@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path';
 import type { Authorship } from '../model/authorship.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import type { Desired } from '../model/desired.ts';
+import type { ClusterStatus } from '../model/status/status.ts';
 import type { Deployment } from '../model/status/trends.ts';
 import { type Step, startsDeployment } from '../model/step.ts';
 import type { Reconciliation } from './reconcile-context.ts';
@@ -21,20 +22,24 @@ export function stackPathsOf(
 }
 
 /**
- * The last commit to the files of each stack that these steps deploy.
- * @param deployments the earlier ones. If other files were deployed at the same commit, an uncommitted file has changed
+ * The last commit to the files of each stack that these steps deploy, or whose uncommitted deployment a new commit may
+ * have added.
+ * @param before the previous status. If other files were deployed at the same commit, an uncommitted file has changed
  */
 export async function stackAuthorsOf(
   steps: readonly Step[],
   desired: Desired | null,
-  deployments: readonly Deployment[],
+  before: Pick<ClusterStatus, 'deployments' | 'source'> | undefined,
   { authorOf }: Pick<Reconciliation, 'authorOf'>,
 ): Promise<Readonly<Record<string, Authorship | null>>> {
   const authors: Record<string, Authorship | null> = {};
   if (!desired || !authorOf) return authors;
   const base = dirname(desired.source.path);
+  const deployments = before?.deployments ?? [];
+  const isNewCommit = desired.source.commit !== (before?.source?.commit ?? null);
   for (const { name, compose, env } of desired.spec.spec.stacks ?? []) {
-    const hash = steps.flatMap((step) => (startsDeployment(step) && step.stack === name ? step.hash : [])).at(0);
+    const started = steps.flatMap((step) => (startsDeployment(step) && step.stack === name ? step.hash : [])).at(0);
+    const hash = started ?? (isNewCommit ? uncommittedHashOf(name, deployments) : undefined);
     if (hash === undefined) continue;
     const files = compose.map((path) => join(base, path));
     const related = stackPathsOf(base, { compose, env });
@@ -45,4 +50,10 @@ export async function stackAuthorsOf(
     authors[name] = earlier && earlier.hash !== hash ? 'by hand' : author;
   }
   return authors;
+}
+
+/** The hash of the stack's latest deployment, if no commit is known for these files. */
+function uncommittedHashOf(name: string, deployments: readonly Deployment[]): string | undefined {
+  const [latest, previous] = deployments.filter(({ stack }) => stack === name);
+  return latest?.commit === undefined && latest?.hash !== previous?.hash ? latest?.hash : undefined;
 }

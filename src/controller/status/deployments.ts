@@ -14,7 +14,10 @@ export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<Clus
   const settled = (before?.status.deployments ?? []).map((deployment, _, all) => {
     const isLatest = all.find(({ stack }) => stack === deployment.stack) === deployment;
     const stack = stacks.find(({ name }) => name === deployment.stack);
-    return isLatest ? withResult(deployment, stack, observed.now) : deployment;
+    if (!isLatest) return deployment;
+    // Files that were deployed from the work tree may have been committed since.
+    const author = stack?.hash === deployment.hash && !deployment.commit ? input.stackAuthors?.[stack.name] : null;
+    return withResult({ ...deployment, ...(typeof author === 'object' && author) }, stack, observed.now);
   });
   const deployments = started.reduce((all, step) => withStarted(all, step, input), settled);
   return deployments.length > 0 ? { deployments: deployments.slice(0, MAX_DEPLOYMENTS) } : {};

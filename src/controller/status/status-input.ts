@@ -16,7 +16,7 @@ export interface StatusInput extends VerdictInput {
   readonly done?: readonly Step[];
   /** The author of the spec that this reconciliation accepted. */
   readonly author?: Authorship | null | undefined;
-  /** By stack: the author of the files that this reconciliation started to deploy. */
+  /** By stack: the author of the files that this reconciliation started to deploy, or found committed. */
   readonly stackAuthors?: Readonly<Record<string, Authorship | null>>;
   /** The start of the last period in which no controller ran, in ms since the epoch. */
   readonly lastOutageAt?: number | null;
