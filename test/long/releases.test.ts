@@ -191,6 +191,23 @@ it('skep rollback returns to the old digest and secret, and its git revert makes
   expect([await tasks(), await migrationRuns()]).toEqual([before, 5]);
 });
 
+it('a commit during a migration waits for that run, and its own migration starts afterwards', async () => {
+  const tasks = async () => (await shop.cluster.swarm('service', 'ps', '-q', 'shop_migrate')).split('\n');
+  const earlier = await tasks();
+  await release('Slow migration', { migration: 'sleep 12' });
+  await shop.until('the job runs', ({ because }) => /waiting for job/.test(because));
+  await release('Next migration', {});
+  await shop.until('waiting', ({ because }) => /waiting for the current job run/.test(because));
+  await untilHealthy();
+  const format = '{{json .CreatedAt}} {{json .Status.Timestamp}} {{.Status.State}}';
+  const added = (await tasks()).filter((id) => !earlier.includes(id));
+  const runs = (await shop.cluster.swarm('inspect', '-f', format, ...added)).replaceAll('"', '').split('\n').sort();
+  console.log(runs);
+  const [slow = [], next = []] = runs.map((run) => run.split(' '));
+  expect([runs.length, slow[2], next[2]]).toEqual([2, 'complete', 'complete']);
+  expect(Date.parse(next[0] ?? '')).toBeGreaterThan(Date.parse(slow[1] ?? ''));
+});
+
 describe('a migration that is an ordinary service', () => {
   const once = (script: string, labels: object = {}) => {
     const deploy = { labels, endpoint_mode: 'dnsrr', restart_policy: { condition: 'none' } };
@@ -259,7 +276,9 @@ describe('an operator', () => {
   it('keeps a docker service rollback after a late crash', async () => {
     await shop.declare({ onFailure: undefined });
     await release('Late crash', { tag: '5', script: `${SERVE} & sleep 25; exit 1` });
+    const waited = shop.skep('wait', 'rel', '--for', 'Deployed', '--well-for', '2m', '--timeout', '90s');
     await shop.until('failed late', ({ lateFailure }) => lateFailure);
+    expect(await waited).toMatchObject({ code: 1, output: expect.stringMatching(/(crashed after|restarted 3).*\n?$/) });
     for (const name of ['shop_one', 'shop_two']) await shop.cluster.swarm('service', 'rollback', '--detach', name);
     await shop.until('rolled back', ({ rolledBack }) => rolledBack?.length === 2);
     // Long enough for several corrections of drift.

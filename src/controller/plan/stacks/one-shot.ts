@@ -31,11 +31,12 @@ export const isJobRunning = ({ deployment, replicas, constraints }: ServiceView,
   deployment?.job?.state === 'running' &&
   (replicas !== null || members.some((member) => acceptsTasks(member) && meetsConstraints(constraints, member)));
 
-/** Whether a task of the job runs, and none has failed. */
-export const isJobInProgress = ({ id, deployment }: ServiceView, { tasks }: SwarmView): boolean =>
-  deployment?.job?.state === 'running' &&
-  !deployment.job.why &&
-  tasks.some((task) => task.serviceId === id && task.nodeId !== null && occupiesNode(task));
+/** Whether the job runs or is about to start. False once an attempt has failed, or if Docker finds no node for it. */
+export function isJobInProgress(service: ServiceView, swarm: SwarmView): boolean {
+  if (!isJobRunning(service, swarm) || service.deployment?.job?.why) return false;
+  const tasks = swarm.tasks.filter((task) => task.serviceId === service.id && occupiesNode(task));
+  return tasks.length === 0 || tasks.some(({ detail }) => !detail?.startsWith('no suitable node'));
+}
 
 /** Describes the first job that Docker no longer retries, or returns null. */
 export function firstFailedJob(services: readonly ServiceView[], declared: StackDeclaration): string | null {

@@ -54,7 +54,7 @@ describe('a stack with order: DependsOn', () => {
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Healthy', ['db:1', 'migrate:3', 'web:3']]);
   });
 
-  it("lets a running migration complete before it submits a newer one, for at most the stack's timeout", async () => {
+  it('lets a running migration complete before it submits a newer one', async () => {
     const cluster = await aReleaseCluster(ORDERED);
     const migrate = () => cluster.service('shop_migrate');
     async function stateBeforeSubmitting(tag: string): Promise<string | undefined> {
@@ -68,21 +68,34 @@ describe('a stack with order: DependsOn', () => {
     }
     await cluster.deploy(shop('1', '1', '1'), 60_000);
     await stateBeforeSubmitting('2');
-    const { swarm } = await cluster.sim.world();
     expect(await stateBeforeSubmitting('3')).toBe('complete');
     await cluster.reconcileFor(40_000);
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Healthy', ['db:1', 'migrate:3', 'web:3']]);
-
-    const awaitedAt = (now: number) => {
-      const stack = {
-        declared: { ...ORDERED, timeout: '2m' },
-        liveServices: swarm?.services,
-        situation: { now, swarm },
-      };
-      return unfinishedJobs(stack as never, ['shop_migrate', 'shop_web'], { at: 0 } as never);
-    };
-    expect([awaitedAt(119_999), awaitedAt(120_000)]).toEqual([['shop_migrate'], []]);
   });
+
+  const PENDING = { state: 'pending', nodeId: null };
+  it.each<[string, boolean, { task?: object | null; job?: object; order?: string; now?: number }]>([
+    ['runs', true, {}],
+    ['has no task yet', true, { task: null }],
+    ['has no node yet', true, { task: { ...PENDING, detail: 'pending task scheduling' } }],
+    ['fits on no node', false, { task: { ...PENDING, detail: 'no suitable node (insufficient resources)' } }],
+    ['is being retried', false, { job: { why: 'task: non-zero exit (1)' } }],
+    ['has completed', false, { job: { state: 'complete' } }],
+    ['has run for the timeout', false, { now: 120_000 }],
+    ['is in a stack without an order', false, { order: 'Parallel' }],
+  ])(
+    'the next version of a job that %s waits: %s',
+    (_, waits, { task = {}, job, order = 'DependsOn', now = 119_999 }) => {
+      const service = { id: 'id', name: 'migrate', replicas: 1, deployment: { job: { state: 'running', ...job } } };
+      const tasks = task ? [{ serviceId: 'id', nodeId: 'w1', state: 'running', detail: 'started', ...task }] : [];
+      const stack = {
+        declared: { order, timeout: '2m' },
+        liveServices: [service],
+        situation: { now, swarm: { tasks } },
+      };
+      expect(unfinishedJobs(stack as never, ['migrate', 'web'], { at: 0 } as never)).toEqual(waits ? ['migrate'] : []);
+    },
+  );
 
   it('does not repeat an update that Docker rolled back, and deploys nothing that depends on it', async () => {
     const cluster = await aReleaseCluster(ORDERED);
