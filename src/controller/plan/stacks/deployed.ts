@@ -3,7 +3,7 @@ import { SKEP } from '../../../model/commands.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { StackRecord } from '../../../model/stack.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { recheckAfter } from '../situation.ts';
+import { recheckAfter, SLOW_RECHECK_MS } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
 import { evaluateDrift } from './drift.ts';
@@ -82,7 +82,8 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const runningJob = stackRecord.isClean ? null : firstRunningJob(longRunning, declared, situation.swarm);
   const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack) ?? runningJob;
   if (healthProblem !== null) {
-    const recheckMs = recheckAfter(elapsedMs);
+    // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
+    const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
     const remediation = longRunning.some(({ deployment }) => deployment?.givenUp)
       ? `; ${SKEP.retry('NAME')} starts them`
       : '';
