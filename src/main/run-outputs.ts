@@ -17,7 +17,8 @@ export async function serve(
 ): Promise<Web | null> {
   if (web === null) return null;
   const { openWeb } = await import('../web/open-web.ts');
-  return openWeb(web, { ...deps, paths }, variable('USER') || 'operator');
+  const gitEnv = { PATH: variable('PATH'), HOME: variable('HOME') };
+  return openWeb(web, { ...deps, paths, gitEnv }, variable('USER') || 'operator');
 }
 
 export function openLog(

@@ -338,7 +338,13 @@ export interface StackState {
   /** True if the swarm was unreachable, so this is the last known state. */
   readonly isUnseen?: true;
   /** See the status schema for these three. */
-  readonly lastHealthy?: { at: string; commit: string | null; lastCommit?: string; changedJobs?: string[] };
+  readonly lastHealthy?: {
+    at: string;
+    commit: string | null;
+    lastCommit?: string;
+    changedJobs?: string[];
+    isRunning?: true;
+  };
   readonly rollback?: { at: string; by: string | null; isComplete: boolean };
   readonly lateFailure?: string;
 }

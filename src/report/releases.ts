@@ -1,3 +1,4 @@
+import { ON_CONTROLLER_HOST } from '../model/commands.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 
 /** What commands and the web UI say about rolling a stack back. */
@@ -7,23 +8,26 @@ export type StackStatus = NonNullable<ClusterStatus['stacks']>[number];
 export const isFailing = ({ state, lateFailure }: StackStatus): boolean =>
   ['Failed', 'RolledBack', 'Degraded'].includes(state) || lateFailure !== undefined;
 
+/** False if the failure left every service on the last healthy deployment, as a failed check does. */
+export const needsRollback = (stack: StackStatus): boolean => isFailing(stack) && !stack.lastHealthy?.isRunning;
+
 export const canRollBack = ({ lastHealthy, rollback }: StackStatus): boolean => lastHealthy !== undefined && !rollback;
 
 export const describeLastHealthy = ({ lastHealthy }: StackStatus): string =>
   `its last healthy deployment${lastHealthy?.commit ? ` (commit ${lastHealthy.commit.slice(0, 8)})` : ''}`;
 
 /** The warning that reverting the files would run an old version of a job, if it would. */
-export function revertWarnings({ lastHealthy }: StackStatus): readonly string[] {
+function revertWarnings({ lastHealthy }: StackStatus): readonly string[] {
   const jobs = lastHealthy?.changedJobs?.join(', ');
   return jobs
     ? [
-        `Reverting the files would run the old version of ${jobs} again. To avoid that, restore its current definition before you push the revert.`,
+        `Reverting the files would run the old version of ${jobs} again. To avoid that, restore its current definition before you push the revert, or correct that definition if the job failed.`,
       ]
     : [];
 }
 
 /** The commits of the stack's deployments since the last healthy one, newest first. Each is the last one of its push. */
-export const commitsDeployedSince = (
+const commitsDeployedSince = (
   { deployments = [] }: ClusterStatus,
   { name, lastHealthy }: StackStatus,
 ): readonly string[] => [
@@ -33,3 +37,27 @@ export const commitsDeployedSince = (
     ),
   ),
 ];
+
+/** The newest commit at which the stack had the files of its last healthy deployment. */
+export const lastHealthyCommit = ({ lastHealthy }: StackStatus): string | null =>
+  lastHealthy?.lastCommit ?? lastHealthy?.commit ?? null;
+
+/**
+ * Sentences on how to make a rollback permanent.
+ * @param inGit the commits to revert. Null without a work tree, as on a manager: they then come from the status
+ */
+export function revertAdvice(
+  status: ClusterStatus,
+  stack: StackStatus,
+  inGit: readonly string[] | null,
+): readonly string[] {
+  const commits = inGit ?? commitsDeployedSince(status, stack);
+  if (commits.length === 0) return [...revertWarnings(stack), 'To make this permanent, undo the change in its files.'];
+  const since = lastHealthyCommit(stack)?.slice(0, 8) ?? 'that deployment';
+  const caveat = `The command below names only commits that were deployed. Also revert any other commit to the stack's files after ${since}.`;
+  return [
+    ...revertWarnings(stack),
+    ...(inGit ? [] : [caveat]),
+    `To make this permanent, run: ${ON_CONTROLLER_HOST.revertCommits(commits)}`,
+  ];
+}

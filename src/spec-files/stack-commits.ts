@@ -2,13 +2,28 @@ import { dirname } from 'node:path';
 import type { Caller } from '../base/caller.ts';
 import { runGit } from '../base/git.ts';
 import { stackPathsOf } from '../controller/stack-authors.ts';
-import type { LocatedSpec } from './spec-files.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import { lastHealthyCommit, type StackStatus } from '../report/releases.ts';
+import { type LocatedSpec, readSpecArgument, specsNamed } from './spec-files.ts';
+
+/** The commits whose revert makes a stack's rollback permanent, newest first. Null if git cannot tell. Never rejects. */
+export async function commitsToRevert(
+  specs: string,
+  { metadata, status }: StatusFile,
+  stack: StackStatus,
+  caller: Caller,
+): Promise<readonly string[] | null> {
+  const since = lastHealthyCommit(stack);
+  if (!since || !status.source) return null;
+  const [located] = specsNamed(await readSpecArgument(status.source.path, specs).catch(() => []), metadata.name);
+  return located ? commitsOfStack(located, stack.name, since, caller) : null;
+}
 
 /**
  * The commits after `since` that changed a stack's files, newest first. Null if the spec is not in a work tree that has
  * that commit.
  */
-export async function commitsOfStack(
+async function commitsOfStack(
   { file, document }: LocatedSpec,
   name: string,
   since: string,

@@ -18,6 +18,8 @@ interface ActionPageProps {
   readonly kind: ActionKind;
   /** The digest of the held change. */
   readonly change: string | undefined;
+  /** The commits that a rollback undoes. Null if git cannot tell, and for other actions. */
+  readonly commits: readonly string[] | null;
   readonly mayAct: boolean;
   /**
    * Hidden form fields: the CSRF token, the request ID that deduplicates a double submission, and a digest of the state
@@ -33,7 +35,8 @@ interface ActionPageProps {
 }
 
 /** The confirmation page, which explains what an action will do. */
-export const ActionPage = ({ file, kind, change, mayAct, formKey, id, seen, refusal, reason }: ActionPageProps) => {
+export const ActionPage = (props: ActionPageProps) => {
+  const { file, kind, change, commits, mayAct, formKey, id, seen, refusal, reason } = props;
   const { name } = file.metadata;
   const action = WEB_ACTIONS[kind];
   const stack = kind === 'rollback' ? stackToRollBack(file.status, change) : undefined;
@@ -64,7 +67,7 @@ export const ActionPage = ({ file, kind, change, mayAct, formKey, id, seen, refu
             </p>
           ))}
           <ul class="effects">
-            {action.effects(file, change).map((text) => (
+            {action.effects(file, change, commits).map((text) => (
               <li>{text}</li>
             ))}
           </ul>

@@ -5,13 +5,7 @@ import type { Intent } from '../model/record.ts';
 import { rollbackRequestOf } from '../model/stack.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { describeDeletionImpact } from '../report/deletion-impact.ts';
-import {
-  canRollBack,
-  commitsDeployedSince,
-  describeLastHealthy,
-  revertWarnings,
-  type StackStatus,
-} from '../report/releases.ts';
+import { canRollBack, describeLastHealthy, revertAdvice, type StackStatus } from '../report/releases.ts';
 
 /**
  * The actions available in the web UI. Recovery, backups, reboots and scaling need more than a click, so they are
@@ -28,8 +22,8 @@ interface WebAction {
   readonly label: string;
   /** The CLI command, without the cluster name. */
   readonly command: string;
-  /** Sentences that describe the effects. */
-  effects(file: StatusFile, change?: string): readonly string[];
+  /** Sentences that describe the effects. `commits` are those that a rollback undoes, if git can tell. */
+  effects(file: StatusFile, change?: string, commits?: readonly string[] | null): readonly string[];
   /** True if the action permanently deletes something. */
   readonly isFinal?: true;
 }
@@ -103,15 +97,14 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
   rollback: {
     label: 'Roll back',
     command: 'rollback',
-    effects({ status }, change) {
+    effects({ status }, change, commits = null) {
       const stack = stackToRollBack(status, change);
       if (!stack) return [];
-      const commits = commitsDeployedSince(status, stack).map((commit) => commit.slice(0, 8));
       return [
         `skep returns ${stack.name} to ${describeLastHealthy(stack)}, and removes the services that were added since.`,
         'Jobs do not run again, and no data is restored. Changing the image of a service with data needs another confirmation.',
-        `The stack stays there until its files change. To make the rollback permanent, revert ${commits.join(', ') || 'the change'} in git.`,
-        ...revertWarnings(stack),
+        'The stack stays there until its files change.',
+        ...revertAdvice(status, stack, commits),
       ];
     },
   },

@@ -15,6 +15,8 @@ export interface WebDependencies {
   readonly fleet?: FleetName;
   /** skep's version, e.g. `0.4.0`. */
   readonly version: string;
+  /** The environment in which git reads the history of the specs directory. */
+  readonly gitEnv?: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
   readonly sink: EventSink;
   readonly metrics: Pick<Metrics, 'read'>;

@@ -7,7 +7,7 @@ import { printable, printableDeep } from '../report/printable.ts';
 import { isAlive, readController, readStatus } from '../report/status-files.ts';
 import { constantTimeEquals } from './access.ts';
 import { ActionPage } from './action-page.tsx';
-import { type ActionKind, isActionApplicable, isActionKind } from './actions.ts';
+import { type ActionKind, isActionApplicable, isActionKind, stackToRollBack } from './actions.ts';
 import { CLUSTER_NAME } from './api-schema.ts';
 import { ClusterPage, type ClusterProps } from './cluster/cluster-page.tsx';
 import { STATES } from './counts.tsx';
@@ -96,7 +96,7 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     const [name, kind] = [c.req.param('name'), c.req.param('kind')];
     const file = isActionKind(kind) ? await statusOf(name) : null;
     if (!isActionKind(kind) || file === null) return notFound(c, name);
-    return c.html(renderActionPage(c, file, kind, c.req.query('change'), null));
+    return c.html(await renderActionPage(c, file, kind, c.req.query('change'), null));
   });
 
   app.post('/clusters/:name/do/:kind', async (c) => {
@@ -106,8 +106,8 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     const form = await c.req.parseBody();
     const text = (field: string): string => (typeof form[field] === 'string' ? form[field].trim() : '');
     const change = text('change') || undefined;
-    const refuse = (message: string, status: 400 | 403 | 409 | 503) =>
-      c.html(renderActionPage(c, file, kind, change, message, text('reason')), status);
+    const refuse = async (message: string, status: 400 | 403 | 409 | 503) =>
+      c.html(await renderActionPage(c, file, kind, change, message, text('reason')), status);
     if (!mayAct || by === null) return refuse('You have read-only access. Nothing was done.', 403);
     if (!constantTimeEquals(text('key'), formKey)) {
       return refuse(
@@ -181,7 +181,13 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     return CLUSTER_NAME.test(name) ? printableDeep(await readStatus(dir, name)) : null;
   }
 
-  const renderActionPage = (
+  async function commitsUndoneBy(file: StatusFile, change: string | undefined, signal: AbortSignal) {
+    const stack = stackToRollBack(file.status, change);
+    const { commitsToRevert } = await import('../spec-files/stack-commits.ts');
+    return stack ? commitsToRevert(paths.specs, file, stack, { env: dependencies.gitEnv ?? {}, signal }) : null;
+  }
+
+  const renderActionPage = async (
     c: RequestContext,
     file: StatusFile,
     kind: ActionKind,
@@ -191,7 +197,8 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
   ) => {
     const { mayAct, formKey } = c.get('asker');
     const form = { formKey, id: randomBytes(12).toString('hex'), seen: formStateDigest(file, kind, change) };
-    return htmlOf(<ActionPage {...{ file, kind, change, mayAct, refusal, reason, ...form }} />, fleet);
+    const commits = kind === 'rollback' ? await commitsUndoneBy(file, change, c.req.raw.signal) : null;
+    return htmlOf(<ActionPage {...{ file, kind, change, commits, mayAct, refusal, reason, ...form }} />, fleet);
   };
 
   const notFound = (c: RequestContext, name: string) =>

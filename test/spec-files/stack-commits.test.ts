@@ -1,13 +1,15 @@
 import { execSync } from 'node:child_process';
-import { mkdtemp, readFile } from 'node:fs/promises';
+import { mkdtemp, readFile, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
-import { type LocatedSpec, readSpecDirectory, specsNamed } from '../../src/spec-files/spec-files.ts';
-import { commitsOfStack } from '../../src/spec-files/stack-commits.ts';
-import { put } from '../cli/support/status-builder.ts';
+import { rollbackRequestOf } from '../../src/model/stack.ts';
+import type { StackStatus } from '../../src/report/releases.ts';
+import { commitsToRevert } from '../../src/spec-files/stack-commits.ts';
+import { aStatus, put } from '../cli/support/status-builder.ts';
 import { removeFolder } from '../support/remove-folder.ts';
+import { createWebBench } from '../web/support/web-bench.ts';
 
 it("reverting a stack's commits restores its files, and leaves the stack in the same directory alone", async () => {
   const root = await mkdtemp(join(tmpdir(), 'skep-commits-'));
@@ -28,11 +30,40 @@ it("reverting a stack's commits restores its files, and leaves the stack in the 
   const healthy = commit('shop.yaml', 'good');
   const [bad, , worse] = [commit('shop.yaml', 'bad'), commit('mail.yaml', 'unrelated'), commit('shop.yaml', 'worse')];
 
-  const [located] = specsNamed(await readSpecDirectory(join(root, 'clusters')), 'demo');
+  const specs = join(root, 'clusters');
+  const stackAt = (since: string): StackStatus => ({
+    name: 'shop',
+    state: 'Failed',
+    because: '',
+    hash: 'h',
+    commit: worse,
+    running: 0,
+    declared: 1,
+    since: '2020-01-02T00:00:00Z',
+    lastHealthy: { at: '2020-01-01T00:00:00Z', commit: since },
+  });
+  const file = aStatus('demo', {
+    source: { path: 'demo.yaml', line: 1, commit: worse },
+    stacks: [stackAt(healthy)],
+    // One push delivered both commits.
+    deployments: [
+      { stack: 'shop', hash: 'h', startedAt: '2020-01-02T00:00:00Z', result: 'Failed', summary: '', commit: worse },
+    ],
+  });
   const commitsSince = (since: string) =>
-    commitsOfStack(located as LocatedSpec, 'shop', since, { env, signal: new AbortController().signal });
+    commitsToRevert(specs, file, stackAt(since), { env, signal: new AbortController().signal });
   const commits = await commitsSince(healthy);
   expect(commits).toEqual([worse, bad]);
+
+  const web = await createWebBench({ gitEnv: env });
+  await web.show(file);
+  const page = () =>
+    web.text(`/clusters/demo/do/rollback?change=${encodeURIComponent(rollbackRequestOf(stackAt(healthy)))}`);
+  expect(await page(), 'without a work tree').toMatch(/Also revert any other commit.*git revert \w{12}</);
+  await symlink(specs, web.needs.paths.specs);
+  expect(await page()).toContain(`run: ${ON_CONTROLLER_HOST.revertCommits([worse, bad])}<`);
+  expect(await page()).not.toContain('Also revert');
+
   sh(ON_CONTROLLER_HOST.revertCommits(commits ?? []));
   const texts = await Promise.all(
     stacks.map(({ name }) => readFile(join(root, `clusters/stacks/${name}.yaml`), 'utf8')),

@@ -47,6 +47,7 @@ export async function listDeployments(
   for (const each of selected.filter(({ lastHealthy }) => lastHealthy)) {
     const target = describeLastHealthy(each);
     if (each.rollback) printStderr(context, printable(`${each.name} is rolled back to ${target}.`));
+    else if (each.lastHealthy?.isRunning) printStderr(context, printable(`${each.name} still runs ${target}.`));
     else if (isFailing(each) || stack !== undefined)
       printStderr(context, printable(`To return ${each.name} to ${target}: ${SKEP.rollback(cluster, each.name)}`));
   }

@@ -1,20 +1,12 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
-import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
+import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
-import {
-  commitsDeployedSince,
-  describeLastHealthy,
-  isFailing,
-  revertWarnings,
-  type StackStatus,
-} from '../../report/releases.ts';
+import { describeLastHealthy, isFailing, revertAdvice, type StackStatus } from '../../report/releases.ts';
 import { timeOfDay } from '../../report/time.ts';
-import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
-import { commitsOfStack } from '../../spec-files/stack-commits.ts';
+import { commitsToRevert } from '../../spec-files/stack-commits.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
@@ -53,14 +45,15 @@ export async function runRollback(
   const deadline = clock.monotonic() + timeoutMs;
   let lastProgress = '';
   while (!signal.aborted && clock.monotonic() < deadline) {
-    const { status } = await expectStatus(cluster, paths);
+    const file = await expectStatus(cluster, paths);
+    const { status } = file;
     const stack = status.stacks?.find((other) => other.name === chosen.name);
     if (stack?.hash !== chosen.hash)
       throw new CliError(`The files of ${chosen.name} changed, which cancels the rollback.`);
     if (stack.rollback?.isComplete && !status.staleSince) {
       const summary = `${cluster}: ${stack.name} runs ${describeLastHealthy(stack)}, and stays there until its files change.`;
-      const advice = await revertAdvice(cluster, status, stack, paths, context);
-      print(context, [summary, ...revertWarnings(stack), advice].map(printable));
+      const commits = await commitsToRevert(paths.specs, file, stack, context);
+      print(context, [summary, ...revertAdvice(status, stack, commits)].map(printable));
       return EXIT.success;
     }
     const isAbandoned = !stack.rollback && (lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy.at);
@@ -91,19 +84,4 @@ function chooseStack(cluster: string, stacks: readonly StackStatus[], name: stri
       ? `specify one of the stacks of ${cluster}: ${known}`
       : `${cluster} has no stack ${name} (stacks: ${known})`,
   );
-}
-
-/** A manager has no work tree, so there the commits come from the status. */
-async function revertAdvice(
-  cluster: string,
-  status: ClusterStatus,
-  stack: StackStatus,
-  { specs }: Paths,
-  context: CliContext,
-): Promise<string> {
-  const [located] = specsNamed(await readSpecDirectory(specs), cluster);
-  const since = stack.lastHealthy?.lastCommit ?? stack.lastHealthy?.commit;
-  const inGit = located && since ? await commitsOfStack(located, stack.name, since, context) : null;
-  const commits = inGit ?? commitsDeployedSince(status, stack);
-  return `To make this permanent, ${commits.length > 0 ? `run: ${ON_CONTROLLER_HOST.revertCommits(commits)}` : 'undo the change in its files.'}`;
 }

@@ -129,6 +129,10 @@ const stack = z.strictObject({
         .array(z.string())
         .optional()
         .describe('Jobs that changed since, and that reverting the files would run again; if absent: none'),
+      isRunning: z
+        .literal(true)
+        .optional()
+        .describe('The current files failed before any service was changed; if absent: they did not'),
     })
     .optional()
     .describe('The deployment to which `skep rollback` returns, or has returned; if absent: there is none'),

@@ -5,7 +5,7 @@ import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { untimedMessageOf, untimedSummaryOf } from '../../model/status/summary.ts';
 import { moveBranches, nodesReady } from '../../report/cluster-branch.ts';
 import { describeLostQuorum, describeServiceImpact } from '../../report/lost-quorum.ts';
-import { isFailing } from '../../report/releases.ts';
+import { needsRollback } from '../../report/releases.ts';
 import { isRolloutProgressing } from '../../report/rollout.ts';
 import { serviceRowsOf } from '../../report/services.ts';
 import { otherActions } from '../actions.ts';
@@ -84,7 +84,7 @@ export const ClusterPage = (props: ClusterProps) => {
         </span>
         {actions.length > 0 && (
           <div class="acts">
-            {status.stacks?.filter(isFailing).map((stack) => (
+            {status.stacks?.filter(needsRollback).map((stack) => (
               <RollbackLink cluster={name} stack={stack} isMain />
             ))}
             {actions.map((kind) => (

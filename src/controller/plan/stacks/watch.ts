@@ -44,10 +44,12 @@ export function withWatch(stack: StackSituation, previous: StackRecord | undefin
     return isWatched ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
   }
   const changed = changedSince(target, liveServices);
-  if (changed.length === 0)
-    return target.commit
-      ? { ...described, because: `${watched.because}; the stack still has ${describeRelease(target)}` }
-      : described;
+  if (changed.length === 0) {
+    const isRunning = Object.keys(target.services).length === liveServices.length;
+    const suffix = target.commit ? `; the stack still has ${describeRelease(target)}` : '';
+    const lastHealthy = { ...described.lastHealthy, ...(isRunning && { isRunning }) };
+    return { ...described, lastHealthy, because: watched.because + suffix };
+  }
   const [migration, stateful] = [changed.find((service) => isMigration(service, target)), changed.find(hasData)];
   const risk = migration ? `job ${migration.name} has run` : stateful && `${stateful.name} has data and was changed`;
   const hasStarted = note.hash === desired.hash || note.attempt?.hash === desired.hash;

@@ -53,6 +53,28 @@ describe('a rollback', () => {
     expect((await cluster.versions()).shop_migrate).toBe(jobVersion);
   });
 
+  it('after a failed migration ends once the job is corrected, as its advice says', async () => {
+    const cluster = await aReleaseCluster();
+    await cluster.deploy({ web: web('1'), migrate: migration('1') });
+    await cluster.deploy({ web: web('2'), migrate: migration('fails') });
+    await rollBack(cluster);
+    expect((await cluster.skep('rollback', 'demo')).stdout).toContain('correct that definition if the job failed');
+    await cluster.deploy({ web: web('1'), migrate: migration('2') });
+    expect(cluster.stack()?.state).toBe('Healthy');
+  });
+
+  it('is advised after a failed check only if an earlier failure changed a service', async () => {
+    const cluster = await aReleaseCluster();
+    const unplaceable = web('3', { deploy: { placement: { constraints: ['node.labels.gpu==yes'] } } });
+    const advice = async () => (await cluster.skep('deployments', 'demo')).stderr;
+    await cluster.deploy({ web: web('1') });
+    await cluster.deploy({ web: unplaceable });
+    expect(await advice()).toBe('shop still runs its last healthy deployment.\n');
+    await cluster.deploy({ web: web('fails') });
+    await cluster.deploy({ web: unplaceable });
+    expect(await advice()).toContain('skep rollback demo shop');
+  });
+
   it('undoes a healthy deployment too, and never returns to that one afterwards', async () => {
     const cluster = await aReleaseCluster();
     await cluster.deploy({ web: web('1') });
