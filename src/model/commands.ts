@@ -258,6 +258,8 @@ export const ON_SERVER = {
     line(namespace && inNamespace(namespace, '').trim(), 'sysctl -w net.ipv4.ip_forward=1'),
   /** Lasts until the next reboot. */
   resizeConntrack: (entries: number) => `sysctl -w net.netfilter.nf_conntrack_max=${entries}`,
+  /** Applies to every interface, until the next reboot. */
+  loosenReversePathFilter: () => 'sysctl -w net.ipv4.conf.all.rp_filter=2',
   /** On a manager. Docker removes the network in the background, and rejects a second ingress network meanwhile. */
   recreateIngress: (name: string, subnet: string) =>
     `echo y | docker network rm ${name} && sleep 10 && docker network create --driver overlay --ingress --subnet ${subnet} ${name}`,

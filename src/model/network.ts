@@ -229,6 +229,8 @@ export const NETWORK_NOTICES = [
   'PortLost',
   /** A process on a server listens on a port of the routing mesh, which takes its clients. */
   'PortShadowed',
+  /** Strict reverse path filtering drops packets in every round. */
+  'ReversePathDrops',
 ] as const;
 
 export const isNetworkNotice = (kind: NetworkFault['kind']): kind is (typeof NETWORK_NOTICES)[number] =>

@@ -136,7 +136,8 @@ export function createNetworkWatch({
     const now = clock.now();
     const remainingFaults = state.faults.filter(({ servers }) => servers.some((server) => ready.has(server)));
     const findingsByNode = byNode(results);
-    const probeRound = { swarm: networks, findings: findingsByNode, now, answeredPorts: state.answeredPorts };
+    const earlier = { answeredPorts: state.answeredPorts, previousFindings: byNode(state.results) };
+    const probeRound = { swarm: networks, findings: findingsByNode, now, ...earlier };
     const { faults, ports } = diagnoseNetwork(probeRound);
     state.answeredPorts = answeredPortsAfter(probeRound, ports);
     state.faults = updateTrackedFaults(remainingFaults, faults, new Set(findingsByNode.keys()), now, (fault) =>

@@ -54,7 +54,12 @@ async function notified(since: number, ...patterns: readonly string[]): Promise<
   log(text);
   for (const pattern of patterns)
     log(`${pattern}: notified after ${Math.round(((messageOf(pattern)?.at ?? Number.NaN) - since) / 1_000)} s`);
-  expect.soft(patterns.filter((pattern) => !messageOf(pattern))).toEqual([]);
+  const missing = patterns.filter((pattern) => !messageOf(pattern));
+  if (missing.length > 0) {
+    const { because, notices, unreached, ports } = (await lab.workspace.statusOf('lab'))?.status ?? {};
+    log(JSON.stringify({ because, notices, unreached, ports }));
+  }
+  expect.soft(missing).toEqual([]);
   return text;
 }
 
@@ -83,6 +88,24 @@ function openShell(guest: Guest): (script: string) => Promise<void> {
 const holdSockets = (program: string): string =>
   `rm -f /run/sockets; systemd-run --unit=sockets perl -MIO::Socket::INET -e '${program}; open F, ">/run/sockets"; sleep'
   until [ -e /run/sockets ]; do sleep 1; done`;
+
+/** A client in another subnet that keeps sending requests. They arrive on `eth0`, and the replies leave on a second interface. */
+async function startRemoteClient(guest: Guest) {
+  const address = '192.168.77.200';
+  const bridge = await vmLab(['exec', 'cat', '/sys/class/net/br0/address']);
+  await vmLab(['exec', 'ip', 'address', 'replace', `${address}/32`, 'dev', 'br0']);
+  await plant(
+    guest,
+    `sysctl -w net.ipv4.conf.all.rp_filter=0
+    ip link add alt link eth0 type macvlan; ip link set alt arp off up
+    ip neighbor replace ${address} lladdr ${bridge} dev alt; ip route add ${address} dev alt`,
+    'ip link del alt; sysctl -w net.ipv4.conf.all.rp_filter=0',
+  );
+  const request = () => responds(guest, '/', 8081, addressOf(guest), address);
+  const timer = setInterval(request, 4_000);
+  onTestFinished(() => clearInterval(timer));
+  return { responds: request };
+}
 
 const failExt4 = (mount: string): string =>
   `mount -o remount,errors=remount-ro ${mount}; echo test >/sys/fs/ext4/$(basename "$(findmnt -no SOURCE ${mount})")/trigger_fs_error`;
@@ -122,7 +145,9 @@ describe('alerts on real kernels', () => {
         const { status } = (await lab.workspace.statusOf('lab')) ?? {};
         for (const { kind } of status?.unreached ?? []) faults.add(kind);
         for (const { kind, what } of status?.notices ?? [])
-          (/^(Port|Packets|Backends|Conntrack|Subnet|Gossip|HostSick)/.test(kind) ? faults : notices).add(what);
+          (/^(Port|Packets|Backends|Conntrack|Subnet|Gossip|ReversePath|HostSick)/.test(kind) ? faults : notices).add(
+            what,
+          );
       }
     }
     const before = await Promise.all(GUESTS.map(sshCpuMs));
@@ -165,7 +190,9 @@ describe('alerts on real kernels', () => {
     expect(await responds('vm2', '/', 8081)).toBe(true);
   });
 
-  it("name a blocked gossip port, and a published port that takes a host process's clients", async () => {
+  it("name a blocked gossip port, a port that takes a host process's clients, and strict rp_filter", async () => {
+    const remote = await startRemoteClient('vm3');
+    expect.soft(await remote.responds()).toBe(true);
     const rule = 'INPUT -p tcp --dport 7946 -j DROP';
     const peers = [addressOf('vm1'), addressOf('vm3')];
     const since = Date.now();
@@ -181,9 +208,12 @@ describe('alerts on real kernels', () => {
         docker service create --detach --no-resolve-image --name late --constraint node.hostname==vm3 --publish 8082:8080 skep-test/service:lab`,
         'docker service rm late; systemctl stop sockets',
       ),
+      plant('vm3', 'sysctl -w net.ipv4.conf.eth0.rp_filter=1', 'sysctl -w net.ipv4.conf.eth0.rp_filter=0'),
     ]);
-    const text = await notified(since, 'GossipPortBlocked vm2', 'PortShadowed late');
-    expect.soft(await responds('vm1', '/', 8082)).toBe(true);
+    const text = await notified(since, 'GossipPortBlocked vm2', 'PortShadowed late', 'ReversePathDrops vm3');
+    expect.soft(await Promise.all([responds('vm1', '/', 8082), remote.responds()])).toEqual([true, false]);
+    await runAdvice(text, ON_SERVER.loosenReversePathFilter(), on('vm3'));
+    expect.soft(await remote.responds()).toBe(true);
     await runAdvice(text, ON_SERVER.openPort(7946, 'tcp', peers), on('vm2'));
     await untilAnswering();
   });

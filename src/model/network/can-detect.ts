@@ -47,6 +47,8 @@ export function canDetect(fault: NetworkFault, round: ProbeRound): boolean {
     case 'FirewallFlushesRules':
     case 'VirtualIpsUnsupported':
       return servers.some(hasDataPlane);
+    case 'ReversePathDrops':
+      return servers.some((server) => hasDataPlane(server) && round.previousFindings?.get(server)?.dataPlane);
     case 'NodeUnresponsive':
     case 'GossipPortBlocked':
       return !servers.some(isBusy);

@@ -15,6 +15,8 @@ export interface DataPlane {
   readonly flush?: NftablesFlush;
   /** The host's IPv4 routes, except the default route. */
   readonly routes?: readonly Route[];
+  /** The packets that reverse path filtering has dropped since the boot. Omitted unless it is strict on an interface. */
+  readonly reversePathDrops?: number;
   /** One for each inspected network whose namespace exists. */
   readonly loadBalancers: readonly LoadBalancer[];
 }

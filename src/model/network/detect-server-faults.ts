@@ -2,7 +2,7 @@ import { ON_SERVER } from '../commands.ts';
 import { GOSSIP_PORT, isPathFault, type NetworkFault, type NetworkServer } from '../network.ts';
 import { conntrackLevelOf, isConntrackFull, type ProbeRound } from './server-state.ts';
 
-/** Finds servers that drop new connections on all ports. Pure. */
+/** Finds servers that drop connections on all ports. Pure. */
 
 /** The kernel's default for a server with more than 4 GB of memory. An entry takes about 300 bytes. */
 const MIN_SUGGESTED_ENTRIES = 262_144;
@@ -34,6 +34,26 @@ export const detectConntrackFaults = (round: ProbeRound): readonly NetworkFault[
         ports: round.swarm.services.flatMap(({ ports = [] }) => ports.map(({ port }) => port)),
         saw: `${table} is full, so the kernel drops new connections`,
         effect: `New connections to ${name} and its tasks time out, SSH included. Established ones continue.`,
+      },
+    ];
+  });
+
+/** Finds servers on which strict reverse path filtering keeps dropping packets. Probes between servers cannot show that. */
+export const detectReversePathDrops = ({ swarm, findings, previousFindings }: ProbeRound): readonly NetworkFault[] =>
+  swarm.servers.flatMap(({ id, name }): readonly NetworkFault[] => {
+    const [before, now] = [previousFindings, findings].map((round) => round?.get(id)?.dataPlane?.reversePathDrops);
+    if (before === undefined || now === undefined || now <= before) return [];
+    return [
+      {
+        kind: 'ReversePathDrops',
+        key: `ReversePathDrops ${id}`,
+        servers: [id],
+        saw: `strict reverse path filtering (rp_filter=1) on ${name} keeps dropping packets, because the route to their sender uses another interface`,
+        effect: `Clients with such an asymmetric route cannot connect to ${name}.`,
+        fixes: [
+          { description: 'use loose filtering (no downtime)', command: ON_SERVER.loosenReversePathFilter(), on: id },
+          { description: 'then make the setting permanent in /etc/sysctl.d, or correct the routes' },
+        ],
       },
     ];
   });

@@ -4,7 +4,7 @@ import type { NetworkFault, NetworkFindings, PortStatus } from '../network.ts';
 import { detectBalancerFaults } from './detect-balancer-faults.ts';
 import { detectNetworkFaults, formatList } from './detect-faults.ts';
 import { detectFirewallFaults } from './detect-firewall-faults.ts';
-import { detectConntrackFaults, detectSilentServers } from './detect-server-faults.ts';
+import { detectConntrackFaults, detectReversePathDrops, detectSilentServers } from './detect-server-faults.ts';
 import { detectSubnetOverlaps } from './detect-subnet-overlaps.ts';
 import { detectShadowedPorts, evaluatePorts } from './ports.ts';
 import { ingressOf, isConntrackFull, type ProbeRound } from './server-state.ts';
@@ -45,10 +45,8 @@ export function diagnoseNetwork(probed: ProbeRound): Diagnosis {
         : undefined),
   );
   const faults = [...conntrack, ...firewall, ...overlay, ...balancers, ...detectSilentServers(round, overlay)];
-  return {
-    faults: [...faults, ...overlaps, ...notices, ...detectShadowedPorts(round), ...leftoverEntries(round)],
-    ports,
-  };
+  const ofClients = [...detectShadowedPorts(round), ...detectReversePathDrops(round)];
+  return { faults: [...faults, ...overlaps, ...notices, ...ofClients, ...leftoverEntries(round)], ports };
 }
 
 /** A full conntrack table drops every new connection from and to its server, so those probes show no other fault. */

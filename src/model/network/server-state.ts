@@ -13,6 +13,8 @@ export interface ProbeRound {
   readonly now: number;
   /** The published ports that answered in an earlier round, from `answeredPortsAfter`. */
   readonly answeredPorts?: readonly string[];
+  /** The findings of the previous round, with which counters are compared. */
+  readonly previousFindings?: ReadonlyMap<NodeId, NetworkFindings>;
 }
 
 /** A server whose data plane was read. */

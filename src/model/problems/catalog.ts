@@ -147,6 +147,7 @@ const NOTICE_ROWS = {
   GossipPortBlocked: { ...WARNING, title: 'TCP 7946 is blocked between servers' },
   PortLost: { ...ERROR, title: 'A published port no longer answers on any server' },
   PortShadowed: { ...WARNING, title: 'A published port takes the clients of a process on a server' },
+  ReversePathDrops: { ...WARNING, title: 'rp_filter drops packets' },
   CheckSkipped: { ...ADVICE, title: 'Checks that cannot run' },
   NoLeader: { ...ERROR, title: 'No leading controller' },
   StandbyUnavailable: { ...WARNING, title: 'Standby controller unavailable' },

@@ -121,6 +121,18 @@ describe('a published port', () => {
     expect(summarize(listening(8081)).faults).toEqual([]);
   });
 
+  it('may lose clients to strict reverse path filtering, which is reported only while it drops packets', () => {
+    const dropped = (count: number) =>
+      recorded('healthy', (output, guest) =>
+        guest === 'vm2' ? `${output}\nstate host reverse-path-drops ${count}` : output,
+      );
+    const faultsAfter = ({ findings }: ProbeRound, round: ProbeRound) =>
+      summarize({ ...round, previousFindings: findings }).faults;
+    expect(faultsAfter(dropped(7), dropped(9))).toEqual(['ReversePathDrops vm2']);
+    expect(faultsAfter(dropped(9), dropped(9))).toEqual([]);
+    expect(faultsAfter(recorded('healthy'), dropped(9))).toEqual([]);
+  });
+
   it('gives no notice while its service is updated, or while Docker on that server is not readable', () => {
     expect(summarize(withService(withReply(''), 'web', { isUpdating: true })).faults).toEqual([]);
     const round = withReply('');

@@ -40,11 +40,18 @@ export const plantPortRule = (guest: Guest) =>
   plant(guest, `iptables -I DOCKER-USER ${PORT_RULE}`, `iptables -D DOCKER-USER ${PORT_RULE}`);
 
 /** Whether an HTTP request from outside the swarm succeeds. */
-export const responds = (guest: Guest, path = '/', port = 8080, address = addressOf(guest)): Promise<boolean> =>
+export const responds = (
+  guest: Guest,
+  path = '/',
+  port = 8080,
+  address = addressOf(guest),
+  source?: string,
+): Promise<boolean> =>
   vmLab([
     'exec',
     'curl',
     '-fsS',
+    ...(source ? ['--interface', source] : []),
     '--noproxy',
     '*',
     '-m',

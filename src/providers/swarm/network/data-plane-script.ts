@@ -15,6 +15,11 @@ nftables_flush() {
   done
   case $(systemctl show -p ExecStop nftables 2>/dev/null) in *'flush ruleset'*) echo flush-on-stop ;; esac
 }
+# The number of packets that reverse path filtering has dropped, if it is strict. Loose mode for "all" overrides each interface.
+reverse_path_drops() {
+  read -r mode </proc/sys/net/ipv4/conf/all/rp_filter && [ "$mode" != 2 ] && grep -qx 1 /proc/sys/net/ipv4/conf/*/rp_filter || return 0
+  awk '$1 == "TcpExt:" { if (at) print "reverse-path-drops", $at; for (i = 2; i <= NF; i++) if ($i == "IPReversePathFilter") at = i }' /proc/net/netstat
+}
 host_state() {
   {
     read -r forward </proc/sys/net/ipv4/ip_forward; echo forward "$forward"
@@ -25,6 +30,7 @@ host_state() {
     fi
     ip -4 route show | head -n 500 | sed 's/^/route /'
     ! has ipvsadm || echo ipvsadm
+    reverse_path_drops
     host_rules
     nftables_flush
   } 2>/dev/null | label host

@@ -33,6 +33,7 @@ export function parseDataPlane(
   if (forward === undefined) return undefined;
   const flush = parseFlush(host);
   const routes = captures(host, /^route (\d.*)$/).map(parseRoute);
+  const [reversePathDrops] = captures(host, /^reverse-path-drops (\d+)$/).map(Number);
   return {
     isForwarding: forward !== '0',
     hasIpvs: host.includes('IP Virtual Server'),
@@ -42,6 +43,7 @@ export function parseDataPlane(
     ...(host.includes('rules-read') && { firewall: parseFirewall(host) }),
     ...(flush && { flush }),
     ...(routes.length > 0 && { routes }),
+    ...(reversePathDrops !== undefined && { reversePathDrops }),
     loadBalancers: networks.flatMap((network): readonly LoadBalancer[] => {
       const namespace = namespaceOf(network);
       const lines = linesOf(namespace);
