@@ -128,16 +128,15 @@ describe('a webhook receiver', () => {
     expect(at - runsAt).toBeLessThan(DELAY_MS + 75_000);
   });
 
-  it('hears nothing of a backup that stops a service, nor of a move that takes twice the delay', async () => {
+  it('hears nothing of a backup and a move that stop a service for twice the delay', async () => {
     const [w1 = '', w2 = ''] = await c.nodes('web');
     const flags = [
       ...['--constraint', `node.hostname==${w1}`, '--mount', 'source=rows,target=/data', '--label', 'skep.backup=stop'],
       ...['--health-cmd', 'test -e /ready', '--health-interval', '1s', '--health-start-period', '5m'],
       ...['--stop-grace-period', '1s'],
     ];
-    const slowThirdStart = `[ ! -e /data/second ] || sleep ${(2 * DELAY_MS) / 1_000}
-      [ ! -e /data/rows ] || : >/data/second; echo 1 >/data/rows; : >/ready; serve`;
-    await create('db', flags, slowThirdStart);
+    const slowRestart = `[ ! -e /data/rows ] || sleep ${(2 * DELAY_MS) / 1_000}; echo 1 >/data/rows; : >/ready; serve`;
+    await create('db', flags, slowRestart);
     await untilRunning('db');
     await skep('backup', 'alerts', 'db');
     await untilRunning('db');

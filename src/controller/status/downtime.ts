@@ -14,6 +14,9 @@ import type { StatusInput } from './status-input.ts';
 type Services = Pick<ClusterStatus, 'services' | 'servicesBelowStrength' | 'staleSince'>;
 type Stacks = NonNullable<ClusterStatus['stacks']>;
 
+/** How long tasks may take to start after planned downtime, as a database that replays its log does. */
+const MAX_PLANNED_START_MS = 600_000;
+
 /** The alert settings of the effective spec, for the readers of the status. */
 export function alertSettingsOf({ desired, before }: StatusInput): Pick<ClusterStatus, 'alerts'> {
   if (desired === null) return before?.status.alerts ? { alerts: before.status.alerts } : {};
@@ -38,6 +41,9 @@ export function withDowntime<T extends Services>(current: T, stacks: Stacks, inp
     if (!shortfall) return service;
     const previous = input.before?.status.services?.find(({ name }) => name === service.name);
     if (isPlanned(service, previous, input)) return { ...service, downtime: 'planned' };
+    const startingSince = previous?.startingSince ?? isoTime(now);
+    if (isStartingAgain(service, previous, input) && now - fromIsoTime(startingSince) < MAX_PLANNED_START_MS)
+      return { ...service, downtime: 'planned', startingSince };
     if (shortfall.running > 0) return service;
     const downSince = previous?.downSince ?? (isReplaced(service, previous, stacks, input) ? isoTime(now) : null);
     if (downSince === null) return service;
@@ -74,14 +80,30 @@ function isReplaced(
   return previous.running > 0 || previous.downtime === 'planned' || !isDeploying(before?.status.stacks);
 }
 
+/** Whether the tasks that skep stopped are starting. A new version is not part of the planned downtime. */
+function isStartingAgain(
+  { name, cause, update }: ServiceStatus,
+  previous: ServiceStatus | undefined,
+  { observed, plan }: StatusInput,
+): boolean {
+  if (previous?.downtime !== 'planned' || cause || update || plan.holds.length > 0) return false;
+  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  const id = swarm?.services.find((service) => service.name === name)?.id;
+  return (swarm?.tasks ?? []).some(
+    ({ serviceId, desired, state }) => serviceId === id && desired === 'running' && state !== 'running',
+  );
+}
+
 /** Tasks that fail are never planned. During a hold, maintenance does not end by itself. */
 function isPlanned(service: ServiceStatus, previous: ServiceStatus | undefined, input: StatusInput): boolean {
   const { plan, record, observed, before } = input;
   if (hasFailingTasks(service) || plan.holds.length > 0) return false;
   const { move } = moveOf(input);
   const moving = move?.state === 'Away' ? [move.service, ...(move.with ?? [])] : [];
-  if (!service.cause && [...servicesStoppedBy(record?.backups?.operation), ...moving].includes(service.name))
-    return true;
+  // A service with no replicas lacks no task, so a backup's downtime first shows in the reconciliation that ends it.
+  const records = [record, observed.record.ok ? observed.record.value : null];
+  const stopped = records.flatMap((one) => servicesStoppedBy(one?.backups?.operation));
+  if (!service.cause && [...stopped, ...moving].includes(service.name)) return true;
   const swarm = observed.swarm.ok ? observed.swarm.value : null;
   const constraints = swarm?.services.find(({ name }) => name === service.name)?.constraints ?? [];
   // skep also drains a failed node before it removes it, which is no maintenance.

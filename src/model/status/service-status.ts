@@ -27,6 +27,9 @@ export const serviceStatusSchema = z.strictObject({
   downSince: time(
     'Since when no task has run during an update; if absent: a task runs, or there is no update',
   ).optional(),
+  startingSince: time(
+    'Since when its tasks have been starting after planned downtime; if absent: they are not',
+  ).optional(),
   downtime: z
     .enum(['planned', 'overdue'])
     .optional()
