@@ -65,6 +65,7 @@ describe('a webhook receiver', () => {
     c = await movingCluster('alerts', 13);
     await setSpec({ health: { unhealthyAfter: '1h' } });
     await create('rare', ON_MANAGER, 'sleep 140; exit 6');
+    await create('pauses', [...ON_MANAGER, '--restart-delay', '14s'], 'sleep 115; exit 0');
   });
 
   afterAll(async () => {
@@ -159,5 +160,6 @@ describe('a webhook receiver', () => {
     expect((await notified(/RecurringCrashes rare/, 180_000)).text).toContain('exits with code 6');
     expect(await skep('explain', 'alerts', 'rare')).toMatch(/Failing|Down/);
     expect([naming('rare').length, naming('restarts').length]).toEqual([1, 1]);
+    expect(naming('pauses').at(-1)?.problems).toContainEqual(expect.stringMatching(/ pauses$/));
   });
 });

@@ -11,9 +11,11 @@ export const CRASH_LOOP_MS = 120_000;
  * next crash, keeps crashing until it has run for that long. Docker's default history retains four exited tasks.
  */
 export const RECURRING_CRASHES = { count: 3, ms: 3_600_000 } as const;
+/** A process that exits with 0 may do so on purpose. It is a problem if the replica is then down for this share of the time. */
+const MAX_DOWN_SHARE = 0.1;
 export const SIGKILL_EXIT_CODE = 137;
 /** Docker's default task history for one replica. */
-const MAX_COMPARED_KILLS = 5;
+const MAX_COMPARED_EXITS = 5;
 
 type Subject = Pick<ServiceInspection, 'update' | 'tasks' | 'nodes'> & {
   readonly service: Pick<ServiceView, 'mode' | 'restart' | 'replicas' | 'constraints'>;
@@ -28,15 +30,18 @@ export function failingTaskOf(subject: Subject, now?: number): TaskDetail | null
   const last = lastFailureOf(subject, now);
   if (last?.exitCode !== SIGKILL_EXIT_CODE || last.oomKilled || last.unhealthy) return last;
   // Docker misses an out-of-memory kill if the container exits before the kernel's event is handled.
-  return killedLike(last, subject.tasks).find(({ oomKilled }) => oomKilled) ?? last;
+  return exitedLike(last, subject.tasks).find(({ oomKilled }) => oomKilled) ?? last;
 }
 
-/** The latest tasks of the same version that were killed like this one, newest first. */
-export const killedLike = ({ isCurrentSpec, image }: TaskDetail, tasks: readonly TaskDetail[]): readonly TaskDetail[] =>
+/** The latest tasks of the same version that exited like this one, newest first. */
+export const exitedLike = (
+  { isCurrentSpec, image, state, exitCode }: TaskDetail,
+  tasks: readonly TaskDetail[],
+): readonly TaskDetail[] =>
   newestFirst(tasks)
-    .filter((task) => task.state === 'failed' && task.exitCode === SIGKILL_EXIT_CODE)
+    .filter((task) => task.state === state && task.exitCode === exitCode)
     .filter((task) => task.isCurrentSpec === isCurrentSpec && task.image === image)
-    .slice(0, MAX_COMPARED_KILLS);
+    .slice(0, MAX_COMPARED_EXITS);
 
 const isJobService = ({ mode }: Subject['service']): boolean => mode.endsWith('-job');
 
@@ -67,6 +72,14 @@ export function recurringCrashOf(
     const isClose = series.every(({ changedAt }, i) => (series[i - 1]?.changedAt ?? now) - changedAt < ms);
     return series.length === count && isClose ? series[0] : undefined;
   }
+  /** Only the latest gap is known, because an exited task does not show when it started to run. */
+  function isOftenDown(replica: Replica, [last, earlier]: Replica): boolean {
+    if (!last || !earlier) return false;
+    const downMs = (replica.find(isServing)?.changedAt ?? now) - last.changedAt;
+    return downMs >= (last.changedAt - earlier.changedAt) * MAX_DOWN_SHARE;
+  }
+  // Only the latest exits are inspected, and the others probably failed the same health check.
+  const failsHealthCheck = tasks.some(({ isCurrentSpec, unhealthy }) => isCurrentSpec && unhealthy);
   const lastExits = [...groupedBy(newestFirst(tasks), ({ name }) => name).values()].flatMap((replica) => {
     const failed = replica.some(isDesired)
       ? replica.filter((task) => task.isCurrentSpec && hasFailed(service, task))
@@ -74,10 +87,10 @@ export function recurringCrashOf(
     const lateCrashes = failed.filter(
       (task) => hasCrashed(service, task) && task.changedAt - task.createdAt >= CRASH_LOOP_MS,
     );
-    const cleanExits = failed.filter((task) => task.state === 'complete' && !hasCrashed(service, task));
+    const cleanExits = failed.filter((task) => task.state === 'complete' && !failsHealthCheck);
     return (
       lastOfSeries(lateCrashes, RECURRING_CRASHES.count, RECURRING_CRASHES.ms) ??
-      lastOfSeries(cleanExits, 2, CRASH_LOOP_MS) ??
+      lastOfSeries(cleanExits, 2, isOftenDown(replica, cleanExits) ? RECURRING_CRASHES.ms : CRASH_LOOP_MS) ??
       []
     );
   });

@@ -1,7 +1,7 @@
 import {
   CRASH_LOOP_MS,
+  exitedLike,
   failingTaskOf,
-  killedLike,
   RECURRING_CRASHES,
   recurringCrashOf,
   SIGKILL_EXIT_CODE,
@@ -82,9 +82,10 @@ export function ambiguousExits(objects: SwarmObjects): readonly ApiTask[] {
     const failing =
       findFailingTask(service, tasks, objects) ??
       recurringCrashOf({ service: parseService(service), tasks }, objects.now);
-    if (failing?.exitCode === SIGKILL_EXIT_CODE) return [failing, ...killedLike(failing, tasks)].map(({ id }) => id);
     if (!failing || failing.exitCode === null) return [];
-    return failing.exitCode === 0 || failing.memoryLimitBytes !== null ? [failing.id] : [];
+    if (failing.exitCode === SIGKILL_EXIT_CODE || failing.exitCode === 0)
+      return [failing, ...exitedLike(failing, tasks)].map(({ id }) => id);
+    return failing.memoryLimitBytes === null ? [] : [failing.id];
   });
   return objects.tasks.filter(({ ID }) => ids.includes(ID));
 }

@@ -18,9 +18,15 @@ const service = {
 type Crashes = readonly [number, ...number[]];
 
 /** Observes a service whose one task is running. Its predecessors crashed this many seconds ago, newest first. */
-async function observeService(crashes: Crashes, exit: object, more: object, ranSeconds: number) {
+async function observeService(
+  crashes: Crashes,
+  exit: object,
+  more: object,
+  ranSeconds: number,
+  { downSeconds = 5, isUnhealthy = false } = {},
+) {
   const common = { ServiceID: 'web', NodeID: 'n1', Slot: 1, Spec };
-  const Status = { State: 'running', Timestamp: ago(crashes[0] - 5) };
+  const Status = { State: 'running', Timestamp: ago(crashes[0] - downSeconds) };
   const running = { ...common, ID: 'running', CreatedAt: ago(crashes[0]), DesiredState: 'running', Status };
   const exited = crashes.map((seconds) => ({
     ...{ ...common, ID: `crash-${seconds}`, CreatedAt: ago(seconds + ranSeconds), DesiredState: 'shutdown' },
@@ -40,6 +46,7 @@ async function observeService(crashes: Crashes, exit: object, more: object, ranS
     { call } as unknown as Engine,
     'm1' as MachineId,
     signal,
+    isUnhealthy ? async (tasks) => new Map(tasks.map(({ ID }) => [ID, { status: 'unhealthy' }])) : undefined,
   );
   if (!swarm.ok) throw new Error(JSON.stringify(swarm.problem));
   return { ...swarm.value.services[0], historyReads };
@@ -61,6 +68,24 @@ describe('a service whose task is running', () => {
     const exiting = await observeService([30, 75], { State: 'complete' }, {}, 40);
     expect([exiting.failure, exiting.recurringCrash?.exitCode]).toEqual([undefined, 0]);
     expect(await observeService([30, 200], { State: 'complete' }, {}, 40)).not.toHaveProperty('recurringCrash');
+  });
+
+  it('is reported for an hour if it exits with 0 less often, and is then down for a tenth of the time', async () => {
+    const exitCode = async (crashes: Crashes, downSeconds: number) =>
+      (await observeService(crashes, { State: 'complete' }, { CreatedAt: ago(86_400) }, 230, { downSeconds }))
+        .recurringCrash?.exitCode;
+    expect(await exitCode([225, 455], 100)).toBe(0);
+    expect(await exitCode([3_590, 3_820], 23)).toBe(0);
+    expect(await exitCode([3_600, 3_830], 100)).toBeUndefined();
+    expect(await exitCode([225, 455], 22)).toBeUndefined();
+    expect(await exitCode([225], 100)).toBeUndefined();
+  });
+
+  it('has one cause if it exits with 0 whenever its health check fails', async () => {
+    const unhealthy = await observeService([10, 50, 90, 130, 170, 210, 250], { State: 'complete' }, {}, 40, {
+      isUnhealthy: true,
+    });
+    expect([unhealthy.failure?.unhealthy, unhealthy.recurringCrash]).toEqual([true, undefined]);
   });
 
   it('has no failure from an update that Docker rolled back outside a stack', async () => {
