@@ -82,9 +82,15 @@ export function updateAlerts(
   return [...retained, ...[...active.values()].filter(({ policy }) => policy)];
 }
 
-/** A problem of a subject that is down, or that skep cannot observe, is absent without being resolved. */
-function isUnknown({ subject, toldAt }: TrackedAlert, row: Row | undefined): boolean {
-  if (!row || !subject || toldAt === null || row.phase === 'Deleted') return false;
+/**
+ * A problem of a subject that is down, or that skep cannot observe, is absent without being resolved. So is any problem
+ * of a cluster whose swarm is being created again.
+ */
+function isUnknown(alert: TrackedAlert, row: Row | undefined): boolean {
+  const { subject, toldAt } = alert;
+  if (!row || toldAt === null || row.phase === 'Deleted') return false;
+  if (row.phase === 'Creating' && !isDeletion(alert)) return true;
+  if (!subject) return false;
   const isDown = (other: IndexProblem): boolean =>
     (other.reason === 'NodeDown' || other.reason === 'ServiceDown') &&
     other.subject?.kind === subject.kind &&

@@ -171,6 +171,13 @@ describe('an outage', () => {
       ]);
   });
 
+  it('of the whole swarm is not resolved while skep creates a new one', () => {
+    expect(told([200, { phase: 'Degraded' }], [600, { phase: 'Creating' }], [200, {}])).toEqual([
+      '120: Degraded',
+      '920: prod is no longer unhealthy',
+    ]);
+  });
+
   it('is resolved even while another problem keeps flapping', () => {
     const both = withServices(service('a'), service('b'));
     const flaps = repeated<Period>(6, [110, {}], [10, withServices(service('b'))]);
