@@ -121,7 +121,7 @@ export function isOverdue(
   declared: BackupsSpec,
   situation: LiveSituation,
 ): boolean {
-  const lastGood = entry.good?.at ?? entry.since;
+  const lastGood = entry.good?.at ?? entry.since + FIRST_BACKUP_DELAY_MS;
   const interval = intervalOf(service, entry);
   if (interval !== null && situation.now - lastGood > Math.max(interval * OVERDUE.intervals, OVERDUE.minMs))
     return true;

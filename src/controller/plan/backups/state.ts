@@ -18,7 +18,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { workErrorOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { type BackupAvailability, backupAvailabilityOf, isListingDoubtful } from './awaiting.ts';
-import { dataNodeOf, restoreTarget, sharersOf } from './data-nodes.ts';
+import { dataNodeOf, restoreTarget, runningNode, sharersOf } from './data-nodes.ts';
 import { backupMethodOf, lacksMethod, reasonCannotStop } from './method.ts';
 import { describePhase } from './outcome.ts';
 import { isOverdue } from './schedule.ts';
@@ -134,7 +134,12 @@ function summarizeState(
     const sizes = `the new backup has ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}`;
     return { state: 'Shrank', because: `${sizes}: skep keeps both, and prunes nothing` };
   }
-  if (isLate) return { state: 'Old', because: failed?.why ?? 'no task of the service was running on a reachable node' };
+  if (isLate) {
+    const delay = runningNode(service, entry, situation)
+      ? 'the next backup has not started yet'
+      : 'no task of the service is running on a reachable node';
+    return { state: 'Old', because: failed?.why ?? delay };
+  }
   if (failed) return { state: 'Failed', because: `${failed.why}; skep will retry` };
   if (!entry.good) return { state: 'Waiting', because: describeFirstBackup(situation) };
   if (unproved && situation.now - (proof?.at ?? since) > 2 * durationMs(declared.prove))

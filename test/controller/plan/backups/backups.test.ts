@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aService } from '../../../support/planner/builders.ts';
-import { aBackedUpWorld, aBackupWorld, DAY, DB, FILES, HOME, MINUTE, STOPS } from './support/backup-world.ts';
+import { aBackedUpWorld, aBackupWorld, BACKUPS, DAY, DB, FILES, HOME, MINUTE, STOPS } from './support/backup-world.ts';
 
 describe('scheduled backups', () => {
   it('start nothing and record nothing without spec.backups', () => {
@@ -21,6 +21,16 @@ describe('scheduled backups', () => {
     world.repeat(1, {}, world.reconcile().requeueAfterMs ?? 0);
     expect(world.kinds()).toEqual(['backup', 'prove', 'backup']);
     expect(new Date(world.now).toISOString()).toMatch(/T02:00:00/);
+  });
+
+  it('are not overdue before the first one was due', () => {
+    const world = aBackupWorld([DB], { ...BACKUPS, at: '* * * * *' });
+    world.tasksRun = false;
+    world.note({ services: { shop_db: { since: world.now } } });
+    world.now += 3 * MINUTE;
+    expect(world.state()?.state).toBe('Waiting');
+    world.now += 2 * MINUTE;
+    expect(world.state()).toMatchObject({ state: 'Old', because: expect.stringContaining('no task') });
   });
 
   it('are retried with backoff, and become overdue after two nights', () => {
