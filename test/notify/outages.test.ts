@@ -270,6 +270,14 @@ describe('no alert is sent', () => {
     expect(told([900, updating], [900, planned], ...repeated<Period>(9, [20, scaledUp], [40, {}]))).toEqual([]);
   });
 
+  it('for a deletion that an operator confirmed, which remains a trouble for the metrics', () => {
+    const pending: Fields = { phase: 'Deleting', deletesAt: '2026-01-01T00:00:30Z' };
+    const confirmed: Fields = { ...pending, deletionConfirmed: true };
+    expect(told([30, pending], [200, { phase: 'Deleted' }])[0]).toBe('0: DocumentMissing');
+    expect(told([30, confirmed], [200, { phase: 'Deleted' }])).toEqual([]);
+    expect(indexRowOf(aStatus('prod', confirmed)).troubles).toMatchObject([{ reason: 'DocumentMissing' }]);
+  });
+
   it('for a muted subject, although other subjects are notified', () => {
     const alerts = { delayMs: 120_000, mute: [{ reason: 'ServiceDown', subject: 'shop_db' }] };
     const status = { ...withServices(service('shop_db'), service('web')), stacks: [stack('shop', 'Degraded')], alerts };

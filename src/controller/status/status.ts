@@ -11,6 +11,7 @@ import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { toStoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
 import { describeStep, describeStepPresent, type Step, stepKeyOf } from '../../model/step.ts';
 import { formatValidationError } from '../../model/validation-error.ts';
+import { confirmation } from '../plan/lifecycle/deletion-due.ts';
 import { backupHistoryOf } from './backup-history.ts';
 import { backupRequestsOf } from './backup-requests.ts';
 import { anonymousVolumeNotices, backupNotices, backupsOf, missingRepositoryNotices } from './backups.ts';
@@ -176,13 +177,20 @@ function earlierDeletion({ observed, before }: StatusInput): { lastDeletionTimes
 }
 
 /** An announced deletion time stays valid while observation fails. */
-function pendingDeletionOf({ plan, record, observed, before }: StatusInput): Pick<ClusterStatus, 'deletesAt'> {
+function pendingDeletionOf({
+  plan,
+  record,
+  observed,
+  before,
+}: StatusInput): Pick<ClusterStatus, 'deletesAt' | 'deletionConfirmed'> {
   const timestamp = plan.waits.find(({ deletesAt }) => deletesAt !== undefined)?.deletesAt;
-  if (timestamp !== undefined) return { deletesAt: isoTime(timestamp) };
+  const isConfirmed = record ? confirmation(record) !== null : before?.status.deletionConfirmed;
+  const confirmed = isConfirmed && { deletionConfirmed: true as const };
+  if (timestamp !== undefined) return { deletesAt: isoTime(timestamp), ...confirmed };
   const hasObservationFailed = !observed.record.ok || !observed.infrastructure.ok;
   const announced = before?.status.deletesAt;
   return hasObservationFailed && !record?.deletion && plan.holds.length === 0 && announced
-    ? { deletesAt: announced }
+    ? { deletesAt: announced, ...confirmed }
     : {};
 }
 

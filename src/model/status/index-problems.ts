@@ -2,6 +2,7 @@ import { alertPolicyOf, delayOfPolicy, notificationOf } from '../problems/alert-
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
 import type { IndexProblem } from './fleet-status.ts';
 import { managesWorkloads } from './health.ts';
+import { DOCUMENT_MISSING } from './pending-deletion.ts';
 import type { ClusterStatus } from './status.ts';
 import { appliesTo } from './troubles.ts';
 
@@ -13,8 +14,10 @@ export function indexProblemsOf(status: ClusterStatus, problems: readonly Cluste
     const explanation = explanationOf(problem);
     return explanation ? rootOf(explanation) : problem;
   };
+  const isConfirmed = ({ reason }: ClusterProblem): boolean =>
+    reason === DOCUMENT_MISSING && status.deletionConfirmed === true;
   const notifies = (problem: ClusterProblem): boolean =>
-    alertPolicyOf(problem) !== 'never' && problem.severity !== 'progress' && !problem.isMuted;
+    alertPolicyOf(problem) !== 'never' && problem.severity !== 'progress' && !problem.isMuted && !isConfirmed(problem);
   const isManaged = ({ source }: ClusterProblem): boolean =>
     managesWorkloads(status.phase) || status.deletesAt !== undefined || source === 'cluster' || source === 'hold';
   return problems

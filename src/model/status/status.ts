@@ -255,6 +255,10 @@ const clusterStatus = z.strictObject({
   managers: managersStatusSchema.nullable().describe('Raft state; if null: unknown'),
   nodes: z.array(nodeStatusSchema).describe('Every machine with its swarm node'),
   deletesAt: time('When skep deletes the cluster unless its spec is restored; if absent: not scheduled').optional(),
+  deletionConfirmed: z
+    .literal(true)
+    .optional()
+    .describe('Present only if an operator confirmed the deletion at `deletesAt`'),
   cost: costSchema.optional().describe('Cost of the machines; if absent: unknown'),
   staleSince: time('When observations started failing: nodes and counts are the last observed ones').optional(),
   endpoints: z.array(z.string()).describe('Addresses of published ports, e.g. 127.0.0.1:8080 -> 8080 (web)'),
