@@ -243,10 +243,12 @@ function specHashOf(spec: ApiServiceSpec): string {
 /** A container that was lost in a reboot exits with 255. */
 const CRASH = /non-zero exit \((?!255\))|unhealthy container/;
 
-/** When tasks of the service's current version crashed. */
-export function crashesOf({ ID, Spec }: ApiService, history: readonly ApiTask[]): Pick<StackFacts, 'crashedAt'> {
+/** When tasks of the service's current version crashed, or were stopped as unhealthy. */
+export function crashesOf({ ID, Spec }: ApiService, history: readonly ApiTask[], health: ExitHealthByTask | null = null): Pick<StackFacts, 'crashedAt'> {
+  const hasCrashed = ({ ID: task, Status: { State, Err = '' } }: ApiTask): boolean =>
+    State === 'complete' ? health?.get(task)?.status === 'unhealthy' : State === 'failed' && CRASH.test(Err);
   const crashedAt = history
-    .filter(({ ServiceID, Status }) => ServiceID === ID && Status.State === 'failed' && CRASH.test(Status.Err ?? ''))
+    .filter((task) => task.ServiceID === ID && hasCrashed(task))
     .filter((task) => comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate))
     .map(({ Status }) => Date.parse(Status.Timestamp));
   return crashedAt.length > 0 && !isJob(Spec) ? { crashedAt: crashedAt.sort((a, b) => a - b) } : {};

@@ -166,7 +166,7 @@ async function readSwarmView(
   const views = services.map((service) => {
     const view = { ...parseService(service), ...runningImagesOf(service, desired), ...failures.get(service.ID) };
     const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health, now);
-    const crashes = unsettled.has(service.ID) && crashesOf(service, history);
+    const crashes = unsettled.has(service.ID) && crashesOf(service, history, health);
     if (deployment) return { ...view, deployment: { ...deployment, ...crashes } };
     const done = completedReplicasOf(service, [...desired, ...exited], schedulableNodes);
     return { ...view, ...(done > 0 && { done }) };

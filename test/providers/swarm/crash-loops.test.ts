@@ -46,6 +46,7 @@ async function observeService(
     { call } as unknown as Engine,
     'm1' as MachineId,
     signal,
+    undefined,
     isUnhealthy ? async (tasks) => new Map(tasks.map(({ ID }) => [ID, { status: 'unhealthy' }])) : undefined,
   );
   if (!swarm.ok) throw new Error(JSON.stringify(swarm.problem));
@@ -86,6 +87,13 @@ describe('a service whose task is running', () => {
       isUnhealthy: true,
     });
     expect([unhealthy.failure?.unhealthy, unhealthy.recurringCrash]).toEqual([true, undefined]);
+  });
+
+  it('counts those exits as crashes of its deployment', async () => {
+    const inStack = { Spec: { ...service.Spec, Labels: { 'com.docker.stack.namespace': 'shop' } } };
+    const crashedAt = async (isUnhealthy: boolean) =>
+      (await observeService([10, 60], { State: 'complete' }, inStack, 45, { isUnhealthy })).deployment?.crashedAt;
+    expect([await crashedAt(true), await crashedAt(false)]).toEqual([[NOW - 60_000, NOW - 10_000], undefined]);
   });
 
   it('has no failure from an update that Docker rolled back outside a stack', async () => {
