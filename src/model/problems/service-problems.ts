@@ -1,3 +1,4 @@
+import { SLOW_START_ADVICE } from '../service/idle-cause.ts';
 import { withFirstCause } from '../status/service-causes.ts';
 import type { ServiceStatus } from '../status/service-status.ts';
 import type { ClusterStatus } from '../status/status.ts';
@@ -85,7 +86,7 @@ function shortfallProblem(
       ...tasksOf(name),
       message: `service ${name} is ${running === 0 ? 'down' : 'degraded'}: ${count}${why ? `; ${why}` : ''}`,
       cause: cause?.message ?? `${running} of ${declared} tasks are running${waiting ? `: ${waiting}` : ''}`,
-      remedy: cause?.nextStep,
+      remedy: cause?.nextStep ?? (why === STILL_STARTING ? SLOW_START_ADVICE : undefined),
       isIntermittent: service !== undefined && hasFailingTasks(service),
       isOverdue,
     }),

@@ -5,6 +5,8 @@ import { hasExited, newestFirst, type ServiceInspection } from './inspection.ts'
 /** Docker starts a container within seconds. After that, only a health check keeps its task in the state `starting`. */
 const STARTUP_MS = 30_000;
 
+export const SLOW_START_ADVICE = 'if it should have started by now, fix the application or healthcheck.test';
+
 /** Why a service has no running task, although none has failed. Null if that is not known. */
 export function idleCauseOf({ service, tasks, nodes }: ServiceInspection, now: number): Cause | null {
   const { mode, constraints, restart, replicas, ports = [] } = service;
@@ -18,7 +20,7 @@ export function idleCauseOf({ service, tasks, nodes }: ServiceInspection, now: n
     return {
       reason: 'HealthCheckFailed',
       message: 'its container runs, but has not passed its health check yet',
-      nextStep: 'if it should have started by now, fix the application or healthcheck.test',
+      nextStep: SLOW_START_ADVICE,
     };
   if (last.state !== 'complete' || ports.length === 0 || restart === 'any' || !tasks.every(hasExited)) return null;
   return notRestartedCause(restart);

@@ -161,6 +161,8 @@ export interface ServiceView {
   readonly recurringCrash?: TaskFailure;
   /** For a service outside a stack: the replicas that exited successfully and are not restarted. Omitted if none. */
   readonly done?: number;
+  /** For a service outside a stack: the replicas that should run, but are not restarted. Omitted if none. */
+  readonly givenUp?: number;
   /**
    * Set from the record, not by providers: the service runs on the nodes `to`, but earlier used its volumes on the
    * nodes `from`. Omitted if it has not moved.

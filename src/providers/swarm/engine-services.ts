@@ -16,7 +16,7 @@ import type { ApiContainer, ApiNode, ApiService, ApiTask } from './api.ts';
 import { healthCheckResultOf } from './exit-health.ts';
 import { updateService, withRestartUpdate } from './service-updates.ts';
 import { parseService } from './service-view.ts';
-import { completedReplicasOf, monitorMsOf } from './stack-facts.ts';
+import { exitedReplicasOf, monitorMsOf } from './stack-facts.ts';
 import { parseMember } from './swarm-view.ts';
 import { parseTaskDetails, updateStateOf } from './task-details.ts';
 
@@ -159,9 +159,9 @@ async function inspect(engine: Engine, name: string, signal: AbortSignal): Promi
   ]);
   const { Image = '', Mounts } = service.Spec.TaskTemplate?.ContainerSpec ?? {};
   const ports = service.Endpoint?.Ports ?? service.Spec.EndpointSpec?.Ports ?? [];
-  const done = completedReplicasOf(service, tasks, new Set(nodes.map(({ ID }) => ID)));
+  const exited = exitedReplicasOf(service, tasks, new Set(nodes.map(({ ID }) => ID)));
   return {
-    service: { ...parseService(service), ...(done > 0 && { done }) },
+    service: { ...parseService(service), ...exited },
     digest: Image.split('@')[1] ?? null,
     update: updateStateOf(service),
     monitorMs: monitorMsOf(service.Spec),

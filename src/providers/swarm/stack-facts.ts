@@ -54,13 +54,14 @@ const mayExitPermanently = (spec: ApiServiceSpec): boolean =>
   restartConditionOf(spec) !== 'any' || (spec.TaskTemplate?.RestartPolicy?.MaxAttempts ?? 0) > 0;
 
 /** The replicas of a service that exited successfully and are not restarted. */
-export function completedReplicasOf(
+export function exitedReplicasOf(
   service: ApiService,
   tasks: readonly ApiTask[],
   schedulableNodes: ReadonlySet<string>,
-): number {
+): Pick<StackFacts, 'done' | 'givenUp'> {
   const serviceTasks = tasks.filter(({ ServiceID }) => ServiceID === service.ID);
-  return countExitedReplicas(serviceTasks, service, schedulableNodes, null).done;
+  const { done, givenUp } = countExitedReplicas(serviceTasks, service, schedulableNodes, null);
+  return { ...(done > 0 && { done }), ...(givenUp > 0 && { givenUp }) };
 }
 
 /**

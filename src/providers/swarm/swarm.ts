@@ -20,7 +20,7 @@ import { ambiguousExits, failuresOf, recentlyStartedServiceIds, restartedService
 import { createServiceUpdates } from './service-updates.ts';
 import { parseService, runningImagesOf } from './service-view.ts';
 import {
-  completedReplicasOf,
+  exitedReplicasOf,
   crashesOf,
   degradedServiceIds,
   stackFactsOf,
@@ -168,8 +168,7 @@ async function readSwarmView(
     const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health, now);
     const crashes = unsettled.has(service.ID) && crashesOf(service, history, health);
     if (deployment) return { ...view, deployment: { ...deployment, ...crashes } };
-    const done = completedReplicasOf(service, [...desired, ...exited], schedulableNodes);
-    return { ...view, ...(done > 0 && { done }) };
+    return { ...view, ...exitedReplicasOf(service, [...desired, ...exited], schedulableNodes) };
   });
   const stateBytes = await stateSizeOf(engine, { nodes, services, tasks: desired }, signal);
   const withoutNetworks = nodesWithoutNetworks(desired, exited);
