@@ -61,6 +61,10 @@ export const namesNewOutage = ({ firing }: AlertChanges): boolean =>
 /** Whether the end of the problem gets a line of its own while the cluster has other alerts. */
 export const isAnnounced = ({ subject, isSummary }: TrackedAlert): boolean => subject !== undefined && !isSummary;
 
+/** How a receiver knows an alert. The problems of a stack share one reason, so one may follow another under this name. */
+export const describeAlert = ({ cluster, reason, subject }: TrackedAlert): string =>
+  `${reason} of ${subject?.name} in ${cluster}`;
+
 const groupOf = (alert: TrackedAlert): string => `${alert.cluster} ${alert.policy?.group ?? idOf(alert)}`;
 
 /**
@@ -95,7 +99,8 @@ function recoveredAlertsOf(alerts: readonly TrackedAlert[], monotonic: number): 
   const waits = ({ subject, group, since, clearMs }: TrackedAlert): boolean =>
     (isClearing && monotonic - since < 2 * clearMs) ||
     (subject?.kind !== 'Service' && group !== undefined && remaining.some((other) => other.group === group));
-  return alerts.filter((alert) => isResolved(alert, monotonic) && !waits(alert));
+  const open = new Set(alerts.filter((alert) => !isResolved(alert, monotonic)).map(describeAlert));
+  return alerts.filter((alert) => isResolved(alert, monotonic) && !waits(alert) && !open.has(describeAlert(alert)));
 }
 
 /** The alert state after the changes were delivered. */

@@ -6,7 +6,7 @@ import type { IndexFile } from '../model/status/fleet-status.ts';
 import { isReleased } from '../model/status/summary.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
-import { type AlertChanges, isAnnounced } from './alert-changes.ts';
+import { type AlertChanges, describeAlert, isAnnounced } from './alert-changes.ts';
 import { problemLines, type ReportedProblem, reportedProblemsOf, subjectNamesOf, truncate } from './problem-lines.ts';
 import { isDeletion, type TrackedAlert } from './tracked-alerts.ts';
 
@@ -100,10 +100,7 @@ function buildMessage(
   );
   const unresolvedLines =
     others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
-  // The problems of a stack share one reason, so one may follow another.
-  const recovered = changes.recovered.filter(
-    (alert) => isAnnounced(alert) && !firing.some((other) => describeAlert(other) === describeAlert(alert)),
-  );
+  const recovered = [...new Map(changes.recovered.filter(isAnnounced).map((alert) => [describeAlert(alert), alert])).values()];
   const recoveries = recovered.length > 0 && {
     recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
   };
@@ -192,9 +189,6 @@ interface Resolution {
   /** The names that the title only counts, or the state of clusters whose deletion was cancelled. */
   readonly line: readonly string[];
 }
-
-const describeAlert = ({ cluster, reason, subject }: TrackedAlert): string =>
-  `${reason} of ${subject?.name} in ${cluster}`;
 
 /** Names what is resolved in clusters that remain unhealthy. */
 function recoveriesOf(recovered: readonly TrackedAlert[]): readonly Resolution[] {

@@ -139,6 +139,16 @@ describe('an outage', () => {
     ]);
   });
 
+  it('of a stack is resolved once, when its last problem is', () => {
+    const other = withServices(service('web'));
+    const inState = (state: Stack['state']) => ({ ...other, stacks: [stack('shop', state)] });
+    expect(told([200, inState('Failed')], [60, inState('Deploying')], [600, inState('RolledBack')], [300, other])).toEqual([
+      '120: StacksNotReady shop, ServiceDown web',
+      '380: StacksNotReady shop',
+      '980: StacksNotReady of shop in prod is resolved',
+    ]);
+  });
+
   it('that recurs every few minutes is one alert, which the crashes neither repeat nor resolve', () => {
     const subject = { kind: 'Service', name: 'web' } as const;
     const running: Fields = { notices: [{ kind: 'RecurringCrashes', subject, what: 'it crashes', cure: 'fix it' }] };
