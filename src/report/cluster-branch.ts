@@ -127,7 +127,20 @@ function mutedBranch(status: ClusterStatus): Branch[] {
     ? problemsOf(status).filter(({ isMuted, severity }) => isMuted && severity !== 'advice')
     : [];
   const names = muted.map(({ reason, subject }) => (subject ? `${reason} of ${subject.name}` : reason));
-  return names.length === 0 ? [] : [branch('·', 'not notified (spec.alerts.mute):', nameList(names), 'dim')];
+  const unknown = unknownMuteSubjects(status);
+  return [
+    ...(names.length === 0 ? [] : [branch('·', 'not notified (spec.alerts.mute):', nameList(names), 'dim')]),
+    ...(unknown.length === 0 ? [] : [branch('·', 'spec.alerts.mute names no service, stack or node:', nameList(unknown), 'dim')]),
+  ];
+}
+
+/** Subjects are compared literally, so a typo or a wildcard mutes nothing. */
+function unknownMuteSubjects(status: ClusterStatus): readonly string[] {
+  const { alerts, services, stacks = [], nodes } = status;
+  if (!alerts || !services) return [];
+  const subjects = problemsOf(status).flatMap(({ subject }) => subject ?? []);
+  const known = new Set([...services, ...stacks, ...nodes, ...subjects].map(({ name }) => name));
+  return alerts.mute.flatMap(({ reason, subject }) => (!subject || reason === 'SpecWarning' || known.has(subject) ? [] : subject));
 }
 
 /** What keeps the reconciliation from finishing, besides holds. */
