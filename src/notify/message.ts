@@ -100,7 +100,9 @@ function buildMessage(
   );
   const unresolvedLines =
     others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
-  const recovered = [...new Map(changes.recovered.filter(isAnnounced).map((alert) => [describeAlert(alert), alert])).values()];
+  const recovered = [
+    ...new Map(changes.recovered.filter(isAnnounced).map((alert) => [describeAlert(alert), alert])).values(),
+  ];
   const recoveries = recovered.length > 0 && {
     recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
   };

@@ -130,7 +130,9 @@ function mutedBranch(status: ClusterStatus): Branch[] {
   const unknown = unknownMuteSubjects(status);
   return [
     ...(names.length === 0 ? [] : [branch('·', 'not notified (spec.alerts.mute):', nameList(names), 'dim')]),
-    ...(unknown.length === 0 ? [] : [branch('·', 'spec.alerts.mute names no service, stack or node:', nameList(unknown), 'dim')]),
+    ...(unknown.length === 0
+      ? []
+      : [branch('·', 'spec.alerts.mute names no service, stack or node:', nameList(unknown), 'dim')]),
   ];
 }
 
@@ -140,7 +142,9 @@ function unknownMuteSubjects(status: ClusterStatus): readonly string[] {
   if (!alerts || !services) return [];
   const subjects = problemsOf(status).flatMap(({ subject }) => subject ?? []);
   const known = new Set([...services, ...stacks, ...nodes, ...subjects].map(({ name }) => name));
-  return alerts.mute.flatMap(({ reason, subject }) => (!subject || reason === 'SpecWarning' || known.has(subject) ? [] : subject));
+  return alerts.mute.flatMap(({ reason, subject }) =>
+    !subject || reason === 'SpecWarning' || known.has(subject) ? [] : subject,
+  );
 }
 
 /** What keeps the reconciliation from finishing, besides holds. */

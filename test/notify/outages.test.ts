@@ -142,8 +142,10 @@ describe('an outage', () => {
   it('of a stack is resolved once, when its last problem is', () => {
     const other = withServices(service('web'));
     const inState = (state: Stack['state']) => ({ ...other, stacks: [stack('shop', state)] });
-    expect(told([200, inState('Failed')], [60, inState('Deploying')], [600, inState('RolledBack')], [300, other])).toEqual([
-      '120: StacksNotReady shop, ServiceDown web',
+    expect(
+      told([200, inState('Failed')], [60, inState('Deploying')], [600, inState('RolledBack')], [300, other]),
+    ).toEqual([
+      '120: ServiceDown web, StacksNotReady shop',
       '380: StacksNotReady shop',
       '980: StacksNotReady of shop in prod is resolved',
     ]);

@@ -66,7 +66,8 @@ function stateOf(service: ServiceView, members: SwarmView['members']): Partial<S
   const halted = deployment?.stopped === 'paused' ? 'paused' : isRolledBack && 'rolled-back';
   const update = halted || (updating && 'updating');
   // With this condition, Docker restarts every task that fails.
-  const hasExitedCleanly = (deployment ?? service).givenUp && restart === 'on-failure' && !service.restartMaxAttempts && !update;
+  const hasExitedCleanly =
+    (deployment ?? service).givenUp && restart === 'on-failure' && !service.restartMaxAttempts && !update;
   const cause = failure ? diagnose(failure, members) : hasExitedCleanly && notRestartedCause(restart);
   return {
     ...(stack && { stack }),

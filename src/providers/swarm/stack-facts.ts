@@ -53,7 +53,7 @@ const runningOf = (service: string, tasks: readonly ApiTask[]): readonly ApiTask
 const mayExitPermanently = (spec: ApiServiceSpec): boolean =>
   restartConditionOf(spec) !== 'any' || (spec.TaskTemplate?.RestartPolicy?.MaxAttempts ?? 0) > 0;
 
-/** The replicas of a service that exited successfully and are not restarted. */
+/** The replicas of a service that are not restarted: those that have finished, and those that should still run. */
 export function exitedReplicasOf(
   service: ApiService,
   tasks: readonly ApiTask[],
@@ -245,7 +245,11 @@ function specHashOf(spec: ApiServiceSpec): string {
 const CRASH = /non-zero exit \((?!255\))|unhealthy container/;
 
 /** When tasks of the service's current version crashed, or were stopped as unhealthy. */
-export function crashesOf({ ID, Spec }: ApiService, history: readonly ApiTask[], health: ExitHealthByTask | null = null): Pick<StackFacts, 'crashedAt'> {
+export function crashesOf(
+  { ID, Spec }: ApiService,
+  history: readonly ApiTask[],
+  health: ExitHealthByTask | null = null,
+): Pick<StackFacts, 'crashedAt'> {
   const hasCrashed = ({ ID: task, Status: { State, Err = '' } }: ApiTask): boolean =>
     State === 'complete' ? health?.get(task)?.status === 'unhealthy' : State === 'failed' && CRASH.test(Err);
   const crashedAt = history

@@ -20,9 +20,9 @@ import { ambiguousExits, failuresOf, recentlyStartedServiceIds, restartedService
 import { createServiceUpdates } from './service-updates.ts';
 import { parseService, runningImagesOf } from './service-view.ts';
 import {
-  exitedReplicasOf,
   crashesOf,
   degradedServiceIds,
+  exitedReplicasOf,
   stackFactsOf,
   tasksWithUnknownHealth,
 } from './stack-facts.ts';
