@@ -90,7 +90,8 @@ function refuseBareVersion(image: string, before: string): void {
   if (/^sha256:[0-9a-f]{64}$/.test(image))
     throw badInput(`"${image}" is only a digest: give the whole image, such as ${repository}@${image}`);
   if (/[/:@]/.test(image)) return;
-  if (image === repository) throw badInput(`"${image}" has no tag: give the whole image, such as ${image}:latest`);
+  if (image === repository.split('/').at(-1))
+    throw badInput(`"${image}" has no tag: give the whole image, such as ${repository}:latest`);
   throw badInput(`"${image}" looks like a tag: give the whole image, such as ${repository}:${image}`);
 }
 

@@ -128,6 +128,8 @@ describe('skep set-image', () => {
     ['such as r.io:5000/web:1.4.2', { 'shop.yml': withImage('r.io:5000/web:1') }, 'shop_web', '1.4.2'],
     ['such as web:latest', { 'shop.yml': withImage('$IMAGE'), 'shop.env': 'IMAGE=web:1\n' }, 'shop_web', 'latest'],
     ['has no tag', plain, 'shop_web', 'web'],
+    ['such as r.io/web:latest', { 'shop.yml': withImage('r.io/web:1') }, 'shop_web', 'web'],
+    ['shop_a_web or shop_b_web?', { 'shop.yml': 'services: {a_web: {image: a}, b_web: {image: b}}' }, 'web', 'web:2'],
     ['such as web@sha256:', plain, 'shop_web', `sha256:${'a'.repeat(64)}`],
     ['cannot make that', { 'shop.yml': withImage('$R/web:1'), 'shop.env': 'R=r.io\n' }, 'shop_web', 'r.io.test/web:2'],
     ['shop.yml:1', { 'shop.yml': 'services: [' }, 'shop_web', 'web:2'],
