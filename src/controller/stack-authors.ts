@@ -46,8 +46,11 @@ export async function stackAuthorsOf(
     const found = await Promise.all(files.map((file) => authorOf(file, related)));
     const author = found.includes('by hand') ? 'by hand' : (found[0] ?? null);
     const commit = typeof author === 'object' ? author?.commit : undefined;
-    const earlier = commit && deployments.find((other) => other.stack === name && other.commit === commit);
-    authors[name] = earlier && earlier.hash !== hash ? 'by hand' : author;
+    const earlier = deployments.find((other) => commit && other.stack === name && other.commit === commit);
+    // An edit may have been deployed just before the commit, which added a further edit to the env file.
+    const isPremature = async () =>
+      earlier?.result === 'Deploying' && env !== null && (await authorOf(join(base, env))) !== 'by hand';
+    authors[name] = earlier && earlier.hash !== hash && !(await isPremature()) ? 'by hand' : author;
   }
   return authors;
 }

@@ -38,3 +38,15 @@ it.each([
   };
   expect(deploymentsOf([{ name: 'shop', hash }] as never, input as never).deployments?.[0]?.commit).toBe(commit);
 });
+
+it.each([
+  ['passes to the next one if the env file is committed', AUTHOR, ['c1', undefined]],
+  ['stays with it if the env file was edited afterwards', 'by hand', [undefined, 'c1']],
+] as const)('the commit of a deployment in progress %s', async (_, envAuthor, commits) => {
+  const status = statusAt('c1', [{ hash: 'old', commit: 'c1', result: 'Deploying' }]);
+  const authorOf = async (path: string) => (path === 'secrets.env' ? envAuthor : AUTHOR);
+  const stackAuthors = await stackAuthorsOf(steps, desired, status, { authorOf });
+  const input = { before: { status }, done: steps, stackAuthors, observed: { now: 0 } };
+  const { deployments } = deploymentsOf([{ name: 'shop', hash: 'new' }] as never, input as never);
+  expect(deployments?.map(({ commit }) => commit)).toEqual(commits);
+});

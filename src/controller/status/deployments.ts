@@ -57,5 +57,11 @@ function withStarted(
   if (isSameFiles && previous.result !== 'Succeeded' && previous.result !== 'Superseded') return [...all];
   const author = stackAuthors?.[stack];
   const origin = typeof author === 'object' && !isSameFiles ? author : null;
-  return [{ stack, hash, startedAt: isoTime(observed.now), result: 'Deploying', summary: why, ...origin }, ...all];
+  const earlier = all.map((other) =>
+    origin && other === previous && other.commit === origin.commit ? withoutCommit(other) : other,
+  );
+  return [{ stack, hash, startedAt: isoTime(observed.now), result: 'Deploying', summary: why, ...origin }, ...earlier];
 }
+
+/** For a deployment of files that were edited again before the commit. */
+const withoutCommit = ({ commit: _, author: _author, subject: _subject, ...rest }: Deployment): Deployment => rest;
