@@ -87,3 +87,16 @@ it('the restart button asks once, and reports the result', async () => {
   await page.getByRole('button', { name: 'Restart shop_web' }).click();
   await page.getByText('Restarted: 2 new tasks running').waitFor();
 });
+
+it('the rollback button returns a failed stack to its last healthy deployment', async () => {
+  const until = (state: string) => workspace.until('demo', state, ({ status }) => status.stacks?.[0]?.state === state);
+  await workspace.commit('shop.compose', COMPOSE.replace('skep.simulated: fails', ''));
+  await until('Healthy');
+  await workspace.commit('shop.compose', COMPOSE.replace('api:1', 'api:2'));
+  await until('Failed');
+  const page = await open('');
+  await page.locator('a.main', { hasText: 'Roll back shop' }).click();
+  await page.getByRole('button', { name: 'Roll back' }).click();
+  const { status } = await until('RolledBack');
+  expect(status.services?.find(({ name }) => name === 'shop_api')).toMatchObject({ image: 'api:1', running: 1 });
+});
