@@ -15,34 +15,45 @@ const RESTIC = 'skep-test-restic:1';
 const DATA = '/var/lib/postgresql/data';
 const ROW = 'repeat(md5(random()::text), 30)';
 const ROWS_PER_MB = 1_000;
+/** For any one command. */
+const LIMIT_MS = 60_000 + 300 * MEGABYTES;
 
 const place = await openPlace('bench-major');
 const run = async (...command) =>
-  (await promisify(execFile)(command[0], command.slice(1), { env: place.env })).stdout.trim();
+  (await promisify(execFile)(command[0], command.slice(1), { env: place.env, timeout: LIMIT_MS })).stdout.trim();
+const note = (text) => console.log(`${process.uptime().toFixed(0)} s: ${text}`);
 const skep = (...args) => run(process.execPath, `${root}/bin/skep.js`, ...args, ...place.paths);
 const addressOf = (name) =>
   place.docker('inspect', '-f', '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}', name);
 const untilStack = (state) => place.until('db', state, ({ stacks }) => stacks?.[0]?.state === state, 250);
 
+let node;
 try {
-  const node = await createCluster();
+  await createCluster();
+  note('the stack is healthy');
   const address = addressOf(node);
   const on = (script) => run('docker', 'exec', node, 'sh', '-ec', script);
-  const connected = async () => (await openDatabase(address).catch(() => null)) ?? sleep(200).then(connected);
+  const connected = (deadline = Date.now() + 30_000) =>
+    openDatabase(address).catch(async (error) => {
+      if (Date.now() > deadline) throw new Error(`cannot connect to ${address}: ${error.message}`);
+      await sleep(200);
+      return connected(deadline);
+    });
   // The client supports only trust authentication. An upgrade retains this file.
   const trust = (volume) => `sed -i '1i host all all all trust' /var/lib/docker/volumes/${volume}/_data/pg_hba.conf`;
-  await on(`task=$(docker ps -q --filter name=shop_db)
-    until docker exec $task pg_isready -qh 127.0.0.1; do sleep 1; done
+  await on(`until task=$(docker ps -q --filter name=shop_db); docker exec $task pg_isready -qh 127.0.0.1; do sleep 1; done
     ${trust('shop_db')}; docker kill -s HUP $task`);
   const database = await connected();
   await database.query('create table orders (id bigserial primary key, item text)');
   // The first backup is followed by a restore test, which must not run during a measurement.
+  note('connected');
   await skep('backup', 'db', 'shop_db');
   await place.until('db', 'tested', ({ backups }) => backups?.[0]?.restore, 250);
+  note('the first backup is tested');
   await database.query(`insert into orders (item) select ${ROW} from generate_series(1, ${MEGABYTES * ROWS_PER_MB})`);
   for (const sql of ['vacuum freeze analyze', 'checkpoint']) await database.query(sql);
+  note(`the database has ${await database.query("select pg_size_pretty(pg_database_size('postgres'))")}`);
   database.close();
-  await skep('backup', 'db', 'shop_db');
 
   /** The sum of all outages, including the restart by the deployment that follows an upgrade. */
   async function downtimeOf(upgrade) {
@@ -54,13 +65,15 @@ try {
     return (await writer.stop()).outagesMs;
   }
 
-  async function withSkep() {
+  async function withSkep(pair) {
     declare(17);
     await untilStack('Held');
     const { stacks } = JSON.parse(await skep('status', 'db', '-o', 'json')).status;
     const ms = await downtimeOf(async () => {
       await Promise.all([skep('confirm', 'db', '--change', stacks[0].change), printPhasesUntilHealthy()]);
     });
+    // The baseline goes first in an odd pair, so nothing follows.
+    if (pair === PAIRS && pair % 2 === 1) return ms;
     await skep('restore', 'db', 'shop_db', '--undo', '--yes-i-know', 'db');
     await untilStack('Held');
     declare(15);
@@ -90,6 +103,12 @@ try {
   }
 
   await comparePairs(PAIRS, withSkep, byHand, { warmUps: 0 });
+} catch (error) {
+  console.error(error);
+  console.error(await skep('status', 'db').catch(({ stdout }) => stdout));
+  const logs = 'docker ps -a; docker service logs --tail 20 shop_db 2>&1';
+  if (node) console.error(await run('docker', 'exec', node, 'sh', '-c', logs).catch(String));
+  process.exitCode = 1;
 } finally {
   await place.close();
 }
@@ -119,7 +138,7 @@ function declare(version) {
   writeFileSync(join(place.specs, 'shop.compose'), JSON.stringify({ services: { db }, volumes: { db: {} } }));
 }
 
-/** One node with the stack, and a restic REST server on its network. Returns the node's name. */
+/** One node with the stack, and a restic REST server on its network. */
 async function createCluster() {
   const tarOf = (script, name) => execFileSync(`${root}/test/env/${script}`, [name], { encoding: 'utf8' }).trim();
   place.docker('import', '--change', 'ENTRYPOINT ["/entry"]', tarOf('data-image', 'restic'), RESTIC);
@@ -135,7 +154,7 @@ async function createCluster() {
   const local = `    follow: false\n    preloadImages: ["${RESTIC}", "postgres:15", "postgres:17"]\n`;
   place.commit('db', document('db', place.subnet(1), 1, 0, { local }));
   await place.until('db', 'Ready', ({ phase }) => phase === 'Ready', 250);
-  const node = place.docker('ps', '--filter', 'name=db-managers-', '--format', '{{.Names}}');
+  node = place.docker('ps', '--filter', 'name=db-managers-', '--format', '{{.Names}}');
   const network = place.docker(
     'inspect',
     '-f',
@@ -150,5 +169,4 @@ async function createCluster() {
   stacks: [{name: shop, compose: [shop.compose]}]\n`;
   place.commit('db', document('db', place.subnet(1), 1, 0, { spec, local }));
   await untilStack('Healthy');
-  return node;
 }

@@ -4,6 +4,8 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const PAUSE_MS = 10;
+/** Packets to a container that has just stopped are dropped, and TCP's own retries would add to the measured gap. */
+const LOGIN_MS = 1_000;
 
 function message(type, text) {
   const body = Buffer.from(text, 'latin1');
@@ -15,6 +17,7 @@ function message(type, text) {
 /** Resolves to a connection whose `query` returns the first column of each row, and rejects on any error. */
 export async function openDatabase(host) {
   const socket = connect({ host, port: 5432, noDelay: true });
+  const timer = setTimeout(() => socket.destroy(new Error(`no login within ${LOGIN_MS} ms`)), LOGIN_MS);
   let [received, rows, pending] = [Buffer.alloc(0), [], null];
   const send = (bytes) =>
     new Promise((resolve, reject) => {
@@ -22,11 +25,14 @@ export async function openDatabase(host) {
       pending = { resolve, reject };
       socket.write(bytes);
     });
-  socket.on('error', () => {}).on('close', () => pending?.reject(new Error('connection closed')));
+  socket
+    .on('error', (error) => pending?.reject(error))
+    .on('close', () => pending?.reject(new Error('connection closed')));
   socket.on('data', (chunk) => {
     received = Buffer.concat([received, chunk]);
     while (received.length >= 5 && received.length > received.readInt32BE(1)) {
       const [type, end] = [String.fromCharCode(received[0]), received.readInt32BE(1) + 1];
+      if (type === 'R' && received.readInt32BE(5) !== 0) return socket.destroy(new Error('a password is required'));
       if (type === 'D') rows.push(received.toString('utf8', 11, 11 + received.readInt32BE(7)));
       if (type === 'E') pending.reject(new Error(received.toString('utf8', 5, end).replaceAll('\0', ' ')));
       if (type === 'E') return socket.destroy();
@@ -34,7 +40,7 @@ export async function openDatabase(host) {
       received = received.subarray(end);
     }
   });
-  await send(message('', '\0\x03\0\0user\0postgres\0\0'));
+  await send(message('', '\0\x03\0\0user\0postgres\0\0')).finally(() => clearTimeout(timer));
   return { query: (sql) => send(message('Q', `${sql}\0`)), close: () => socket.destroy() };
 }
 
