@@ -4,6 +4,7 @@ import { changedSourcesOf, sourcesOf, without } from '../model/data/sources.ts';
 import type { Observed } from '../model/observed.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 import type { ServiceView } from '../model/swarm/swarm-view.ts';
+import type { ServiceBackup } from '../report/service-backup.ts';
 
 /** The volumes and host paths of a service that a restore changes, and those that it leaves. Pure. */
 export interface RestoredMounts {
@@ -38,6 +39,14 @@ export function restoredMountsOf(
   const changed = without(candidates, excluded);
   if (changed.length === 0 && excluded.length > 0) throw badInput(`--exclude leaves nothing of ${service} to restore`);
   return { changed, excluded: without(excluded, system), system };
+}
+
+/** Why the node would refuse a restore. The last backup has seen the anonymous volume, and the service still has such mounts. */
+export function anonymousVolumeReason({ service, warnings }: ServiceBackup, status: ClusterStatus): string | null {
+  const directory = observedServices(status).find(({ name }) => name === service)?.volatileDirectory;
+  return directory && warnings?.some(({ reason }) => reason === 'AnonymousVolume')
+    ? `${directory} is on an anonymous volume, which a restore cannot fill. Mount a new named volume at exactly that path first`
+    : null;
 }
 
 const trimSlash = (path: string): string => path.replace(/\/+$/, '');

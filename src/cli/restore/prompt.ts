@@ -85,6 +85,10 @@ function describeMounts(
   const subject = method === 'files' ? 'the contents of' : 'the database files in';
   return [
     changed.length > 0 ? `. This replaces ${subject} ${changed.join(', ')}` : '',
+    // Only the node can resolve a link.
+    changed.some((source) => source.startsWith('/'))
+      ? ". Symbolic links are followed, and a path that leads to the node's own files is skipped"
+      : '',
     excluded.length > 0 ? `. Excluded: ${excluded.join(', ')}` : '',
     system.length > 0 ? `. Never replaced, because they belong to the node: ${system.join(', ')}` : '',
   ].join('');

@@ -7,7 +7,7 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
 import { activeRestoreOf, findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
 import { chooseSnapshot } from '../../restore/choose-snapshot.ts';
-import { restoredMountsOf } from '../../restore/mounts.ts';
+import { anonymousVolumeReason, restoredMountsOf } from '../../restore/mounts.ts';
 import { covers, selectServices, targetNode, widestFirst } from '../../restore/select-services.ts';
 import { listSnapshots } from '../backup/list-snapshots.ts';
 import { type DataRequest, statusForRequest, submitRequests } from '../backup/requests.ts';
@@ -84,8 +84,8 @@ async function proposeRestores(
   const problems = new Map<ServiceBackup, string>();
   for (const backup of widestFirst(selectServices(file, service, flags.lostNode), status)) {
     if (isCovered(backup)) continue;
-    const busy = busyReason(file, backup);
-    const choice = busy === null ? await chooseSnapshot(backup, flags, list) : fail(busy);
+    const refusal = busyReason(file, backup) ?? anonymousVolumeReason(backup, status);
+    const choice = refusal === null ? await chooseSnapshot(backup, flags, list) : fail(refusal);
     if (!choice.ok) problems.set(backup, `Cannot restore ${backup.service}: ${choice.problem}`);
     else {
       const mounts = restoredMountsOf(backup.service, status, flags.exclude);

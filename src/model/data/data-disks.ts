@@ -20,6 +20,8 @@ const dataDiskSchema = z.object({
       wasPinned: z.boolean(),
       /** The engine ID does not tell the new disk from the old one, so volumes that appear on it prove nothing. */
       hasSameEngine: z.exactOptional(z.literal(true)),
+      /** skep cannot log in to see the disk, because the server's SSH host key has changed. */
+      hasNewHostKey: z.exactOptional(z.literal(true)),
       /** An operator has agreed to a start without the data. */
       isAccepted: z.exactOptional(z.literal(true)),
     }),
@@ -33,7 +35,9 @@ export type DataDisk = Readonly<z.output<typeof dataDiskSchema>>;
 export type DataDisks = Readonly<Record<string, DataDisk>>;
 
 /** Why a service waits, as a clause. */
-export const describeMissingDisk = ({ node, missing }: DataDisk): string =>
-  missing?.wasPinned
+export function describeMissingDisk({ node, missing }: DataDisk): string {
+  if (missing?.hasNewHostKey) return `${node} has a new SSH host key, and may no longer have the disk with its data`;
+  return missing?.wasPinned
     ? `${node} no longer has the disk with its data`
     : `its data is on ${node}, and it would start on a new node without it`;
+}

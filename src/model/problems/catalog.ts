@@ -78,7 +78,7 @@ const HOLD_ROWS = {
   ReplacementHeld: { ...WARNING, title: 'A replacement of nodes is held' },
   DrainTimedOut: { ...WARNING, title: 'A drain timed out' },
   LocalDataHeld: { ...WARNING, title: 'A node with local data is not removed' },
-  DataMissing: { ...ERROR, title: 'A service does not start, because its server has lost its data' },
+  DataMissing: { ...ERROR, title: 'The server of a pinned service has lost its data' },
   Unplaceable: { ...WARNING, title: 'The tasks of a node fit nowhere else' },
   CanaryFailed: { ...WARNING, title: 'The first node of a rollout failed' },
   Braked: { ...WARNING, title: 'The circuit breaker stopped repairs' },

@@ -29,6 +29,17 @@ describe('skep restore with a service', () => {
     expect(await workspace.intents()).toMatchObject([{ to: 'w2', dropDatabases: true }]);
   });
 
+  it.each([
+    [{ volatileDirectory: '/var/lib/postgresql/data' }, 2],
+    [{}, 0],
+  ])('refuses before the prompt while the database is on an anonymous volume: %j', async (view, code) => {
+    const workspace = await createBackupCli({
+      backups: [aBackup('shop_db', { warnings: [{ reason: 'AnonymousVolume', message: '' }] })],
+      observation: { swarm: { ok: true, value: { services: [aService('shop_db', view)] } } },
+    });
+    expect(await workspace.run('restore', 'demo', 'shop_db')).toBe(code);
+  });
+
   const aVpn = () => {
     const services = [aService('vpn', { localData: ['keys', '/etc/wireguard', '/srv/cache', '/lib/modules'] })];
     const snapshot = { id: 'latest', at: new Date(JAN_3).toISOString(), bytes: 1, way: 'files' } as const;
@@ -40,7 +51,7 @@ describe('skep restore with a service', () => {
     const workspace = await aVpn();
     expect(await workspace.run('restore', 'demo', 'vpn', '--exclude', '/srv/cache/')).toBe(0);
     expect(workspace.output()).toContain(
-      'This replaces the contents of keys, /etc/wireguard. Excluded: /srv/cache. Never replaced, because they belong to the node: /lib/modules',
+      "This replaces the contents of keys, /etc/wireguard. Symbolic links are followed, and a path that leads to the node's own files is skipped. Excluded: /srv/cache. Never replaced, because they belong to the node: /lib/modules",
     );
     expect(await workspace.intents()).toMatchObject([{ exclude: ['/srv/cache'] }]);
   });

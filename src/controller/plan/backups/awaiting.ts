@@ -62,12 +62,19 @@ function findBackup(service: StackService, situation: LiveSituation, maxAgeMs: n
 /** The record entry of a service, with what skep has learned while the service awaits a restore. */
 export function withAwaitedData(
   service: ServiceView,
-  { awaits, ...entry }: ServiceBackupRecord,
+  { awaits, ...recorded }: ServiceBackupRecord,
   situation: LiveSituation,
 ): ServiceBackupRecord {
+  // The data of an anonymous volume does not follow when a named volume takes its place.
+  const { volatileDirectory, ...corrected } = recorded;
+  const hasNewVolume = Object.values(service.database?.targets ?? {}).some(
+    (target) => target.replace(/\/+$/, '') === volatileDirectory,
+  );
+  const entry: ServiceBackupRecord = hasNewVolume ? corrected : recorded;
   const lastGood = lastGoodOf(entry);
   const isDisposable = situation.desired.spec.spec.backups?.restoreBeforeStart === false;
-  const lost = !isDisposable && lastGood?.bytes && hasLeftItsDisk(service, situation) ? lastGood : undefined;
+  const hasLeftItsData = hasNewVolume || hasLeftItsDisk(service, situation);
+  const lost = !isDisposable && lastGood?.bytes && hasLeftItsData ? lastGood : undefined;
   if (!isAwaitingRestore(service)) return { ...(lost && { notRestored: lost }), ...entry };
   const hadBackup = awaits?.hadBackup === true || backupAvailabilityOf(service, situation).kind === 'backup';
   return { ...entry, awaits: { repository: awaits?.repository ?? entry.repository ?? '', hadBackup } };

@@ -55,6 +55,12 @@ export function hasDisk(node: Node, disk: DataDisk): boolean | null {
 export const hasOtherEngine = ({ machine: { engine } }: Node, disk: DataDisk): boolean =>
   engine?.id !== undefined && disk.engine !== undefined && engine.id !== disk.engine;
 
+/** Whether the disk's server has left the swarm or is down, and presents a new SSH host key, as after a reinstallation. */
+export const seemsReinstalled = (node: Node, disk: DataDisk): boolean =>
+  hostnameOf(node) === disk.node &&
+  node.machine.silence?.kind === 'host-key-changed' &&
+  (node.member?.state ?? 'down') === 'down';
+
 /** Whether an operator started the service without its data, or Docker did so on a server that skep did not join. */
 export function hasLeftItsDisk(service: ServiceView, situation: LiveSituation): boolean {
   const disk = situation.record.disks?.[service.name];

@@ -19,14 +19,23 @@ import { isStoppedByMove } from '../moves/move.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { pinOf, sharersOf } from './data-nodes.ts';
-import { diskOf, hasDisk, hasOtherEngine, hostnameOf, nodeRunning } from './disk-identity.ts';
+import {
+  diskOf,
+  hasDisk,
+  hasLeftItsDisk,
+  hasOtherEngine,
+  hostnameOf,
+  nodeRunning,
+  seemsReinstalled,
+} from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
 import { placeStep } from './transition.ts';
 
 /**
  * Keeps a pinned or backed-up service from starting on a server that lacks its data, such as one that was reinstalled
  * under the same name. The server joins as usual. It takes no tasks until it is admitted, and that waits until the
- * service is seen pinned to no node.
+ * service is seen pinned to no node. A server that an operator joins takes tasks at once, so a new SSH host key already
+ * holds the services that are pinned to it.
  */
 export interface MissingDataPlan {
   /** The state to persist in the record. */
@@ -63,6 +72,8 @@ function planService(service: ServiceView, situation: LiveSituation): ServicePla
   if (!disk?.missing && !isProtected(service, disk, situation)) return {};
   const isWaiting = isAwaitingRestore(service);
   const running = isWaiting ? null : nodeRunning(service, situation);
+  if (running && disk && hasStartedEmpty(service, disk, situation))
+    return { disk, hold: emptyStartHold(service, disk, situation) };
   if (running) return { disk: diskOf(service, running) ?? undefined };
   if (!disk) return {};
   const isBusy = isStoppedBySkep(service, situation);
@@ -84,15 +95,19 @@ function planService(service: ServiceView, situation: LiveSituation): ServicePla
     }
   }
   const candidates = emptyNodesFor(service, disk, situation);
-  const isLost = candidates.some((node) => hasDisk(node, disk) === false);
+  const hasNewHostKey =
+    (missing?.wasPinned ?? pinOf(service) === disk.node) &&
+    situation.nodes.some((node) => seemsReinstalled(node, disk));
+  const isLost = hasNewHostKey || candidates.some((node) => hasDisk(node, disk) === false);
   const isHeld = missing !== undefined || (isLost && nodesRunning(service, situation.swarm).length === 0);
   if (!isHeld || isBusy) return { disk, unsafe: candidates };
   const hasSameEngine = candidates.some(
     (node) => hostnameOf(node) === disk.node && hasDisk(node, disk) === false && !hasOtherEngine(node, disk),
   );
+  const { hasNewHostKey: _, ...known } = missing ?? { wasPinned: pinOf(service) !== null };
   const held: DataDisk = {
     ...disk,
-    missing: { wasPinned: pinOf(service) !== null, ...missing, ...(hasSameEngine && { hasSameEngine }) },
+    missing: { ...known, ...(hasSameEngine && { hasSameEngine }), ...(hasNewHostKey && { hasNewHostKey }) },
   };
   if (!isWaiting)
     return {
@@ -168,6 +183,19 @@ function isAcceptedNow(service: ServiceView, disk: DataDisk, situation: LiveSitu
     )
   );
 }
+
+/** Docker started the service on a new disk before skep could hold it. A backed-up service gets `NotRestored` instead. */
+const hasStartedEmpty = (service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean =>
+  !disk.missing &&
+  !isBackedUp(service, situation) &&
+  hasLeftItsDisk(service, situation) &&
+  !acceptanceOf(service, disk, situation).isConfirmed;
+
+const emptyStartHold = (service: ServiceView, disk: DataDisk, situation: LiveSituation): Hold => ({
+  ...missingDataHold(service, disk, situation),
+  what: `accept the new data of ${service.name}`,
+  why: `${disk.node} joined the swarm without the disk that had its data, and Docker started the service on what the new disk has. skep does not back the service up, and holds it if its task stops before you confirm`,
+});
 
 function missingDataHold(service: ServiceView, disk: DataDisk, situation: LiveSituation): Hold {
   const { change } = acceptanceOf(service, disk, situation);

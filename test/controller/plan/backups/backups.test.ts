@@ -175,6 +175,14 @@ describe('a requested backup', () => {
 });
 
 describe('a database whose data directory is on an anonymous volume', () => {
+  it('is reported as not restored once a named volume is mounted there', () => {
+    const world = aBackupWorld();
+    world.settle({ backup: { volatileDirectory: '/var/lib/postgresql/data' } });
+    world.update('shop_db', { database: { image: 'postgres:17', targets: { pg2: '/var/lib/postgresql/data/' } } });
+    world.settle();
+    expect(world.state()?.warnings?.map(({ reason }) => reason)).toEqual(['NotRestored']);
+  });
+
   it('has a warning until a backup finds the directory on a named one', () => {
     const world = aBackupWorld();
     world.settle({ backup: { volatileDirectory: '/var/lib/postgresql/data' } });

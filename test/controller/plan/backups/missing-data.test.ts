@@ -149,9 +149,35 @@ describe('a reinstalled server', () => {
     expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
     expect(world.reconcile().holds).toEqual([]);
   });
+});
 
-  it('marks the data as not restored if Docker has already started the service there', () => {
-    const { world } = afterLeaving(NEW_DISK);
+describe('a server that an operator joins', () => {
+  const NEW_KEY = { engine: null, silence: { kind: 'host-key-changed' } } as const;
+
+  it('has its pinned service held from the moment that it presents a new host key, until its disk is seen', () => {
+    const { world, join } = afterLeaving(OLD_DISK);
+    const engine = world.engine(HOME);
+    world.change(HOME, NEW_KEY, { state: 'down' });
+    world.settle();
+    expect(world.state()).toMatchObject({ state: 'AwaitingRestore', because: expect.stringContaining('host key') });
+    world.change(HOME, { engine }, null);
+    join(OLD_DISK, {});
+    world.settle();
+    expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
+  });
+
+  it.each([
+    ['is only off', { engine: null, silence: { kind: 'no-answer' } }, 'down'],
+    ['has a new host key, and is still in the swarm', NEW_KEY, 'ready'],
+  ] as const)('holds nothing while it %s', (_, machine, state) => {
+    const { world } = afterLeaving(OLD_DISK);
+    world.change(HOME, machine, { state });
+    world.settle();
+    expect(world.placed).toEqual([]);
+  });
+
+  function afterEmptyStart(backups: object | null) {
+    const { world } = afterLeaving(NEW_DISK, PINNED, backups);
     const [lost] = world.stored();
     world.tasksRun = true;
     // The tasks of this world name their node by its first ID.
@@ -159,6 +185,21 @@ describe('a reinstalled server', () => {
     world.change(HOME, { engine: { ...world.engine(HOME), swarm: 'active', nodeId: `n-${HOME}` as NodeId } });
     world.settle();
     expect(world.placed).toEqual([]);
+    return { world, lost };
+  }
+
+  it('marks the data as not restored if Docker has already started the service there', () => {
+    const { world, lost } = afterEmptyStart(BACKUPS);
     expect(world.state()?.notRestored?.id).toBe(lost);
+    expect(world.reconcile().holds).toEqual([]);
+  });
+
+  it('reports such a start of a service without backups until an operator confirms', () => {
+    const { world } = afterEmptyStart(null);
+    const [hold] = world.reconcile().holds;
+    expect(hold).toMatchObject({ reason: 'DataMissing', why: expect.stringContaining('Docker started the service') });
+    world.request('confirm-change', { change: hold?.change ?? '' });
+    world.settle();
+    expect(world.reconcile().holds).toEqual([]);
   });
 });
