@@ -60,6 +60,9 @@ export function objectDestination(object: FileSetObject, clock: Clock): FileDest
   };
 }
 
+/** The layer was replaced after the sender had read it. */
+export class ConcurrentPush extends CliError {}
+
 /** Publishes for a command: rejects with a message for the operator unless the layer is stored. */
 export async function publishLayer(
   destination: FileDestination,
@@ -73,9 +76,9 @@ export async function publishLayer(
   if (result.kind !== 'conflict') return result.head;
   const author = result.current?.by ?? 'someone else';
   const stored = (await destination.read())?.[request.layer];
+  if (stored?.digest === result.current?.digest)
+    throw new ConcurrentPush(`A push by ${author} arrived first. Nothing was sent: try again.`);
   throw new CliError(
-    stored?.digest === result.current?.digest
-      ? `A push by ${author} arrived first. Nothing was sent: try again.`
-      : `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}`,
+    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}`,
   );
 }

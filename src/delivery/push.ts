@@ -18,7 +18,7 @@ import {
   specsPath,
   usesSops,
 } from './cluster-files.ts';
-import { type FileDestination, publishLayer } from './destination.ts';
+import { ConcurrentPush, type FileDestination, publishLayer } from './destination.ts';
 import { assertUnfiltered } from './git/filters.ts';
 import { gitSourceIn } from './git/source.ts';
 import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
@@ -48,7 +48,17 @@ export interface PushResult {
 }
 
 /** Sends a cluster's files to its controller. Rejects with a message for the operator. */
-export async function pushFiles(
+export async function pushFiles(...args: Parameters<typeof tryPush>): Promise<PushResult> {
+  try {
+    return await tryPush(...args);
+  } catch (error) {
+    // The controller also changes the pushed layer, when a commit stops tracking a file. All checks run again.
+    if (error instanceof ConcurrentPush) return tryPush(...args);
+    throw error;
+  }
+}
+
+async function tryPush(
   destination: FileDestination,
   { cluster, located, settings, force, by, extra }: PushRequest,
   paths: Paths,

@@ -1,7 +1,7 @@
 import { rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { objectDestination } from '../../src/delivery/destination.ts';
 import { localVersionOf } from '../../src/delivery/local-version.ts';
@@ -54,10 +54,10 @@ async function team() {
       specs: paths.specs,
       edit: (path: string, text: string) => put(paths.specs, `stacks/${path}`, text),
       commit: () => git('commit', '--quiet', '--all', '--message', 'change'),
-      push: async () =>
+      push: async (extra = async () => ({})) =>
         pushFiles(
           destination,
-          { cluster: 'prod', located: await located(), settings: {}, force: false, by },
+          { cluster: 'prod', located: await located(), settings: {}, force: false, by, extra },
           paths,
           caller,
         ),
@@ -106,6 +106,20 @@ describe('a push without --force', () => {
     );
     await rm(join(bob.specs, 'stacks/key.secret'));
     expect((await bob.push()).changes).toEqual([]);
+  });
+
+  it('is checked again if another push arrives first', async () => {
+    const { ada, bob } = await team();
+    const afterPushByAda = () => vi.fn(async () => ({})).mockImplementationOnce(() => ada.push().then(() => ({})));
+    await ada.edit('key.secret', 'two');
+    await bob.edit('shop.yaml', compose('two'));
+    expect((await bob.push(afterPushByAda())).changes).toEqual(['changed stacks/shop.yaml']);
+
+    await ada.edit('shop.yaml', compose('two'));
+    await ada.push();
+    await ada.edit('shop.yaml', compose('ada'));
+    await bob.edit('shop.yaml', compose('bob'));
+    await expect(bob.push(afterPushByAda())).rejects.toThrow('did not come from this directory');
   });
 
   it('replaces an ignored file whose pushed version was once committed', async () => {
