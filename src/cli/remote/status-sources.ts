@@ -65,7 +65,19 @@ export async function statusSourceOf(
       const { role, diskProblem } = best.report;
       if (role === 'leader' && diskProblem && !isAlive(controller, context.clock.now()))
         return `The status of ${name} is not available: skep leads on ${best.machine}, but ${diskProblem}. Free space there, or make the file system writable. The web UI has the current state.`;
-      return { files: withCurrentLeader(name, best), controller };
+      const files = withCurrentLeader(name, best);
+      if (role === 'observer') return { files, controller };
+      if (role !== 'leader') {
+        const warning = [`No leader of ${name} responds, so this is the last known state.`, ...found.failures];
+        return { files, controller, warning: warning.join('\n  ') };
+      }
+      // Until a new leader writes its first heartbeat, it has the one of its predecessor.
+      const { term } = best.report;
+      const isInherited = controller !== null && controller.term < term;
+      return {
+        files,
+        controller: isInherited ? { ...controller, term, beatAt: isoTime(context.clock.now()) } : controller,
+      };
     },
     close: () => servers.close(),
   };
