@@ -31,6 +31,12 @@ export interface LocalVersion {
   readonly caveat?: string;
 }
 
+/** Null if the spec file is not in a git work tree. */
+export async function checkedOutCommit(specFile: string): Promise<string | null> {
+  const path = await realpath(specFile).catch(() => null); // a spec can also come from a pipe
+  return path && ((await readCheckout(realFiles, dirname(path)))?.commit ?? null);
+}
+
 /** Identifies a cluster's stack files without rendering them. Fails with the reason if no controller can have them. */
 export async function localVersionOf(
   located: LocatedSpec,
@@ -44,7 +50,7 @@ export async function localVersionOf(
   const pushed = all.filter((path) => last?.own[path] === digestOf(files[path] ?? ''));
   const isComplete = pushed.length === all.length;
   const push = last && pushed.length > 0 ? { push: { digest: last.layer, at: last.at, isComplete } } : {};
-  const commit = (await readCheckout(realFiles, dirname(await realpath(located.file.path))))?.commit;
+  const commit = await checkedOutCommit(located.file.path);
   if (!commit) return push.push?.isComplete ? ok(push) : fail('its files are neither committed nor pushed');
 
   let ignored: readonly string[];

@@ -1,4 +1,5 @@
 import type { LocalVersion } from '../delivery/local-version.ts';
+import type { GitStatus } from '../model/status/fleet-status.ts';
 import { crashLoopsOf } from '../model/status/health.ts';
 import { withFirstCause } from '../model/status/service-causes.ts';
 import type { StatusFile } from '../model/status/status.ts';
@@ -13,6 +14,8 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   readonly specHash: string | null;
   /** The hash of each stack's current files, by stack name. */
   readonly stacks?: Readonly<Record<string, string>>;
+  /** The commit that is checked out in the specs directory. */
+  readonly checkedOut?: string;
 }
 
 export type WaitResult =
@@ -38,6 +41,20 @@ export function evaluateWait(file: StatusFile | null, target: WaitTarget): WaitR
   if (file === null || (result.kind === 'waiting' && result.isUnseen)) return result;
   const blocked = unrequestedRestores(file);
   return blocked === null ? result : failed(blocked);
+}
+
+/** Adds the cause to a result that waits for files which the controller cannot get from git. */
+export function withDeliveryProblem(
+  result: WaitResult,
+  file: StatusFile | null,
+  git: GitStatus | undefined,
+  { checkedOut }: WaitTarget,
+): WaitResult {
+  if (result.kind !== 'waiting' || !result.isUnseen) return result;
+  if (git?.refused && git.refused.commit === checkedOut)
+    return failed(`the controller refused commit ${checkedOut.slice(0, 8)}: ${git.refused.because}`);
+  const notice = file?.status.notices?.find(({ kind, subject }) => kind === 'ControllerTask' && !subject);
+  return notice ? { ...result, reason: `${result.reason}: ${notice.what}` } : result;
 }
 
 function evaluateRunning(file: StatusFile | null, target: WaitTarget): WaitResult {

@@ -147,11 +147,12 @@ describe.each([
     ['an unknown filter', { 'pw.txt': 'abc', '.gitattributes': 'pw.txt filter=crypt' }, 'needs the git filter crypt'],
   ])('refuses a commit with %s', async (_, changes, message) => {
     const { origin, poll, read, first, status } = await start();
-    await origin.commit(changes);
+    const commit = await origin.commit(changes);
     expect(await poll()).toContain(message);
+    expect(status()?.refused).toEqual({ commit, because: expect.stringContaining(message) });
     expect([await read('pw.txt'), status()?.commit]).toEqual(['one', first]);
     await origin.commit({ 'pw.txt': 'two', '.gitattributes': '', 'unused.txt': '\0GITCRYPT\0abc' });
-    expect([await poll(), await read('pw.txt')]).toEqual(['', 'two']);
+    expect([await poll(), await read('pw.txt'), status()?.refused]).toEqual(['', 'two', undefined]);
   });
 
   it('accepts a filtered file after the commands that it advises', async () => {

@@ -77,7 +77,9 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   const { specHashOf } = await import('../../model/desired.ts');
   const specHash = document.spec === null ? null : specHashOf(document.spec);
   const { name, spec } = document;
-  const target = { for: flags.for, specHash };
+  const { checkedOutCommit, localVersionOf } = await import('../../delivery/local-version.ts');
+  const checkedOut = await checkedOutCommit(file.path);
+  const target = { for: flags.for, specHash, ...(checkedOut && { checkedOut }) };
   const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';
   if (!hasStacks || !name || !spec) return { name: name ?? '', target };
   const { readDeclaredStacks } = await import('../../preview/observe-cluster.ts');
@@ -96,7 +98,6 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   if (unrendered === undefined) return { name, target: { ...target, stacks } };
   // CI runners usually lack the secrets, the sops key or the docker client. A commit or a push identifies the files too.
   if (flags.for !== 'Deployed') throw badInput(unrendered);
-  const { localVersionOf } = await import('../../delivery/local-version.ts');
   const found = await localVersionOf({ document, file }, pathsOf(flags, context), context);
   if (!found.ok)
     throw badInput(

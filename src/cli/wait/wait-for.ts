@@ -10,7 +10,7 @@ import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
 import { dayAndTime, timeOfDay } from '../../report/time.ts';
 import { evaluateStability, INITIAL_STABILITY } from '../../wait/evaluate-stability.ts';
-import { evaluateWait, type WaitResult, type WaitTarget } from '../../wait/evaluate-wait.ts';
+import { evaluateWait, type WaitResult, type WaitTarget, withDeliveryProblem } from '../../wait/evaluate-wait.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 
@@ -49,10 +49,11 @@ export async function waitFor(
   for (let polls = 0; ; polls++) {
     const file = await readStatus(statusDir, name);
     const polledAt = clock.monotonic();
+    const controller = await readController(statusDir);
     let result: WaitResult;
     if (wellForMs === 0) result = evaluateWait(file, target);
     else {
-      const hasController = isAlive(await readController(statusDir), clock.now());
+      const hasController = isAlive(controller, clock.now());
       ({ stability, result } = evaluateStability(
         stability,
         { file, hasController, monotonic: polledAt },
@@ -60,6 +61,7 @@ export async function waitFor(
         wellForMs,
       ));
     }
+    result = withDeliveryProblem(result, file, controller?.git, target);
     if (result.kind === 'done') {
       await (file === null ? assertAbsent(name, statusDir) : warnIfOutdated(statusDir, context));
       report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);

@@ -13,6 +13,9 @@ export class GitProblem extends Error {
   }
 }
 
+/** A problem with the content of a commit, which another attempt does not resolve. */
+export class UnusableCommit extends GitProblem {}
+
 /** The remedies that depend on where the controller runs. */
 export interface Remedies {
   /** How to make the controller accept the git server's new host key. `file` has the old one. */

@@ -18,7 +18,7 @@ import {
 } from '../cluster-files.ts';
 import type { FileDestination } from '../destination.ts';
 import { createGitClone, type GitClone } from './clone.ts';
-import { GitProblem, installedRemedies } from './failure.ts';
+import { GitProblem, installedRemedies, UnusableCommit } from './failure.ts';
 import type { GitTarget } from './follow.ts';
 import { gitSourceIn } from './source.ts';
 
@@ -115,7 +115,7 @@ async function gitLayerOf(clone: GitClone, cluster: string, current: FileSet): P
         decodeFile(previous[projectPath(specs, file.path)]).includes('ClusterSpec')),
   );
   if (suspects.length === 0)
-    throw new GitProblem(
+    throw new UnusableCommit(
       `it has no spec for ${cluster} in the directory ${clone.source.path}`,
       'commit the spec there again',
     );

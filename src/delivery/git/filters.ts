@@ -1,5 +1,5 @@
 import type { Files } from '../../model/installed/file-set.ts';
-import { GitProblem } from './failure.ts';
+import { UnusableCommit } from './failure.ts';
 
 /** Recognizes the form in which git stores a file that a filter turns into something else in a work tree. */
 
@@ -26,7 +26,7 @@ export function assertUnfiltered(files: Files, filters: Readonly<Record<string, 
     const filter = filters[name];
     return filter && !RECOGNIZED_FILTER.test(filter) ? `${name} needs the git filter ${filter}` : [];
   });
-  if (found.length > 0) throw new GitProblem(`${found.join(', ')}, which the controller cannot decode`, REMEDY);
+  if (found.length > 0) throw new UnusableCommit(`${found.join(', ')}, which the controller cannot decode`, REMEDY);
 }
 
 /** The arguments of the git command that reads NUL-terminated paths, and whose output `parseFilters` takes. */

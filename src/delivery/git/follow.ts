@@ -4,7 +4,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { GitStatus } from '../../model/status/fleet-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Commit, GitClone } from './clone.ts';
-import { diagnose, GitProblem } from './failure.ts';
+import { diagnose, GitProblem, UnusableCommit } from './failure.ts';
 
 const POLL_MS = 30_000;
 /** Until a repository is configured, the loop only reads local state. */
@@ -61,21 +61,26 @@ export function createGitFollower({ target, cluster, clock, sink }: GitFollowerO
       commit: current,
       fetchedAt: status?.branch === branch ? status.fetchedAt : null,
     };
-    status = known;
+    // The last refusal stays visible during the fetch.
+    status = { ...known, ...(status?.refused && { refused: status.refused }) };
     const noticeOf = (failed: string, error: unknown, consequence: string): Notice => {
       const problem =
         error instanceof GitProblem ? error : diagnose(describeError(error), clone.source, clone.remedies);
       return { kind: 'ControllerTask', what: `${failed}: ${problem.message}${consequence}`, cure: problem.remedy };
     };
     let failed = `skep cannot fetch the branch ${branch}`;
+    let fetched = '';
     try {
       const commit = await clone.fetch();
-      status = { ...known, fetchedAt: new Date(clock.now()).toISOString() };
+      fetched = commit.hash;
+      status = { ...status, fetchedAt: new Date(clock.now()).toISOString() };
       const short = commit.hash.slice(0, 8);
       failed = `skep did not apply commit ${short} of the branch ${branch}`;
       if (await apply(commit)) sink.emit('SKP524', { ...subject, what: `${short} by ${commit.author}` });
-      status = { ...status, commit: commit.hash };
+      status = { branch, commit: commit.hash, fetchedAt: status.fetchedAt };
     } catch (error) {
+      if (error instanceof UnusableCommit)
+        status = { ...status, refused: { commit: fetched, because: `${error.message}; to resolve: ${error.remedy}` } };
       await clone.discard().catch(() => {}); // the next poll reports a disk that is still unwritable
       return noticeOf(failed, error, current === null ? '' : `. Commit ${current.slice(0, 8)} stays in effect`);
     }

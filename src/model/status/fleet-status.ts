@@ -190,6 +190,13 @@ const gitStatusSchema = z.strictObject({
   fetchedAt: time('Time of a fetch')
     .nullable()
     .describe('Time of the last successful fetch; if null: none since the controller started'),
+  refused: z
+    .strictObject({
+      commit: z.string().describe('Git commit'),
+      because: z.string().describe('The cause and the remedy'),
+    })
+    .optional()
+    .describe('The latest commit, if the controller cannot use its files'),
 });
 export type GitStatus = z.output<typeof gitStatusSchema>;
 

@@ -127,6 +127,34 @@ describe('the status of a cluster whose skep is installed', () => {
     expect(output()).toMatch(/last known state.*leader: m2; standby: m1; unavailable: m3/s);
   });
 
+  it('is marked as the last known state while the leader does not respond', async () => {
+    const { run, managers, output } = await installedBench();
+    managers.down = ['m2'];
+    expect(await run('status')).toBe(0);
+    expect(output()).toMatch(/No leader of prod responds, so this is the last known state.*m2: no route to host/s);
+  });
+
+  it("does not take the predecessor's heartbeat for a stopped controller", async () => {
+    const { run, managers, clock, output } = await installedBench();
+    const heartbeat = { term: 2, beatAt: new Date(clock.now() - 32_000).toISOString() };
+    Object.assign(managers, { isReconciling: false, heartbeat });
+    expect(await run('status')).toBe(0);
+    expect(output()).toContain('the new leader has not reconciled prod yet');
+    expect(output()).not.toMatch(/no controller/i);
+  });
+
+  it('fails skep wait at once if the controller refused the checked-out commit with that version', async () => {
+    const { run, managers, dir, output } = await installedBench();
+    const commit = 'a'.repeat(40);
+    const refused = { commit, because: 'page.dat is a Git LFS pointer' };
+    managers.heartbeat = { git: { branch: 'main', commit: null, fetchedAt: null, refused } };
+    await put(dir, '.git/HEAD', `${commit}\n`);
+    expect(await run('wait', 'prod')).toBe(1);
+    expect(output()).toContain('the controller refused commit aaaaaaaa: page.dat is a Git LFS pointer');
+    managers.status = CURRENT;
+    expect(await run('wait', 'prod')).toBe(0);
+  });
+
   it('fails with the cause if the leader cannot write it, although requests still work', async () => {
     const { run, managers, output } = await installedBench();
     managers.diskProblem = 'its disk is full';

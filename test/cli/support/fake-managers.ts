@@ -5,6 +5,7 @@ import type { ServerFacts } from '../../../src/installer/survey.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, headOf, layerDigest, type PublishRequest } from '../../../src/model/installed/file-set.ts';
 import type { Route } from '../../../src/model/installed/routes.ts';
+import type { ControllerFile } from '../../../src/model/status/fleet-status.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { Servers } from '../../../src/providers/servers.ts';
 import { createCliBench } from './cli-context.ts';
@@ -71,6 +72,8 @@ interface FakeManagers {
   lostDigest: string | null;
   /** If set, no copy can write, so their files are a minute old and only their sockets respond. */
   diskProblem?: string;
+  /** Replaces fields of the heartbeat. */
+  heartbeat?: Partial<ControllerFile>;
   /** Added to the managers' clocks. */
   skewMs: number;
   status: StatusFile;
@@ -115,7 +118,7 @@ export async function installedBench(more = '') {
     const controller = { ...status.status.controller, term: managers.isReconciling ? term : term - 1 };
     const files = {
       '_copy.json': { ...copy, copies: [], writer: managers.writer, problem: null, at: now },
-      '_controller.json': aController({ beatAt: new Date(now).toISOString() }),
+      '_controller.json': aController({ beatAt: new Date(now).toISOString(), term, ...managers.heartbeat }),
       'prod.json': { ...status, status: { ...status.status, controller } },
     };
     const { diskProblem } = managers;
