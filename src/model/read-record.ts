@@ -151,6 +151,7 @@ const recordSchema = z.object({
             hash: z.string(),
             at: z.number(),
             refusal: z.exactOptional(z.string()),
+            hasLogin: z.exactOptional(z.literal(true)),
             isOverridden: z.exactOptional(z.literal(true)),
           }),
         ),

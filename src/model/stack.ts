@@ -37,6 +37,12 @@ export interface DeclaredStack {
 /** The hash of the files alone, regardless of how tags resolve, so that it can be compared with a checkout. */
 export const filesHashOf = ({ hash, followed }: DeclaredStack): string => followed?.filesHash ?? hash;
 
+/** Docker refuses a port in host mode too while another service has it in the routing mesh. */
+export const requiredPortsOf = ({ ports, needs }: DesiredService): readonly string[] => [
+  ...ports,
+  ...(needs?.hostPorts ?? []),
+];
+
 export interface DesiredService {
   /** The Docker service name, e.g. `shop_web`. */
   readonly name: string;
@@ -280,6 +286,8 @@ export interface DeploymentCheck {
   readonly at: number;
   /** Why no node could run an image. Persisted, so that the stack stays Failed while the check is repeated. */
   readonly refusal?: string;
+  /** True: the nodes pulled with the controller's registry login. */
+  readonly hasLogin?: true;
   /** True: an operator confirmed the deployment despite the check. */
   readonly isOverridden?: true;
 }

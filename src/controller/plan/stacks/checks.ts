@@ -30,9 +30,11 @@ export type CheckResult =
 
 /** @param reason what the deployment changes */
 export function checkDeployment(stack: StackSituation, previous: StackRecord | undefined, reason: string): CheckResult {
-  const { observed, desired, liveServices, situation } = stack;
+  const { observed, declared, desired, liveServices, situation } = stack;
   const { hash } = desired;
-  const known = previous?.check?.hash === hash ? previous.check : undefined;
+  const { check } = previous ?? {};
+  // `registryAuth` is not part of the hash, but it changes what the nodes can pull.
+  const known = check?.hash === hash && (check.hasLogin ?? false) === !!declared.registryAuth ? check : undefined;
   // A new stack has no task to protect, and repairs and retries deploy files that were checked before.
   const isExempt = liveServices.length === 0 || previous?.hash === hash || previous?.attempt?.hash === hash;
   if (isExempt || known?.isOverridden) return { record: previous, warnings: [] };
@@ -48,7 +50,7 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
 
   const withCheck = (fields: Partial<DeploymentCheck> = {}): StackRecord => ({
     ...(previous ?? emptyRecord(situation)),
-    check: { hash, at: known?.at ?? situation.now, ...fields },
+    check: { hash, at: known?.at ?? situation.now, ...(declared.registryAuth && { hasLogin: true }), ...fields },
   });
   const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${hash} unchecked`);
   if (isConfirmed) return { record: withCheck({ isOverridden: true }), warnings: [] };

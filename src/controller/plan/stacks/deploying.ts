@@ -3,7 +3,7 @@ import { pinOf, withPin } from '../../../model/policy/pin.ts';
 import { pinToNode } from '../../../model/policy/pinned-node.ts';
 import { surgeOf } from '../../../model/policy/surge.ts';
 import { takeoverDigest } from '../../../model/policy/takeover.ts';
-import type { LiveSettings, StackRecord } from '../../../model/stack.ts';
+import { type LiveSettings, requiredPortsOf, type StackRecord } from '../../../model/stack.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
@@ -61,7 +61,7 @@ export function deploy(
       desired.services.some(({ name, data }) => name === service.name && data?.rollsBack) &&
       !isJob(service),
   );
-  const desiredPorts = new Set(desired.services.flatMap(({ ports }) => ports));
+  const desiredPorts = new Set(desired.services.flatMap(requiredPortsOf));
   const changed = changedServices({ desired, liveServices }).map(({ name }) => name);
   const forceUpdated = liveServices.filter(
     (service) =>

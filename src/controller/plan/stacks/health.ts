@@ -29,7 +29,7 @@ export function explainTaskError(error: string, { registryAuth }: StackDeclarati
     return `${error.replace(/(: manifest unknown)+$/, '')}: check the tag, or push the image`;
   if (!mayLackLogin(error)) return error;
   const remediation = registryAuth
-    ? `run docker login on the controller host, then ${SKEP.retry('NAME')}`
+    ? `run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ${SKEP.retry('NAME')}`
     : 'set registryAuth: true';
   return `${error}: the image is not in the registry, or the nodes are denied access; for a private image, ${remediation}`;
 }

@@ -1,6 +1,11 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import type { DeploymentAttempt, DesiredService, StackRecord } from '../../../model/stack.ts';
+import {
+  type DeploymentAttempt,
+  type DesiredService,
+  requiredPortsOf,
+  type StackRecord,
+} from '../../../model/stack.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -171,7 +176,7 @@ function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: 
 function limitTo(wave: readonly string[], step: StackStep, { desired, liveServices }: StackSituation): StackStep {
   if (step.kind !== 'deploy') return step;
   const inWave = (names: readonly string[] = []) => names.filter((name) => wave.includes(name));
-  const ports = desired.services.flatMap((service) => (wave.includes(service.name) ? service.ports : []));
+  const ports = desired.services.flatMap((service) => (wave.includes(service.name) ? requiredPortsOf(service) : []));
   const holdsPort = (name: string): boolean =>
     liveServices.some((service) => service.name === name && service.ports?.some((port) => ports.includes(port)));
   const { services, forceRestart, pinFirst, missing, first } = step;

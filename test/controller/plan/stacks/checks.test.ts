@@ -35,6 +35,22 @@ describe('the check before a deployment', () => {
     expect(await cluster.images()).toContain('api:2');
   });
 
+  it('does not keep a refusal once the stack has a registry login', async () => {
+    const cluster = await aReleaseCluster();
+    await cluster.deploy(V1);
+    await cluster.deploy({ ...V1, web: { image: 'web:no-image' } }, 20_000);
+    expect(cluster.stack()?.state).toBe('Failed');
+    cluster.sim.declare({
+      spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', registryAuth: true }] },
+    });
+    const states = [];
+    for (let i = 0; i < 20; i++) {
+      await cluster.reconcileFor(500);
+      states.push(cluster.stack()?.state);
+    }
+    expect([states.includes('Deploying'), states.at(-1)]).toEqual([true, 'Failed']);
+  });
+
   it('still refuses an image after a node has joined', async () => {
     const cluster = await aReleaseCluster();
     await cluster.deploy(V1);

@@ -216,6 +216,11 @@ describe('a compose stack', () => {
     const old = aStackService('shop_old', { ports: ['80/tcp'] });
     const none = { ...NOTE, hash: 'h1' };
     expect(plan({ services: [old], note: none }).steps).toMatchObject([{ kind: 'deploy', first: ['shop_old'] }]);
+    const needs = { constraints: [], reservations: { nanoCpus: 0, memoryBytes: 0 }, hostPorts: ['80/tcp'] };
+    const inHostMode = { name: 'shop_web', hash: 'w2', ports: [], isLive: false, needs };
+    const look = { desired: ok({ ...WISH, services: [inHostMode] }) };
+    const overridden = { ...none, check: { hash: WISH.hash, at: 0, isOverridden: true as const } };
+    expect(plan({ look, services: [old], note: overridden }).steps).toMatchObject([{ first: ['shop_old'] }]);
     expect(plan({ services: [aStackService('shop_old')], note: none }).steps).toMatchObject([{ first: [] }]);
     const services = [aStackService('shop_web'), old];
     const fresh = { ...NOTE, isClean: false };
@@ -267,7 +272,7 @@ describe('a compose stack', () => {
       const note = { ...NOTE, loginAt: START - 3_599_000 };
       expect(plan({ ...short, note })).toMatchObject({ state: 'Degraded', steps: [] });
       expect(plan({ ...short, note }).because).toContain(
-        'run docker login on the controller host, then skep retry NAME',
+        'run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then skep retry NAME',
       );
       expect(kinds(plan({ ...short, note, record: { intents: [retry] } }))).toEqual(['renew-login']);
       expect(kinds(plan({ ...short, note: { ...NOTE, loginAt: START - 3_600_000 } }))).toEqual(['renew-login']);
@@ -350,7 +355,8 @@ describe('a compose stack', () => {
       }));
       const look = { desired, pulled: { hash: 'h3', successes: [], failures, env: {} } };
       const services = [aStackService('shop_web', { image: 'r.test/web:1' })];
-      return plan({ look, services, stack, note: { ...NOTE, check: { hash: 'h3', at: START } } }).state;
+      const check = { hash: 'h3', at: START, ...('registryAuth' in stack && { hasLogin: true as const }) };
+      return plan({ look, services, stack, note: { ...NOTE, check } }).state;
     };
     expect(stateWith('r.test/web:2', 'unauthorized')).toBe('Deploying');
     expect(stateWith('r.test/web:2', 'manifest unknown')).toBe('Failed');
