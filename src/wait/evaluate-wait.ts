@@ -14,6 +14,8 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   readonly specHash: string | null;
   /** The hash of each stack's current files, by stack name. */
   readonly stacks?: Readonly<Record<string, string>>;
+  /** The controller is installed, so the status that it left behind when it stopped is no result. */
+  readonly needsController?: true;
   /** The commit that is checked out in the specs directory. */
   readonly checkedOut?: string;
 }

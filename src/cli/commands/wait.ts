@@ -79,7 +79,12 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   const { name, spec } = document;
   const { checkedOutCommit, localVersionOf } = await import('../../delivery/local-version.ts');
   const checkedOut = await checkedOutCommit(file.path);
-  const target = { for: flags.for, specHash, ...(checkedOut && { checkedOut }) };
+  const target = {
+    for: flags.for,
+    specHash,
+    ...(checkedOut && { checkedOut }),
+    ...(spec?.spec.controller && { needsController: true as const }),
+  };
   const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';
   if (!hasStacks || !name || !spec) return { name: name ?? '', target };
   const { readDeclaredStacks } = await import('../../preview/observe-cluster.ts');

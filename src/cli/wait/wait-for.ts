@@ -10,7 +10,13 @@ import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
 import { dayAndTime, timeOfDay } from '../../report/time.ts';
 import { evaluateStability, INITIAL_STABILITY } from '../../wait/evaluate-stability.ts';
-import { evaluateWait, type WaitResult, type WaitTarget, withDeliveryProblem } from '../../wait/evaluate-wait.ts';
+import {
+  evaluateWait,
+  type WaitResult,
+  type WaitTarget,
+  waiting,
+  withDeliveryProblem,
+} from '../../wait/evaluate-wait.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 
@@ -62,6 +68,13 @@ export async function waitFor(
       ));
     }
     result = withDeliveryProblem(result, file, controller?.git, target);
+    if (
+      result.kind === 'done' &&
+      target.needsController &&
+      target.for !== 'Deleted' &&
+      !isAlive(controller, clock.now())
+    )
+      result = waiting('no controller is running, so this state cannot be verified');
     if (result.kind === 'done') {
       await (file === null ? assertAbsent(name, statusDir) : warnIfOutdated(statusDir, context));
       report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);

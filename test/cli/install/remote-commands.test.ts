@@ -155,6 +155,17 @@ describe('the status of a cluster whose skep is installed', () => {
     expect(await run('wait', 'prod')).toBe(0);
   });
 
+  it('satisfies skep wait only while the controller runs', async () => {
+    const { run, managers, clock, output } = await installedBench();
+    const heartbeat = { beatAt: new Date(clock.now() - 600_000).toISOString() };
+    Object.assign(managers, { status: CURRENT, heartbeat });
+    const running = run('wait', 'prod');
+    await vi.waitFor(() => expect(output()).toContain('this state cannot be verified'), 20_000);
+    managers.heartbeat = {};
+    await clock.step(3_000);
+    expect(await running).toBe(0);
+  });
+
   it('fails with the cause if the leader cannot write it, although requests still work', async () => {
     const { run, managers, output } = await installedBench();
     managers.diskProblem = 'its disk is full';
