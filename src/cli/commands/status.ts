@@ -66,7 +66,8 @@ async function printFleet(
     const tree = fleetTree(fleet, { now: clock.now(), all: flags.all ?? false });
     const isEmpty = fleet.controller === null && fleet.clusters.length === 0 && !fleet.isIncomplete;
     const hint = branch('', `no status has been written to ${statusDir}`, 'run skep without arguments to get started');
-    return print(context, drawTree(isEmpty ? [...tree, hint] : tree, width, paint));
+    const starting = branch('', 'the controller has not reported on any cluster yet', '');
+    return print(context, drawTree(isEmpty ? [...tree, hint] : tree.length === 0 ? [starting] : tree, width, paint));
   }
   if (flags.output === 'wide') return print(context, wideTables(fleet.clusters, tableWidthOf(stdout, env)));
   const list = { apiVersion: 'skep/v1alpha1', kind: 'ClusterStatusList', items: fleet.clusters };

@@ -30,8 +30,12 @@ export async function createCluster(
   const [existing] = specsNamed(await readSpecDirectory(paths.specs), options.name);
   const draft = await draftSpec({ ...options, instanceType: flags.instanceType }, paths, context.cwd);
   const isLaunch = isDraftForAws(draft.text);
-  if (existing && !(isLaunch && isRepeated(draft, existing)))
-    throw badInput(`${options.name} is already declared in ${describeSpecLocation(existing)}`);
+  if (existing && !(isLaunch && isRepeated(draft, existing))) {
+    const remedy = isLaunch
+      ? `, with other settings. To use these, put them into that file and repeat this command. Anything that was created is billed until you run ${SKEP.rm(options.name)}`
+      : '';
+    throw badInput(`${options.name} is already declared in ${describeSpecLocation(existing)}${remedy}`);
+  }
   if (isLaunch) {
     if (!existing && existsSync(draft.path)) throw badInput(`${draft.shown} already exists. Nothing was written.`);
     const { launchCluster } = await import('../aws/launch.ts');

@@ -52,7 +52,7 @@ async function onlyInstalledCluster({ specs }: Paths, context: CliContext): Prom
   const [only] = names;
   if (only === undefined)
     throw badInput(
-      `No valid spec in ${specs} sets spec.controller.runsOn: Managers. To install skep on the managers: ${SKEP.install('NAME')}`,
+      `No valid spec in ${specs} sets spec.controller. Change to the project that has the cluster's spec, or pass --specs. To install skep on the managers of a cluster: ${SKEP.install('NAME')}`,
     );
   if (names.length > 1) throw badInput(`Specify the cluster: ${names.join(' or ')}.`);
   return only;
