@@ -144,6 +144,10 @@ describe('the network check script', () => {
     expect(ask(table(255))).toMatchObject({ addresses: normal.addresses, ways: [], names: [], unknown: [] });
   });
 
+  // Regular files cannot imitate that a sysctl returns nothing after its first read.
+  it('reads no sysctl with the read of dash, which gets only its first digit', () =>
+    expect(networkScript(QUESTION)).not.toMatch(/read [^;\n]*<\/proc\/sys\/(?!net\/ipv4\/ip_forward)/));
+
   it("lists the ports on which other hosts reach a process that is not Docker's", () => {
     const row = (address: string, inode: number, state = '0A') => `0: ${address} 0:0 ${state} 0:0 0:0 0 0 0 ${inode} 1`;
     const files = {

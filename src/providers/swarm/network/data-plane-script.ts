@@ -17,7 +17,7 @@ nftables_flush() {
 }
 # The number of packets that reverse path filtering has dropped, if it is strict. Loose mode for "all" overrides each interface.
 reverse_path_drops() {
-  read -r mode </proc/sys/net/ipv4/conf/all/rp_filter && [ "$mode" != 2 ] && grep -qx 1 /proc/sys/net/ipv4/conf/*/rp_filter || return 0
+  ! grep -qx 2 /proc/sys/net/ipv4/conf/all/rp_filter && grep -qx 1 /proc/sys/net/ipv4/conf/*/rp_filter || return 0
   awk '$1 == "TcpExt:" { if (at) print "reverse-path-drops", $at; for (i = 2; i <= NF; i++) if ($i == "IPReversePathFilter") at = i }' /proc/net/netstat
 }
 host_state() {

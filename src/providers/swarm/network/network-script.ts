@@ -58,7 +58,10 @@ loopback() { if [ -n "$tcp" ]; then responds 127.0.0.1 1 inside "$1"; else pings
 /** With a full table, every probe would wait for its timeout, and together they would exceed the script's. */
 const CONNTRACK_PROBE = `
 conntrack_or_exit() {
-  { read -r count </proc/sys/net/netfilter/nf_conntrack_count && read -r max </proc/sys/net/netfilter/nf_conntrack_max; } 2>/dev/null || return 0
+  # The read of dash takes one byte at a time, and a sysctl returns only its first digit that way.
+  set -- $(cat /proc/sys/net/netfilter/nf_conntrack_count /proc/sys/net/netfilter/nf_conntrack_max 2>/dev/null)
+  [ $# = 2 ] || return 0
+  count=$1 max=$2
   echo conntrack "$count" "$max"
   [ "$max" = 0 ] || [ $((count * 100)) -lt $((max * ${CONNTRACK_PERCENT.full})) ] || { times; exit 0; }
 }
