@@ -6,6 +6,7 @@ import { problemsOf, withoutDismissedAdvice } from '../../src/model/problems/col
 import { STACK_STATES } from '../../src/model/stack.ts';
 import { indexRowOf } from '../../src/model/status/index-row.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { clusterBranch } from '../../src/report/cluster-branch.ts';
 import { headlineOf, SEVERITY_STYLE } from '../../src/report/headline.ts';
 import { describeServiceImpact } from '../../src/report/lost-quorum.ts';
 import { serviceRowsOf } from '../../src/report/services.ts';
@@ -136,6 +137,15 @@ describe('spec.alerts.mute', () => {
   it('leaves a problem visible', () => {
     expect(headlineOf(status).code).toBe('ServiceDown');
     expect(problemItemsOf(status, [])).toMatchObject([{ subject: 'web', isMuted: true }]);
+  });
+
+  it('points out a subject that names nothing', () => {
+    const shown = (subject: string) => {
+      const alerts = { delayMs: 120_000, mute: [{ reason: 'ServiceDown', subject }] };
+      return JSON.stringify(clusterBranch(aStatus('prod', { ...DOWN, services: [], alerts }), 0));
+    };
+    expect(shown('we*')).toContain('names no service');
+    expect(shown('web')).not.toContain('names no service');
   });
 
   it('dismisses the recommendations that it selects', () => {
