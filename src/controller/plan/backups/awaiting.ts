@@ -130,7 +130,7 @@ function missingData({ services }: DeclaredStack, situation: LiveSituation): rea
   });
 }
 
-const isOnSomeNode = (volume: string, { nodes, record }: LiveSituation): boolean =>
+export const isOnSomeNode = (volume: string, { nodes, record }: LiveSituation): boolean =>
   nodes.some(
     ({ machine, member }) =>
       machine.things?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)) &&

@@ -1,11 +1,15 @@
 import { SKEP } from '../../../model/commands.ts';
+import { localSourcesOf, without } from '../../../model/data/sources.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { isOnSomeNode } from '../backups/awaiting.ts';
+import { pinOf } from '../backups/data-nodes.ts';
 import { confirmation } from '../confirmation.ts';
+import { matchesMountName } from '../drains/local-data.ts';
 import { locateServiceData } from './data-locations.ts';
 import type { StackSituation } from './verdict.ts';
 
-/** Data that a deployment would leave behind, because the new compose files exclude the nodes that have it. */
+/** Data that a deployment would leave behind, because the new compose files exclude its nodes or rename its volume. */
 interface StrandedData {
   readonly because: string;
   /** A digest of the data, its nodes and the version of the files. */
@@ -36,7 +40,7 @@ export function dataStrandedBy(
       ? excludedLocations.map((location) => ({ ...location, name, goal: destination, displaced: service?.displaced }))
       : [];
   });
-  if (stranded.length === 0) return null;
+  if (stranded.length === 0) return volumesReplacedBy(stack, names, confirmedChange);
   const descriptions = stranded.map(
     ({ name, sources, hostname }) => `${name} without ${sources.join(', ')} of ${hostname}`,
   );
@@ -61,4 +65,39 @@ export function dataStrandedBy(
     : [];
   const because = `its files would start ${descriptions.join(', and ')}; to keep the data, let ${keepAdvice}${moveAdvice.join('')}; ${confirmCommand} deploys the stack without the data, which stays in place`;
   return { because, change, isHeld };
+}
+
+/** Volumes of pinned or backed-up services that the files exchange for a volume or directory that no node is known to have. */
+function volumesReplacedBy(
+  { observed, desired, liveServices, situation }: StackSituation,
+  names: readonly string[],
+  confirmedChange: string | undefined,
+): StrandedData | null {
+  const { backups } = situation.desired.spec.spec;
+  if (backups?.restoreBeforeStart === false) return null;
+  // A disposable volume is reported as free.
+  const hasData = (volume: string): boolean =>
+    situation.nodes.some(({ machine }) =>
+      machine.things?.some(({ kind, name }) => kind === 'volume' && matchesMountName(name, volume)),
+    );
+  const descriptions = desired.services.flatMap(({ name, data }) => {
+    const service = liveServices.find((candidate) => candidate.name === name);
+    if (!data || !service || !names.includes(name)) return [];
+    if (!(backups && data.isBackedUp) && pinOf(service) === null) return [];
+    const current = localSourcesOf(service);
+    const dropped = without(current, data.sources).filter((source) =>
+      source.startsWith('/') ? service.databaseData?.includes(source) : hasData(source),
+    );
+    const added = without(data.sources, current).filter((source) => !isOnSomeNode(source, situation));
+    return dropped.length > 0 && added.length > 0
+      ? `${name} on ${added.join(', ')} instead of ${dropped.join(', ')}`
+      : [];
+  });
+  if (descriptions.length === 0) return null;
+  const { change, isConfirmed } = confirmation(
+    situation,
+    [`deploy ${observed.name} ${desired.hash}`, ...descriptions].join(' '),
+  );
+  const because = `its files would start ${descriptions.join(', and ')}, and Docker does not copy the data; to keep the data, mount what the service has now; ${SKEP.confirm('NAME', change)} deploys the stack without the data, which stays in place`;
+  return { because, change, isHeld: !isConfirmed && confirmedChange !== change };
 }

@@ -49,10 +49,10 @@ function hold({ service, change, setup, obstacle, digests }: PendingChange, repl
       alternativeChange: digests.deploy,
     };
   }
-  const steps = setup ? `stop it, and load a dump of its data into ${to}` : 'back it up, and then deploy';
+  const steps = setup ? `stop the database, and load a dump of its data into ${to}` : 'back it up, and then deploy';
   return {
     state: 'Held',
-    because: `${cause}; to ${steps}, run ${SKEP.confirm('NAME', digests.upgrade)}; ${asItIs}`,
+    because: `${cause}; ${failure ? 'correct that cause first; ' : ''}to ${steps}, run ${SKEP.confirm('NAME', digests.upgrade)}; ${asItIs}`,
     change: digests.upgrade,
     alternativeChange: digests.deploy,
   };

@@ -26,6 +26,8 @@ const POLL_MS = 200;
 const MAX_PENDING_POLLS = 300;
 /** How long a removal waits for Docker to release the twin's network and volume. */
 const MAX_REMOVAL_POLLS = 100;
+/** A node may still have a removed network whose subnet the swarm has assigned again. It then rejects the task. */
+const SUBNET_CONFLICT = { error: /pool overlaps/i, attempts: 4, pauseMs: 500 };
 const WRITE_LIMIT_MS = 30_000;
 /** How long a twin may take to shut down. One that loads a dump is killed at once, by its stop signal. */
 const STOP_SECONDS = 20;
@@ -71,7 +73,19 @@ export async function startIsolatedServer(
 }
 
 /** Returns the ID of the twin's container, once it is running. */
-async function createTwin(
+async function createTwin(...args: Parameters<typeof createTwinOnce>): Promise<string> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await createTwinOnce(...args);
+    } catch (error) {
+      if (attempt >= SUBNET_CONFLICT.attempts || !SUBNET_CONFLICT.error.test((error as Error).message)) throw error;
+      await sleep(SUBNET_CONFLICT.pauseMs, undefined, { signal: args[0].signal });
+    }
+  }
+}
+
+/** First removes the service and network of an earlier attempt. */
+async function createTwinOnce(
   { engine, manager, signal }: JobContext,
   template: TaskTemplate,
   specOf: (place: Pick<TwinPlan, 'nodeId' | 'networkId'>) => Readonly<Record<string, unknown>>,

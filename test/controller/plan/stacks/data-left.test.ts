@@ -124,6 +124,25 @@ describe('the deployment of a service with data', () => {
   });
 });
 
+describe('a pinned service whose volume is renamed', () => {
+  const RENAMED: DeclaredData = { ...on(W1), sources: ['shop_pg'] };
+
+  it('is held until an operator confirms', () => {
+    const held = plan({ data: RENAMED });
+    expect(held).toMatchObject({ ...HELD, because: expect.stringContaining('shop_db on shop_pg instead of shop_db') });
+    const intent = { id: 'c', by: 'me', at: START, reason: null, until: null, change: held.change } as const;
+    const agreed = plan({ data: RENAMED, record: { intents: [{ ...intent, kind: 'confirm-change' }] } });
+    expect(agreed).toMatchObject({ ...DEPLOYED, note: { agreed: held.change } });
+  });
+
+  it.each<[string, Case]>([
+    ['it only gets another volume', { data: { ...RENAMED, sources: ['shop_db', 'shop_pg'] } }],
+    ['the old volume does not exist', { data: RENAMED, disks: [] }],
+    ['the old volume is disposable', { data: RENAMED, kind: 'free' }],
+    ['it is neither pinned nor backed up', { data: RENAMED, service: { constraints: [] } }],
+  ])('is not held when %s', (_, change) => expect(plan(change)).toMatchObject(DEPLOYED));
+});
+
 describe('a stack service with skep.data: home', () => {
   const HOME: DeclaredData = { sources: ['shop_db'], constraints: [], hasHome: true };
   const AT_W1 = { constraints: [`node.hostname==${W1}`], labels: { 'skep.home': W1 } };
