@@ -1,3 +1,4 @@
+import { badInput } from '../base/exit.ts';
 import { minCountOf } from '../model/cluster-spec/pool-count.ts';
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 
@@ -46,6 +47,15 @@ export function describeInstances(all: readonly Instances[]): string {
   const counts = new Map<string, number>();
   for (const { type, count } of all) if (count > 0) counts.set(type, (counts.get(type) ?? 0) + count);
   return [...counts].map(([type, count]) => `${count} × ${type}`).join(', ');
+}
+
+/** Catches a misspelled size before anything is billed. Only AWS knows which families a region has. */
+export function assertKnownSizes(all: readonly Instances[]): void {
+  const unknown = all.find(({ type }) => Number.isNaN(sizeOf(type)) && !type.includes('.metal'));
+  if (unknown)
+    throw badInput(
+      `${unknown.type} is not an instance type: the size must be ${Object.keys(SIZES).join(', ')}, xlarge, a multiple such as 2xlarge, or metal. Nothing was changed.`,
+    );
 }
 
 /** The monthly cost and the vCPU quota of these instances, with their disks and public addresses. */

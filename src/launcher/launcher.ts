@@ -33,7 +33,7 @@ export const outputsOf = (stack: AwsStack | null | undefined): ControllerOutputs
 /** For a cluster whose spec exists, and so whose stack should. */
 export async function missingStackError({ account, cluster }: Launcher): Promise<CliError> {
   return new CliError(
-    `The stack ${controllerStack(cluster)} does not exist in ${await account.describe()}, region ${account.region}. Check that you use the credentials of the cluster's account. If the cluster was deleted, remove its spec.`,
+    `The stack ${controllerStack(cluster)} does not exist in ${await account.describe()}, region ${account.region}. Check spec.aws.region, and that you use the credentials of the cluster's account. If the cluster was deleted, remove its spec.`,
   );
 }
 

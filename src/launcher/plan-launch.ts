@@ -13,7 +13,7 @@ import type { AwsStack } from '../providers/aws-account.ts';
 import type { Draft } from '../spec-files/new-spec.ts';
 import type { LocatedSpec } from '../spec-files/spec-files.ts';
 import { bucketDestination } from './bucket-files.ts';
-import { describeEstimate, describeInstances, nodesOf } from './estimate.ts';
+import { assertKnownSizes, describeEstimate, describeInstances, nodesOf } from './estimate.ts';
 import { DEFAULT_TABLE, type Platform, platformOf, previewDraft } from './launch-spec.ts';
 import { assertSameCluster, clusterStacksIn, type Launcher, missingStackError, outputsOf } from './launcher.ts';
 import { ACCOUNT_STACK, ACCOUNT_VERSION, accountVersionOf, isCreated } from './stacks.ts';
@@ -81,6 +81,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
   const installed = own?.parameters.Release || null;
   // An update that is in progress may still be rolled back.
   const isInstalled = installed !== null && /^UPDATE_(ROLLBACK_)?COMPLETE/.test(own?.status ?? '');
+  if (!isInstalled) assertKnownSizes(nodesOf(spec));
   const version = isInstalled && !request.upgrades ? null : await findVersion(request, platform, launcher);
   if (version) assertCompatible(version.release, installed, record?.text ?? null, spec);
   const controller = { count: 1, type: platform.controllerType, diskGiB: CONTROLLER_DISK_GIB };
@@ -130,8 +131,11 @@ function accountSteps(stack: AwsStack | undefined, table: string): readonly stri
 }
 
 function upgradeStep({ parameters }: AwsStack, { release, image }: NonNullable<LaunchPlan['version']>): string | null {
+  const running = versionOfRelease(parameters.Release ?? '');
+  const isOlder = release.version.localeCompare(running, 'en', { numeric: true }) < 0;
+  const direction = isOlder ? ', which is a downgrade' : '';
   const changes = [
-    ...(parameters.Release === release.id ? [] : [`skep ${parameters.Release} → ${release.id}`]),
+    ...(parameters.Release === release.id ? [] : [`skep ${parameters.Release} → ${release.id}${direction}`]),
     ...(parameters.ImageId === image ? [] : [`image ${parameters.ImageId} → ${image}`]),
   ];
   return changes.length === 0 ? null : `replace the controller's instance (${changes.join(', ')}); no node is replaced`;
