@@ -100,6 +100,8 @@ export const SKEP = {
   setImage: (cluster: string, service: string, image: string) => line('skep set-image', cluster, service, image),
   retry: (cluster: string) => `skep retry ${cluster}`,
   rm: (cluster: string) => `skep rm ${cluster}`,
+  /** Needs no spec. */
+  rmInRegion: (cluster: string, region: string) => `skep rm ${cluster} --region ${region}`,
   /** Also deletes the stack and the table that the clusters of a region share. */
   rmAccountStack: (cluster: string, region: string) => `skep rm ${cluster} --region ${region} --delete-account-stack`,
   rollback: (cluster: string, stack?: string) => line('skep rollback', cluster, stack),

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Failpoint } from '../../src/base/failpoint.ts';
@@ -158,6 +158,7 @@ describe('skep create --provider aws', { timeout: 240_000 }, () => {
     ['--managers 2', 'spec.managers.count'],
     ['--instance-type huge', 'an instance type such as'],
     ['--set spec.managers.machine.instanceType=t4g.medium', 'mix Arm and x86'],
+    ['--instance-type t3.mediun', 't3.mediun is not an instance type'],
     ['--set spec.stacks=[{name:\tshop,compose:\t[shop.yaml]}]', 'shop.yaml'],
   ])('refuses %s before it creates anything', async (flags, message) => {
     const aws = await openEmptyAccount();
@@ -230,7 +231,11 @@ describe('skep install on AWS', { timeout: 60_000 }, () => {
 
     const [, source = '', sha256 = ''] = /source=(\S+) .*sha256=(\S+)/.exec(text) ?? [];
     await runAdvice(text, SKEP.updateAgent('prod', { source, sha256 }), (line) => aws.run(`${line} --timeout 1s`));
-    expect(await install(aws, '0.9.0')).toMatchObject({ code: 0 });
+    expect((await install(aws, '0.9.10')).text).not.toContain('downgrade');
+    expect(await install(aws, '0.9.2')).toMatchObject({
+      code: 0,
+      text: expect.stringContaining('which is a downgrade'),
+    });
   });
 
   it("reports the new instance's log and the rollback if it fails to start", async () => {
@@ -280,6 +285,19 @@ describe('skep rm on AWS', { timeout: 240_000 }, () => {
     await wasKilled(6, (options) => aws.run(RM, options));
     expect([existsSync(join(aws.dir, 'clusters/prod.yaml')), existsSync(status)]).toEqual([false, false]);
     expect(await aws.run(RM)).toMatchObject({ code: 0 });
+    expect(await aws.stackNames()).toEqual(['skep-account']);
+  });
+
+  it('is advised with --region if the spec was removed manually', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    await aws.run('status prod');
+    rmSync(join(aws.dir, 'clusters/prod.yaml'));
+    for (const line of ['status', 'status prod', 'ls'])
+      expect((await aws.run(line)).text).toContain('may still run on AWS');
+    await runAdvice((await aws.run(RM)).text, SKEP.rmInRegion('prod', 'REGION'), (line) =>
+      aws.run(line.replace('REGION', 'eu-west-3'), { ask: async () => 'prod' }),
+    );
     expect(await aws.stackNames()).toEqual(['skep-account']);
   });
 

@@ -140,7 +140,10 @@ async function playControllers(
     const write = (path: string, content: object) => table.writeFile(owner, path, JSON.stringify(content));
     const controller = { owner, id: instance, term: 1 };
     if (!Release.startsWith('0.7.14'))
-      await write(`status/${cluster}.json`, aStatus(cluster, { specHash: spec ? 'any' : null, controller }));
+      await write(
+        `status/${cluster}.json`,
+        aStatus(cluster, { provider: 'aws', specHash: spec ? 'any' : null, controller }),
+      );
     await write('status/_controller.json', { id: instance, role: 'leading', beatAt: new Date().toISOString() });
     await write(INSTANCE_FILES.leader, { instance, files: set.sequence });
   }

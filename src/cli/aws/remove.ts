@@ -42,7 +42,7 @@ export function removeCluster(
       context,
       removal.hasStack
         ? `${cluster} is deleted, with its controller, network and bucket. Backups of its services were not changed.`
-        : `There is no stack ${controllerStack(cluster)} in ${where}.`,
+        : `There is no stack ${controllerStack(cluster)} in ${where}. If you expected one, check the region and the credentials: a cluster elsewhere is still billed.`,
     );
     await offerAccountStack(removal.table, flags, launcher, context);
     await forgetRegion(cluster, paths);

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -6,13 +6,13 @@ import type { Paths } from '../../model/paths.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { mentionsRunsOn } from './installed-clusters.ts';
+import { type InstalledCluster, mentionsRunsOn } from './installed-clusters.ts';
 
 /** Stores the ID of the installed controller whose status was last copied to the local status directory. */
 export const mirroredFromFile = (cluster: string, { state }: Paths): string => join(state, 'mirrored', cluster);
 
 /** The files with errors that seem to declare a cluster whose controller runs elsewhere: this one, or any. */
-async function brokenRemoteSpecs(cluster: string | undefined, { specs }: Paths): Promise<readonly string[]> {
+export async function brokenRemoteSpecs(cluster: string | undefined, { specs }: Paths): Promise<readonly string[]> {
   if (!(await mentionsRunsOn(specs))) return [];
   const { readSpecDirectory, specsNamed, validationErrorsIn } = await import('../../spec-files/spec-files.ts');
   const files = await readSpecDirectory(specs);
@@ -32,15 +32,23 @@ async function brokenRemoteSpecs(cluster: string | undefined, { specs }: Paths):
  */
 export async function checkStatusIsCurrent(
   cluster: string | undefined,
+  installed: readonly InstalledCluster[],
   paths: Paths,
   context: CliContext,
 ): Promise<void> {
   // On a controller's own server, the status directory is the original.
   if (isAlive(await readController(paths.status), context.clock.now())) return;
-  for (const file of await brokenRemoteSpecs(cluster, paths)) {
+  const broken = await brokenRemoteSpecs(cluster, paths);
+  for (const file of broken) {
     const message = `A spec has errors, so skep cannot find its controller or fetch its current status. To list the errors: ${SKEP.validate(file)}`;
     if (cluster !== undefined) throw badInput(message);
     printStderr(context, message);
+  }
+  if (broken.length > 0) return;
+  const mirrored = cluster === undefined ? await readdir(mirroredFromFile('', paths)).catch(() => []) : [cluster];
+  for (const name of mirrored.filter((each) => installed.every(({ name: other }) => other !== each))) {
+    const lost = await describeLostRoute(name, paths);
+    if (lost !== null) printStderr(context, lost);
   }
 }
 
@@ -54,11 +62,17 @@ export async function assertNotMisrouted(cluster: string, paths: Paths, { clock 
     throw badInput(
       `The spec of ${cluster} has errors, so skep cannot find its controller. Nothing was sent. To list the errors: ${SKEP.validate(broken)}`,
     );
+  const lost = await describeLostRoute(cluster, paths);
+  if (lost !== null && !isAlive(await readController(paths.status), clock.now()))
+    throw badInput(`Nothing was sent. ${lost}`);
+}
+
+/** For a cluster without a spec that leads to an installed controller. Null unless its status came from one. */
+async function describeLostRoute(cluster: string, paths: Paths): Promise<string | null> {
   const mirroredFrom = await readFile(mirroredFromFile(cluster, paths), 'utf8').catch(() => null);
-  if (mirroredFrom === null || mirroredFrom !== (await readStatus(paths.status, cluster))?.status.controller?.id)
-    return;
-  if (isAlive(await readController(paths.status), clock.now())) return;
-  throw badInput(
-    `The last status of ${cluster} came from its managers, but the spec in ${paths.specs} does not set spec.controller.runsOn: Managers. Nothing was sent. Update your checkout. If skep no longer runs on the managers, start ${SKEP.run()} first.`,
-  );
+  const file = mirroredFrom === null ? null : await readStatus(paths.status, cluster);
+  if (!file || mirroredFrom !== file.status.controller?.id) return null;
+  if (file.status.provider === 'aws')
+    return `No spec in ${paths.specs} leads to the controller of ${cluster}, so the status here is an old copy. The cluster may still run on AWS, and be billed. Restore its spec, or delete it: ${SKEP.rmInRegion(cluster, 'REGION')}`;
+  return `The last status of ${cluster} came from its managers, but the spec in ${paths.specs} does not set spec.controller.runsOn: Managers. Update your checkout. If skep no longer runs on the managers, start ${SKEP.run()} first.`;
 }

@@ -92,7 +92,7 @@ export async function routeCommand(
   )
     await assertNotMisrouted(first, paths, context);
   if (NEEDS_CURRENT_STATUS.includes(name))
-    await checkStatusIsCurrent(typeof first === 'string' ? first : undefined, paths, context);
+    await checkStatusIsCurrent(typeof first === 'string' ? first : undefined, installed, paths, context);
   const isCurrent = !isLocal || NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true;
   const runOn = (directory: string): Promise<number> => {
     command.setOptionValue('status', directory);

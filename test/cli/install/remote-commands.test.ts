@@ -77,6 +77,13 @@ describe('a request for a cluster whose skep is installed', () => {
     expect(output()).toContain('cannot find its controller');
   });
 
+  it('names the error in the only spec if no cluster is given', async () => {
+    const { run, dir, output } = await installedBench();
+    await put(dir, 'clusters/prod.yaml', specOf('prod', `${RUNS_ON}  typo: 1\n`));
+    expect(await run('push')).toBe(2);
+    expect(output()).toMatch(/prod\.yaml:\d+:\d+.*typo/);
+  });
+
   it('is queued locally without spec.controller only once a local controller runs', async () => {
     const { run, dir, managers, output } = await installedBench();
     expect(await run('status')).toBe(0);
