@@ -295,7 +295,10 @@ describe('restore tests', () => {
   it('report a failure at once, repeat nightly, and raise an alert after two weeks', () => {
     const world = aBackedUpWorld();
     world.repeat(8, rows({}));
-    expect(world.state()).toMatchObject({ state: 'Good', restoreTestFailed: expect.stringContaining('has no rows') });
+    expect(world.state()).toMatchObject({
+      state: 'Good',
+      restoreTestFailed: expect.stringMatching(/has no rows.*; skep tests the next regular backup$/),
+    });
     world.repeat(8, rows({}));
     expect(world.kinds().filter((kind) => kind === 'prove').length).toBeGreaterThan(8);
     expect(world.state()?.state).toBe('Unproved');
