@@ -161,7 +161,7 @@ const GB = 1_000_000_000;
 /** Rounds to one significant digit, so that small changes do not produce a new notice each time. */
 const roughGigabytes = (bytes: number): number => Number((bytes / GB).toPrecision(1));
 
-const FREE_DISK_SPACE_ADVICE = `free up disk space: ${ON_SERVER.showDiskUse()} on the server shows the usage`;
+const FREE_DISK_SPACE_ADVICE = `free up disk space: ${ON_SERVER.showDiskUse()} on the server shows Docker's share, and du finds the rest`;
 const volumesOn = ({ things }: Machine): string =>
   (things ?? [])
     .flatMap(({ kind, name }) => (kind === 'volume' ? [name] : []))
