@@ -194,7 +194,7 @@ it('skep rollback returns to the old digest and secret, and its git revert makes
 it('a commit during a migration waits for that run, and its own migration starts afterwards', async () => {
   const tasks = async () => (await shop.cluster.swarm('service', 'ps', '-q', 'shop_migrate')).split('\n');
   const earlier = await tasks();
-  await release('Slow migration', { migration: 'sleep 12' });
+  await release('Slow migration', { migration: 'sleep 15' });
   await shop.until('the job runs', ({ because }) => /waiting for job/.test(because));
   await release('Next migration', {});
   await shop.until('waiting', ({ because }) => /waiting for the current job run/.test(because));
