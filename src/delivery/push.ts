@@ -25,7 +25,7 @@ import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
 
-export interface PushRequest {
+interface PushRequest {
   readonly cluster: string;
   readonly located: LocatedSpec;
   /** See `readSettings`. */

@@ -58,6 +58,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   resume: [SKEP.resume('shop')],
   retry: [SKEP.retry('shop')],
   rm: [SKEP.rm('shop')],
+  rmInRegion: [SKEP.rmInRegion('shop', 'eu-west-3')],
   rmAccountStack: [SKEP.rmAccountStack('shop', 'eu-west-3')],
   rollback: [SKEP.rollback('prod'), SKEP.rollback('prod', 'shop')],
   rolloutNow: [SKEP.rolloutNow('shop')],

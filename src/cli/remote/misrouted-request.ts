@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -72,7 +73,7 @@ async function describeLostRoute(cluster: string, paths: Paths): Promise<string 
   const mirroredFrom = await readFile(mirroredFromFile(cluster, paths), 'utf8').catch(() => null);
   const file = mirroredFrom === null ? null : await readStatus(paths.status, cluster);
   if (!file || mirroredFrom !== file.status.controller?.id) return null;
-  if (file.status.provider === 'aws')
+  if (!usesExistingMachines(file.status.provider))
     return `No spec in ${paths.specs} leads to the controller of ${cluster}, so the status here is an old copy. The cluster may still run on AWS, and be billed. Restore its spec, or delete it: ${SKEP.rmInRegion(cluster, 'REGION')}`;
   return `The last status of ${cluster} came from its managers, but the spec in ${paths.specs} does not set spec.controller.runsOn: Managers. Update your checkout. If skep no longer runs on the managers, start ${SKEP.run()} first.`;
 }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import type { ClusterStatus, StatusFile } from '../../../src/model/status/status.ts';
@@ -36,6 +36,8 @@ async function follow(
   const running = bench.run('wait', ...argv).then((answer) => {
     code = answer;
   });
+  // The command loads its modules in real time, which must not count as waiting.
+  await vi.waitFor(() => expect(stderr.text()).not.toBe(''), 20_000);
   await clock.settle();
   for (let s = 0; code === null && s < 20 * 60; s += 10) {
     await live(Math.floor((clock.now() - NOW) / MINUTE));
