@@ -1,4 +1,5 @@
 import { CliError } from '../base/exit.ts';
+import { hostKeyStep } from '../delivery/git/source.ts';
 import { type FilesRequest, type PlannedFiles, planFiles } from '../delivery/plan-files.ts';
 import { assertSopsKey } from '../delivery/push.ts';
 import type { Settings } from '../delivery/settings.ts';
@@ -91,6 +92,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     !('document' in request.spec) && `write the spec to ${located.file.shown}`,
     ...settings.descriptions.map((description) => `send ${description} to the controller`),
     git && files?.git && `deploy every commit of the branch ${files.git.branch} of ${files.git.url}`,
+    git && files?.git && hostKeyStep(files.git),
     ...(installed === null
       ? [
           `launch the controller, skep ${version?.release.version}, on ${describeInstances([controller])}`,

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { specsPath } from '../../delivery/cluster-files.ts';
+import { hostKeyStep } from '../../delivery/git/source.ts';
 import { publishPlannedFiles } from '../../delivery/plan-files.ts';
 import { authorizeKeys, type ManagerKey, verifyLogins } from '../../installer/access.ts';
 import { setUpCopy, uploadRelease } from '../../installer/add-copies.ts';
@@ -94,7 +95,11 @@ async function confirmBackupPassword(context: CliContext): Promise<void> {
   );
 }
 
-function describeSteps({ located }: OpenServers, plan: InstallPlan, { settings }: InstallOptions): readonly string[] {
+function describeSteps(
+  { located }: OpenServers,
+  plan: InstallPlan,
+  { settings, git }: InstallOptions,
+): readonly string[] {
   const { targets, files, reached } = plan;
   const namesOf = (some: InstallPlan['targets']): string => some.map(({ server }) => server.name).join(', ');
   const added = targets.filter(({ server }) => !server.copy?.current);
@@ -110,6 +115,7 @@ function describeSteps({ located }: OpenServers, plan: InstallPlan, { settings }
       `replace skep ${old} with ${version} on ${namesOf(upgraded)}: one at a time, the leader last, with a rollback if it fails`,
     sent.length > 0 && `send to the managers: ${sent.join(', ')}`,
     files.remote && `let the managers deploy every commit on the branch ${files.git?.branch} of ${files.git?.url}`,
+    git && files.git && hostKeyStep(files.git),
     plan.specText !== located.file.text && `set spec.controller.runsOn: Managers in ${located.file.shown}`,
   ].flatMap((step) => step || []);
 }

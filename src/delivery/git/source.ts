@@ -16,6 +16,15 @@ export function sshHostOf(url: string): string | null {
   return port === '' || port === '22' ? hostname : `[${hostname}]:${port}`;
 }
 
+/** The step of an installation that sends the git server's host key. Null if the URL does not use SSH. */
+export function hostKeyStep({ url, knownHosts }: GitSource): string | null {
+  const host = sshHostOf(url);
+  if (host === null) return null;
+  return /^[^#\n]/m.test(knownHosts)
+    ? `trust the host key of ${host} that this computer has in known_hosts`
+    : `trust the first host key that ${host} presents, because this computer knows none. To verify it instead, run git fetch in a terminal first`;
+}
+
 /** The messages do not quote the URL, which may contain a token. */
 export function assertGitUrl(url: string, alternative = 'Use an SSH URL with --git-key-file.'): void {
   const parsed = url.includes('://') && URL.canParse(url) ? new URL(url) : null;
