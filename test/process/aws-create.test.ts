@@ -8,7 +8,7 @@ import { templateOf } from '../../src/launcher/stacks.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import type { AwsAccount } from '../../src/providers/aws-account.ts';
 import { runAdvice } from '../support/run-advice.ts';
-import { clock, openEmptyAccount } from './empty-account.ts';
+import { clock, openEmptyAccount } from '../launcher/empty-account.ts';
 
 const BOTH = ['skep-account', 'skep-prod-Controller'];
 
@@ -35,7 +35,7 @@ const refusing = (groups: RegExp, message: string) => ({
   }),
 });
 
-describe('skep create --provider aws', { timeout: 240_000 }, () => {
+describe('skep create --provider aws', () => {
   it('lists what it would create with an estimate, and creates nothing without a typed yes', async () => {
     const aws = await openEmptyAccount();
     const line = `create prod --provider aws --managers 3 --size 2 --archive ${aws.release()}`;
@@ -210,7 +210,7 @@ describe('skep create --provider aws', { timeout: 240_000 }, () => {
   });
 });
 
-describe('skep install on AWS', { timeout: 60_000 }, () => {
+describe('skep install on AWS', () => {
   const install = (aws: Awaited<ReturnType<typeof openEmptyAccount>>, version: string) =>
     aws.run(`install prod --archive ${aws.release(version)} --yes-i-know prod`);
 
@@ -259,7 +259,7 @@ describe('skep install on AWS', { timeout: 60_000 }, () => {
   });
 });
 
-describe('skep rm on AWS', { timeout: 240_000 }, () => {
+describe('skep rm on AWS', () => {
   const RM = 'rm prod --yes-i-know prod';
 
   it('leaves nothing behind when it is repeated after a kill at any step', async () => {
