@@ -3,6 +3,7 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseDocument, stringify } from 'yaml';
+import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { importServer } from '../support/databases/servers.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { made } from '../support/engine/made.ts';
@@ -153,6 +154,14 @@ describe('the loss of all managers on which skep is installed', () => {
     expect(await sql('n1', 'select count(*) from orders')).toBe('200');
     expect(await inFiles('cat /data/rows')).toBe('before\nafter');
     expect(await leaderAmong(site, ['n1'])).toBe('n1');
+
+    // A requested backup would accept any data, so this waits for the scheduled one.
+    const files = await eventually('shop_files is backed up again', 300_000, async () => {
+      const { text } = await site.start(['status', 'prod', '-o', 'json'], env).result;
+      const { backups = [] }: ClusterStatus = JSON.parse(text).status;
+      return backups.find(({ service, snapshot }) => service === 'shop_files' && snapshot?.bytes === 13) ?? null;
+    });
+    expect(files).not.toHaveProperty('notRestored');
 
     // A colleague's directory still remembers the lost swarm, and only pulls the new spec.
     site.write('clusters/prod.yaml', site.read('new/clusters/prod.yaml'));

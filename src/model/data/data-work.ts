@@ -196,6 +196,8 @@ export interface DataResult {
   readonly replaced?: readonly string[];
   /** With `backup`: the new snapshot. */
   readonly made?: Snapshot;
+  /** With `made`: when the newest of its named volumes was created, by the node's clock. Omitted if that is unknown. */
+  readonly volumesCreatedAt?: number;
   /** With `copy`: what a restore needs to know about the copy. */
   readonly copied?: { readonly id: string; readonly bytes: number };
   /** With `prove` and `stage`: what the restored data contained. */

@@ -12,6 +12,7 @@ import {
   type Snapshot,
   swarmOf,
   TAG,
+  volumesOf,
 } from '../../../model/data/snapshot.ts';
 import { expiredSnapshots, isFromThisSwarm } from './retention.ts';
 
@@ -44,8 +45,9 @@ export function afterBackup(
   const inRepository = goodSnapshots(comparable).at(-1);
   const good = previous.good ?? (inRepository && toRecordedSnapshot(inRepository));
   const lost = lastGoodOf(previous) ? undefined : defaultSnapshot(comparable);
+  const isLeftBehind = lost && !isFromThisSwarm(lost, previous) && !continues(made, result.volumesCreatedAt, lost);
   const listed = {
-    ...(lost && !isFromThisSwarm(lost, previous) && { notRestored: toRecordedSnapshot(lost) }),
+    ...(isLeftBehind && { notRestored: toRecordedSnapshot(lost) }),
     ...withoutWarnings(previous),
     ...warningFieldsOf(result, earlier, previous, now),
     kept: listOf(snapshots),
@@ -70,6 +72,15 @@ export function afterBackup(
   const withGoodSnapshot = { ...entry, good: toRecordedSnapshot(made) };
   const expired = operation.isScheduled ? expiredSnapshots(snapshots, withGoodSnapshot, declared.keep, now) : [];
   return expired.length > 0 ? { ...withGoodSnapshot, expired } : withGoodSnapshot;
+}
+
+/** Whether a snapshot is of the same volumes as an earlier one, as on a worker that outlived its swarm. */
+function continues(made: Snapshot, volumesCreatedAt: number | undefined, earlier: Snapshot): boolean {
+  const isOnSameNode = nodeOf(made) !== null && nodeOf(made) === nodeOf(earlier);
+  const hasSameVolumes = volumesOf(earlier).every((volume) => volumesOf(made).includes(volume));
+  const existedThen = volumesCreatedAt !== undefined && volumesCreatedAt < earlier.at;
+  // A move leaves an old but empty volume behind.
+  return isOnSameNode && hasSameVolumes && existedThen && !hasShrunk(made.bytes, earlier.bytes);
 }
 
 export function toRecordedSnapshot(snapshot: Snapshot): RecordedSnapshot {

@@ -54,6 +54,8 @@ export interface Volume {
   readonly Name: string;
   readonly Driver: string;
   readonly Mountpoint: string;
+  /** Before Docker 23, this is the last change of the volume's top directory. */
+  readonly CreatedAt?: string;
   readonly Options?: Readonly<Record<string, string>> | null;
   readonly Labels: Readonly<Record<string, string>> | null;
 }

@@ -5,6 +5,7 @@ import { ignoreStatus } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { oneLine, tryEngineCall } from '../../../docker/problems.ts';
 import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-work.ts';
+import { volumesOf } from '../../../model/data/snapshot.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { BackupRepository, DataRef, ServiceData } from '../../service-data.ts';
@@ -12,6 +13,7 @@ import { deletionStep } from './deletion.ts';
 import { createFinisher } from './finishing.ts';
 import { type Job, type JobContext, JobError, type NodeContext } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
+import { inspectVolume } from './journal.ts';
 import { listSnapshots } from './list.ts';
 import { isFinalCopy } from './move-jobs.ts';
 import { listReplaced, removeReplaced } from './replaced.ts';
@@ -103,7 +105,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
           return { id, ...runningStateOf(err) };
         }
         const { out, err } = await readLog(engine, DATA_CONTAINER, {}, signal);
-        const result = resultOf(container.State.ExitCode, out, err);
+        const result = await withVolumeAge(resultOf(container.State.ExitCode, out, err), engine, signal);
         const step =
           deletionStep(offlineContext(cluster, machine, container.Image, closed), out, result) ??
           sqliteCheck({ engine, container: DATA_CONTAINER, stdout: out, result }, closed);
@@ -178,6 +180,13 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
 async function inspect(engine: Engine, signal: AbortSignal): Promise<ContainerInspect | null> {
   const path = `/containers/${DATA_CONTAINER}/json`;
   return (await engine.call<ContainerInspect>({ method: 'GET', path }, signal).catch(ignoreStatus(404))) ?? null;
+}
+
+async function withVolumeAge(result: DataResult, engine: Engine, signal: AbortSignal): Promise<DataResult> {
+  const names = result.made ? volumesOf(result.made) : [];
+  const volumes = await Promise.all(names.map((name) => inspectVolume(engine, name, signal)));
+  const volumesCreatedAt = Math.max(...volumes.map((volume) => Date.parse(volume?.CreatedAt ?? '')));
+  return Number.isFinite(volumesCreatedAt) ? { ...result, volumesCreatedAt } : result;
 }
 
 async function waitForExit({ engine, signal }: JobContext): Promise<void> {

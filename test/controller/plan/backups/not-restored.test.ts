@@ -1,6 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { START } from '../../../support/planner/builders.ts';
-import { aBackedUpWorld, aBackupWorld, aSnapshot, BACKUPS, DB, HOME, MINUTE, OTHER } from './support/backup-world.ts';
+import {
+  aBackedUpWorld,
+  aBackupWorld,
+  aSnapshot,
+  BACKUPS,
+  DAY,
+  DB,
+  HOME,
+  MINUTE,
+  OTHER,
+} from './support/backup-world.ts';
 
 /** An empty MySQL dump has more than half the size of a small real one, so it does not count as shrunk. */
 const EMPTY = { backup: { bytes: 640_000 } };
@@ -54,5 +64,33 @@ describe('a change of spec.backups.to', () => {
     expect(world.state()).toMatchObject({ state: 'Waiting', snapshot: null });
     world.repeat(1, EMPTY, 3 * MINUTE);
     expect(world.state()).toMatchObject({ notRestored: { id: 'real' }, warnings: [{ reason: 'NotRestored' }] });
+  });
+});
+
+describe('the first scheduled backup in a rebuilt swarm', () => {
+  const TAGS = ['swarm=lost', `node=${HOME}`, 'volume=shop_pg'];
+  const SURVIVED = { volumesCreatedAt: START - 2 * DAY };
+
+  function notRestoredAfter(backup: object, marks = TAGS): string | undefined {
+    const world = aBackupWorld([DB]);
+    world.repository = [aSnapshot('lost', START - DAY, { marks })];
+    world.repeat(2, { backup }, 3 * MINUTE);
+    expect(world.stored().length).toBeGreaterThan(1);
+    return world.state()?.notRestored?.id;
+  }
+
+  it('accepts the volume that the lost swarm backed up', () => {
+    expect(notRestoredAfter(SURVIVED)).toBeUndefined();
+    expect(notRestoredAfter(SURVIVED, TAGS.slice(0, 2))).toBeUndefined();
+  });
+
+  it.each([
+    ['is newer than the backup', { volumesCreatedAt: START - MINUTE }, TAGS],
+    ['has an unknown age', {}, TAGS],
+    ['is on another node', SURVIVED, TAGS.with(1, `node=${OTHER}`)],
+    ['has another name', SURVIVED, TAGS.with(2, 'volume=shop_data')],
+    ['is almost empty', { ...SURVIVED, bytes: 2_000 }, TAGS],
+  ])('reports NotRestored if the volume %s', (_, backup, marks) => {
+    expect(notRestoredAfter(backup, marks)).toBe('lost');
   });
 });
