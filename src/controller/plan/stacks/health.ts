@@ -98,12 +98,16 @@ function describePinnedWait(
   { swarm: { members }, record }: LiveSituation,
 ): string | null {
   const pinnedNode = pinnedNodeFromLabels(labels);
-  if (pinnedNode === null || members.some((member) => member.hostname === pinnedNode && acceptsTasks(member)))
-    return null;
-  const remedy = record.backups?.services[name]?.good
-    ? `restore its backup: ${SKEP.restoreLostNode(record.cluster, pinnedNode)}`
-    : 'start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file';
-  return `it waits for ${pinnedNode}, where its data is; if that node is permanently lost, ${remedy}`;
+  const namesakes = members.filter(({ hostname }) => hostname === pinnedNode);
+  if (pinnedNode === null || namesakes.some(acceptsTasks)) return null;
+  const waiting = `it waits for ${pinnedNode}, where its data is`;
+  if (namesakes.some(({ state }) => state === 'ready')) return `${waiting}, to accept tasks again`;
+  const entry = record.backups?.services[name];
+  const ifLost = `${waiting}; if that node is permanently lost`;
+  if (entry?.good) return `${ifLost}, restore its backup: ${SKEP.restoreLostNode(record.cluster, pinnedNode)}`;
+  // The repository may have backups of an earlier swarm.
+  const search = entry ? `, look for a backup with ${SKEP.listBackups(record.cluster, name)}; without one` : '';
+  return `${ifLost}${search}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file`;
 }
 
 /**
