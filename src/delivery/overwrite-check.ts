@@ -38,7 +38,7 @@ export async function assertNoUnseenPush(
     ...(ignored.length < changes.length ? ['Pull or merge those changes first.'] : []),
     ...ignored.map(
       (path) =>
-        `git ignores ${specsPath(path)}: get the current version from whoever pushed it, or move yours away to keep that version.`,
+        `git ignores ${specsPath(path)}: get the current version from whoever pushed it. If you remove your copy from the directory instead, the controller keeps its own.`,
     ),
   ];
   throw new CliError(

@@ -3,7 +3,7 @@ import type { Clock } from '../base/clock.ts';
 import { CliError } from '../base/exit.ts';
 import { parseJson } from '../base/parse-json.ts';
 import { decodeFile } from '../delivery/cluster-files.ts';
-import { ON_SERVER, SKEP } from '../model/commands.ts';
+import { ON_SERVER, SKEP, withName } from '../model/commands.ts';
 import { MANAGERS } from '../model/ids.ts';
 import { type CopyReport, copyReportSchema } from '../model/installed/copy-report.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';
@@ -119,7 +119,10 @@ export function describeAbsence(cluster: string, { copies, failures }: Copies): 
       ? `${machine}: ${report.problem ?? `skep has the role ${report.role}`}`
       : `${machine}: skep is not running. For details, run there: ${ON_SERVER.showControllerLog()}`,
   );
-  const reasons = [`Cannot reach the controller of ${cluster}:`, ...[...failures, ...stopped].sort()].join('\n  ');
+  const reasons = [
+    `Cannot reach the controller of ${cluster}:`,
+    ...[...failures, ...stopped].sort().map((reason) => withName(reason, cluster)),
+  ].join('\n  ');
   if (copies.length > 0) return reasons;
-  return `${reasons}\nOnly if all managers are permanently lost, rebuild the cluster: see docs/guides/disaster-recovery.md#if-skep-ran-on-the-managers`;
+  return `${reasons}\nIf a colleague has replaced the managers, pull the spec. Only if all managers are permanently lost, rebuild the cluster: see docs/guides/disaster-recovery.md#if-skep-ran-on-the-managers`;
 }

@@ -102,7 +102,7 @@ describe('a push without --force', () => {
     await bob.push();
     await bob.edit('key.secret', 'outdated');
     await expect(bob.push()).rejects.toThrow(
-      /changed stacks\/key.secret\nNothing was sent. git ignores .* move yours away/,
+      /changed stacks\/key.secret\nNothing was sent. git ignores .* remove your copy/,
     );
     await rm(join(bob.specs, 'stacks/key.secret'));
     expect((await bob.push()).changes).toEqual([]);

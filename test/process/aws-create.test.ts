@@ -7,8 +7,8 @@ import { fileSetObject } from '../../src/launcher/bucket-files.ts';
 import { templateOf } from '../../src/launcher/stacks.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import type { AwsAccount } from '../../src/providers/aws-account.ts';
-import { runAdvice } from '../support/run-advice.ts';
 import { clock, openEmptyAccount } from '../launcher/empty-account.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const BOTH = ['skep-account', 'skep-prod-Controller'];
 

@@ -6,15 +6,10 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
-import {
-  formatValidationErrors,
-  type LocatedSpec,
-  readSpecDirectory,
-  validationErrorsIn,
-} from '../../spec-files/spec-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 import { installedClusters } from '../remote/installed-clusters.ts';
-import { brokenRemoteSpecs } from '../remote/misrouted-request.ts';
+import { remoteSpecErrors } from '../remote/misrouted-request.ts';
 
 /** A cluster on the operator's own servers, as its local spec declares it. */
 export interface OpenServers extends ServerAccess {
@@ -57,11 +52,8 @@ async function onlyInstalledCluster(paths: Paths, context: CliContext): Promise<
   const { specs } = paths;
   const names = (await installedClusters(specs, context)).map(({ name }) => name);
   const [only] = names;
-  const broken = only === undefined ? await brokenRemoteSpecs(undefined, paths) : [];
-  if (broken.length > 0) {
-    const files = (await readSpecDirectory(specs)).filter(({ path }) => broken.includes(path));
-    throw badInput(formatValidationErrors(files.flatMap(validationErrorsIn)).join('\n'));
-  }
+  const errors = only === undefined ? await remoteSpecErrors(undefined, paths) : [];
+  if (errors.length > 0) throw badInput(errors.join('\n'));
   if (only === undefined)
     throw badInput(
       `No valid spec in ${specs} sets spec.controller. Change to the project that has the cluster's spec, or pass --specs. To install skep on the managers of a cluster: ${SKEP.install('NAME')}`,

@@ -12,19 +12,19 @@ import { type InstalledCluster, mentionsRunsOn } from './installed-clusters.ts';
 /** Stores the ID of the installed controller whose status was last copied to the local status directory. */
 export const mirroredFromFile = (cluster: string, { state }: Paths): string => join(state, 'mirrored', cluster);
 
-/** The files with errors that seem to declare a cluster whose controller runs elsewhere: this one, or any. */
-export async function brokenRemoteSpecs(cluster: string | undefined, { specs }: Paths): Promise<readonly string[]> {
+/** The errors of the files that seem to declare a cluster whose controller runs elsewhere: this one, or any. */
+export async function remoteSpecErrors(cluster: string | undefined, { specs }: Paths): Promise<readonly string[]> {
   if (!(await mentionsRunsOn(specs))) return [];
-  const { readSpecDirectory, specsNamed, validationErrorsIn } = await import('../../spec-files/spec-files.ts');
+  const { formatValidationErrors, readSpecDirectory, specsNamed, validationErrorsIn } = await import(
+    '../../spec-files/spec-files.ts'
+  );
   const files = await readSpecDirectory(specs);
   const named = cluster === undefined ? [] : specsNamed(files, cluster);
   if (named.some(({ document }) => document.spec)) return [];
   // After a syntax error, the file's documents have no names.
   const candidates =
     named.length > 0 ? named.map(({ file }) => file) : files.filter(({ text }) => text.includes(cluster ?? ''));
-  return candidates.flatMap((file) =>
-    file.text.includes('runsOn') && validationErrorsIn(file).length > 0 ? file.path : [],
-  );
+  return formatValidationErrors(candidates.filter(({ text }) => text.includes('runsOn')).flatMap(validationErrorsIn));
 }
 
 /**
@@ -39,13 +39,15 @@ export async function checkStatusIsCurrent(
 ): Promise<void> {
   // On a controller's own server, the status directory is the original.
   if (isAlive(await readController(paths.status), context.clock.now())) return;
-  const broken = await brokenRemoteSpecs(cluster, paths);
-  for (const file of broken) {
-    const message = `A spec has errors, so skep cannot find its controller or fetch its current status. To list the errors: ${SKEP.validate(file)}`;
+  const errors = await remoteSpecErrors(cluster, paths);
+  if (errors.length > 0) {
+    const message = [
+      'A spec has errors, so skep cannot find its controller or fetch its current status:',
+      ...errors,
+    ].join('\n');
     if (cluster !== undefined) throw badInput(message);
-    printStderr(context, message);
+    return printStderr(context, message);
   }
-  if (broken.length > 0) return;
   const mirrored = cluster === undefined ? await readdir(mirroredFromFile('', paths)).catch(() => []) : [cluster];
   for (const name of mirrored.filter((each) => installed.every(({ name: other }) => other !== each))) {
     const lost = await describeLostRoute(name, paths);
@@ -58,10 +60,12 @@ export async function checkStatusIsCurrent(
  * although the local spec does not say so: the request would wait here, and run when a local controller next starts.
  */
 export async function assertNotMisrouted(cluster: string, paths: Paths, { clock }: CliContext): Promise<void> {
-  const [broken] = await brokenRemoteSpecs(cluster, paths);
-  if (broken)
+  const errors = await remoteSpecErrors(cluster, paths);
+  if (errors.length > 0)
     throw badInput(
-      `The spec of ${cluster} has errors, so skep cannot find its controller. Nothing was sent. To list the errors: ${SKEP.validate(broken)}`,
+      [`Nothing was sent. The spec of ${cluster} has errors, so skep cannot find its controller:`, ...errors].join(
+        '\n',
+      ),
     );
   const lost = await describeLostRoute(cluster, paths);
   if (lost !== null && !isAlive(await readController(paths.status), clock.now()))

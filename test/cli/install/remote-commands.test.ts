@@ -193,7 +193,7 @@ describe('the status of a cluster whose skep is installed', () => {
     await putStatus(dir, CURRENT);
     await put(dir, 'clusters/prod.yaml', specOf('prod', `${RUNS_ON}  unknown: 1\n`));
     expect(await run('status')).toBe(0);
-    expect(stderr.text()).toContain('cannot find its controller');
+    expect(stderr.text()).toMatch(/cannot find its controller.*\n.*prod.yaml:\d+:\d+: .*unknown/);
     expect([await run('status', 'prod'), await run('wait', 'prod')]).toEqual([2, 2]);
   });
 
