@@ -10,8 +10,9 @@
 # ctime makes restic read again each file that is newer than the marker of the first copy.
 invalidate_since_copy() {
   [ -e "$1/.skep_copying" ] || return 0
-  find "$1" -type f -newer "$1/.skep_copying" -exec sh -c 'for f; do chmod "$(stat -c %a "$f")" "$f"; done' sh {} + &&
-    rm -f "$1/.skep_copying"
+  find "$1" -type f -newer "$1/.skep_copying" -exec sh -c 'for f; do chmod "$(stat -c %a "$f")" "$f"; done' sh {} + || return
+  # A canceled move leaves a file instead, which stays.
+  [ ! -d "$1/.skep_copying" ] || rmdir "$1/.skep_copying"
 }
 
 open_repository create

@@ -2,10 +2,11 @@
 #
 # SKEP_SOURCES  the mount paths, one per line
 # SKEP_WRITABLE those that get a marker: see below. The others are the node's own directories
+# SKEP_IS_MOVE  set: the snapshot is for a move
 # SKEP_ROUND    first: read everything. again: read what has changed. last: the same, after the service has stopped
 #
 # restic skips a file whose size and timestamps are unchanged. That misses a second write within one clock tick, and writes
-# through mmap to a page that is already dirty. So each volume has a marker file, with this invariant: a file whose mtime
+# through mmap to a page that is already dirty. So each volume has a marker, with this invariant: a file whose mtime
 # is not newer than the marker is correct in the latest snapshot. Newer files are read again in the next round.
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
@@ -32,6 +33,8 @@ advance_marker() {
   sync -f "$1" || return
   # find fails when the service removes a directory meanwhile. The old marker is then still valid.
   [ "$SKEP_ROUND" = first ] || invalidate "$1" 2>/dev/null || return 0
+  # backup-files.sh gets live data and must not delete files, but it may remove an empty directory.
+  [ -n "$SKEP_IS_MOVE" ] || [ -e "$1/$MARKER" ] || mkdir "$1/$MARKER" || return
   touch -d "@$since" "$1/$MARKER"
 }
 

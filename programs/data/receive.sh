@@ -1,7 +1,8 @@
 # Restores a snapshot into volumes incrementally, on the destination of a move. Also completes a restore of files that
 # skep 0.6 started. volume-folders.sh describes the directories.
 #
-# This script deletes, so retire-volumes.sh first takes everything out of the volumes that the move did not put there.
+# In a move, this script deletes, so retire-volumes.sh first takes everything out of the volumes that the move did not put
+# there. A restore works on live data, so its container cannot delete.
 #
 # SKEP_SOURCES   the mount paths, one per line
 # SKEP_SNAPSHOT  the snapshot ID. In the final round of a move, it arrives with the release
@@ -16,16 +17,18 @@
 # What must remain free on the node.
 RESERVED_BYTES=1000000000
 
-# Creates $coming. Data that a move of skep 0.6 left in the volume saves most of the download.
+# dispose PATH: for an entry at the top of a volume.
+dispose() {
+  if [ -n "$SKEP_IS_MOVE" ]; then
+    rm -rf "$1"
+  elif [ -e "$1" ]; then
+    mv "$1" "$(unused_name "${1%/*}/.skep_unused")"
+  fi
+}
+
+# Creates $coming.
 create_incoming() {
-  local previous='' free needed=$((SKEP_BYTES + SKEP_BYTES / 10 + RESERVED_BYTES))
-  if [ -n "$SKEP_IS_MOVE" ] && [ -n "$SKEP_IS_AHEAD" ]; then
-    previous=$(find "$1" -mindepth 1 -maxdepth 1 -name '.skep_moved_*' | sort | tail -n 1)
-  fi
-  if [ -n "$previous" ]; then
-    mkdir -p "$coming${1%/*}" && mv "$previous" "$coming$1"
-    return
-  fi
+  local free needed=$((SKEP_BYTES + SKEP_BYTES / 10 + RESERVED_BYTES))
   free=$(($(stat -f -c '%a * %S' "$1")))
   [ "$free" -gt "$needed" ] ||
     fail "not enough disk space on the destination node: $((needed / 1000000)) MB are needed, and $((free / 1000000)) MB are free"
@@ -55,8 +58,8 @@ fetch() {
     has_data=1
   fi
   state=$(cat "$coming/.skep_of" 2>/dev/null)
-  # A backup may lack a volume, so a restore must not build on the files of another snapshot.
-  if [ -z "$SKEP_IS_MOVE" ] && [ "${state% whole}" != "$SKEP_SNAPSHOT" ]; then rm -rf "$coming"; fi
+  # A restore does not build on an earlier download: a backup may lack a volume, and restic deletes a link to replace it.
+  if [ -z "$SKEP_IS_MOVE" ] && [ "$state" != "$SKEP_SNAPSHOT whole" ]; then dispose "$coming" || return; fi
   if [ -e "$1/.skep$SKEP_MARK/.skep_for_$SKEP_SNAPSHOT" ] && [ ! -d "$coming" ]; then
     has_data=1
   elif [ "$state" != "$SKEP_SNAPSHOT whole" ]; then
@@ -65,17 +68,15 @@ fetch() {
   [ ! -d "$coming$1" ] || has_data=1
 }
 
-dispose() { rm -rf "$1"; }
-
 # A volume that the snapshot lacks stays as it is.
 replace() {
   if [ -d "$1/.skep_coming$1" ]; then
-    rm -f "$1/.skep_copying"
+    dispose "$1/.skep_copying"
     set_aside "$1" "$SKEP_MARK"
     [ ! -d "$1/.skep$SKEP_MARK" ] || : >"$1/.skep$SKEP_MARK/.skep_for_$SKEP_SNAPSHOT"
     mv "$1/.skep_coming" "$1/.skep_here$SKEP_MARK" && put_in_place "$1" "$SKEP_MARK" || return
   fi
-  rm -rf "$1/.skep_coming"
+  dispose "$1/.skep_coming"
 }
 
 no_lock='' has_data=''

@@ -11,7 +11,7 @@
 all_entries() {
   local directory="$1"
   shift
-  [ -n "$SKEP_IS_OVER" ] || set -- ! -name .skep_coming ! -name '.skep_moved_*' "$@"
+  [ -n "$SKEP_IS_OVER" ] || set -- ! -name .skep_coming "$@"
   find "$directory" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name '.skep_trash_*' "$@"
 }
 
@@ -36,7 +36,7 @@ retire() {
     conflicts=$(mktemp -d "$replaced/skep-conflict-XXXXXX") && move_all "$live" "$conflicts"
     is_empty "$live" || fail "could not move the contents of $(journal_volume "$live") to $name"
   fi
-  # The file is the marker of copy.sh.
+  # The entry is the marker of copy.sh.
   if [ -z "$(find "$replaced" -mindepth 1 -maxdepth 1 ! -name .skep_copying 2>&1 | head -n 1)" ]; then
     delete_volume "$name"
   else

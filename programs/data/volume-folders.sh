@@ -7,6 +7,7 @@
 #   .skep_hereMARK   the complete incoming data, while its entries are renamed into place
 #   .skepMARK        what the volume held before, with the suffix .part while it is filled. Its file .skep_for_ID names
 #                    the snapshot that replaced it
+#   .skep_unused     temporary files of a restore, whose container cannot delete them
 
 # entries DIRECTORY ACTION...: runs find on the application's entries.
 entries() {

@@ -73,11 +73,11 @@ function aVolume(has: Files = OLD) {
       },
       diesAt,
     );
-  /** Without skep's own small files. */
+  /** Without skep's own temporary files. */
   const files = (directory = volume): Files =>
     Object.fromEntries(
       readdirSync(directory, { recursive: true, withFileTypes: true })
-        .filter((one) => one.isFile() && !one.name.startsWith('.skep_'))
+        .filter((one) => one.isFile() && !one.name.startsWith('.skep_') && !one.parentPath.includes('.skep_unused'))
         .map((one) => join(one.parentPath, one.name))
         .map((path) => [relative(directory, path), readFileSync(path, 'utf8')]),
     );
@@ -95,11 +95,11 @@ function aVolume(has: Files = OLD) {
 
 describe('a file restore', () => {
   // The last one: it is not killed, and simply runs twice.
-  it.each([0, 1, 2, 3, 4, 5, 6, 7])(
+  it.each([0, 1, 2, 3, 4, 5, 6, 7, 8])(
     'preserves the previous data when it is killed at rename %i and run again',
     async (at) => {
       const { run, files } = aVolume();
-      expect((await run(RESTORE, at)).signal).toBe(at < 7 ? 'SIGKILL' : null);
+      expect((await run(RESTORE, at)).signal).toBe(at < 8 ? 'SIGKILL' : null);
       expect((await run(RESTORE)).status).toBe(0);
       expect(files()).toEqual({ ...NEW, ...within('.skep_before_1', OLD) });
     },
@@ -136,13 +136,11 @@ describe('a file restore', () => {
     expect(files()).toEqual(OLD);
   });
 
-  it('preserves data left by a skep 0.6 move, which may be newer than any backup and is reused only by the next move', async () => {
-    const { run, files, has } = aVolume(within('.skep_moved_1', OLD));
+  it('preserves data left by a skep 0.6 move, which may be newer than any backup', async () => {
+    const { run, files } = aVolume(within('.skep_moved_1', OLD));
     await run({ ...RESTORE, isAhead: true });
     await run(RESTORE);
     expect(files()).toEqual({ ...NEW, ...within('.skep_moved_1', OLD) });
-    await run({ ...RESTORE, backup: 'two', isAhead: true, isOfMove: true });
-    expect(has('.skep_moved_1')).toBe(false);
   });
 });
 

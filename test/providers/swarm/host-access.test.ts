@@ -83,7 +83,11 @@ const ACTIONS: { readonly [Kind in DataAction['kind']]: readonly Extract<DataAct
     { kind: 'undo', way: 'postgres', before: '_before_0', mark: '_before_4' },
   ],
   copy: [{ kind: 'copy', sources: ['pg'], round: 'first', isOfMove: true }],
-  restore: [{ kind: 'restore', ...move, isAhead: true }],
+  restore: [
+    { kind: 'restore', ...move, isAhead: true },
+    { kind: 'restore', ...files, mark: '_before_5', isAhead: true },
+    { kind: 'restore', ...files, mark: '_before_5' },
+  ],
   aside: [{ kind: 'aside', sources: ['pg'], mark: '_moved_9' }],
   forget: [{ kind: 'forget', backups: ['one'] }],
 };
@@ -109,7 +113,8 @@ function codeOf(script: string): string {
   const code = readFileSync(new URL(script, SCRIPTS), 'utf8').replace(/^\s*#.*$/gm, '');
   return [code, ...[...code.matchAll(/^\. "\$\{0%\/\*\}\/(.+)"$/gm)].map(([, name = '']) => codeOf(name))].join('\n');
 }
-const deletesTrees = (script: string): boolean => /\brm +-\w*r|--?delete\b/.test(codeOf(script));
+/** `rmdir` does not count, because it removes only empty directories. */
+const deletes = (script: string): boolean => /\b(rm|unlink|shred)\b|--?delete\b/.test(codeOf(script));
 
 const writableIn = ({ Mounts = [], Binds = [] }: HostConfig): readonly string[] => [
   ...Mounts.filter(({ ReadOnly }) => !ReadOnly).flatMap(({ Source }) => Source ?? []),
@@ -122,16 +127,18 @@ const cannotUnlink = ({ SecurityOpt = [] }: HostConfig): boolean =>
 describe('the container of every job', async () => {
   const containers = await allContainers();
 
-  it('gets only what skep has created, if its script deletes directories', () => {
-    const deleting = containers.filter(({ script }) => deletesTrees(script));
+  it('gets only what skep has created, if it deletes', () => {
+    const deleting = containers.filter(({ script, hostConfig }) => deletes(script) && !cannotUnlink(hostConfig));
     const foreign = deleting.flatMap(({ script, hostConfig }) =>
       writableIn(hostConfig).flatMap((source) => (isCreatedBySkep(source) ? [] : `${script} ${source}`)),
     );
-    // retire-volumes.sh has just emptied that volume.
+    // The destination of a move, which retire-volumes.sh has just emptied.
     expect(foreign).toEqual(['receive.sh pg']);
     const receive = containers.findIndex(({ script }) => script === 'receive.sh');
     expect(containers[receive - 1]?.script).toBe('retire-volumes.sh');
-    const all = readdirSync(SCRIPTS).filter((name) => name.endsWith('.sh') && deletesTrees(name));
+    const names = readdirSync(SCRIPTS).filter((name) => name.endsWith('.sh'));
+    const isSourced = (name: string) => names.some((other) => codeOf(other).includes(`. "\${0%/*}/${name}"`));
+    const all = names.filter((name) => deletes(name) && !isSourced(name));
     expect([...new Set(deleting.map(({ script }) => script))].sort()).toEqual(all.sort());
   });
 
@@ -153,6 +160,7 @@ describe('the container of every job', async () => {
     }
   });
 
+  // restic unlinks its temporary files, so it cannot save a snapshot under the filter.
   it("gets the service's own mounts writable only to mark a copy, to receive one, or without deletion", () => {
     const writers = containers.filter(
       ({ hostConfig }) =>
@@ -193,10 +201,10 @@ describe('a service that binds /etc and a socket', () => {
     expect(services.flatMap(writableIn).filter((source) => !isCreatedBySkep(source))).toEqual([]);
   });
 
-  it('gives the isolated server of an upgrade its mounts except the socket, and the dump none', async () => {
+  it('gives the isolated server of an upgrade only its own data writable, and the dump nothing', async () => {
     const { context, services } = aNode(undefined, mounts);
     const job = await prepareJob({ kind: 'backup', way: 'postgres', isolated: true }, context);
-    expect(services.map(writableIn)).toEqual([[...SOURCES, '/etc']]);
+    expect(services.map(writableIn)).toEqual([SOURCES]);
     expect(job.mounts).toBeUndefined();
   });
 });

@@ -1,16 +1,20 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { isSystemPath } from '../../../model/data/admission.ts';
 import type { DataAction } from '../../../model/data/data-work.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
 import { holdsDatabase } from '../database-directory.ts';
 import { dumpJob } from './database-jobs.ts';
-import type { Job, JobContext } from './job.ts';
-import { expectUnused, usersOf } from './sources.ts';
+import type { Job, JobContext, Mount } from './job.ts';
+import { awaitUnused, expectUnused } from './sources.ts';
 import { readTemplate, startIsolatedServer } from './twin.ts';
 import { isolatedMount } from './twin-spec.ts';
 
-/** The swarm forgets a task before its container has exited. Docker kills a container after its stop grace period. */
-const EXIT_WAIT = { polls: 600, intervalMs: 200 };
+/** Docker kills a container after its stop grace period. */
+const EXIT_WAIT_MS = 120_000;
+
+/** Also a directory such as /run/postgresql, where clients on the node could reach the server's socket. */
+const belongsToNode = ({ Type, Source = '' }: Mount): boolean =>
+  Type === 'bind' && (!isLocalFolder(Source) || isSystemPath(Source));
 
 /**
  * Dumps a stopped database service. A copy of the service runs on its live data, on a network without clients, so the
@@ -27,13 +31,9 @@ export async function isolatedDumpJob(
   const writable = (Mounts ?? []).filter(({ Source, ReadOnly }) => Source && !ReadOnly);
   const known = writable.filter(({ Target }) => holdsDatabase(Target, Env ?? []));
   const sources = (known.length > 0 ? known : writable).flatMap(({ Source }) => Source ?? []);
-  for (let polls = 0; polls < EXIT_WAIT.polls && (await usersOf(engine, sources, signal)).length > 0; polls++)
-    await sleep(EXIT_WAIT.intervalMs, undefined, { signal });
+  await awaitUnused(engine, sources, EXIT_WAIT_MS, signal);
   await expectUnused(engine, sources, null, signal);
-  // Clients on the node could reach a socket in a directory such as /run/postgresql.
-  const mounts = (Mounts ?? []).flatMap((mount) =>
-    mount.Type === 'bind' && !isLocalFolder(mount.Source ?? '') ? isolatedMount(mount) : [mount],
-  );
+  const mounts = (Mounts ?? []).flatMap((mount) => (belongsToNode(mount) ? isolatedMount(mount) : [mount]));
   const service = await startIsolatedServer(context, method, template, mounts);
   const job = await dumpJob(method, action, { ...context, service });
   return { ...job, variables: { ...job.variables, SKEP_IS_STARTING: '1' } };

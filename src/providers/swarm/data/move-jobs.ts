@@ -25,8 +25,8 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
       if (action.isOfMove && action.round === 'first') await admitToMove(context, sources);
       const final = isFinalCopy(action) && { exclusive: { sources }, release: '' };
       const writable = asLines(mounts.filter(({ ReadOnly }) => !ReadOnly).map(({ Target }) => Target));
-      const variables = { ...paths, SKEP_WRITABLE: writable, SKEP_ROUND: action.round };
-      return { script: 'copy.sh', variables, mounts, ...final };
+      const round = { SKEP_ROUND: action.round, SKEP_IS_MOVE: action.isOfMove ? '1' : '' };
+      return { script: 'copy.sh', variables: { ...paths, ...round, SKEP_WRITABLE: writable }, mounts, ...final };
     }
     case 'restore':
       if (action.isOfMove && action.isAhead) await clearDestination(action, context);
@@ -34,6 +34,7 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
         script: 'receive.sh',
         variables: { ...paths, ...receiveVariables(action) },
         mounts,
+        ...(!action.isOfMove && { hostConfig: await withoutDeletion(context) }),
         exclusive: { sources, ...(action.isAhead && { except: context.service }) },
         ...(isFinalCopy(action) && { release: action.backup }),
       };

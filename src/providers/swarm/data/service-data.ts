@@ -19,6 +19,7 @@ import { isFinalCopy } from './move-jobs.ts';
 import { listReplaced, removeReplaced } from './replaced.ts';
 import { resultOf, runningStateOf } from './result.ts';
 import { readLog, startScript, stopAndRemove } from './script-container.ts';
+import { awaitUnused } from './sources.ts';
 import { sqliteCheck } from './sqlite-check.ts';
 import { createStandbys, STANDBY_CONTAINER, type Standbys } from './standbys.ts';
 
@@ -29,6 +30,9 @@ const PROGRESS_LINES = 50;
 
 /** How long `observe` waits for the final copy of a move to finish. This is faster and cheaper than frequent polling. */
 const FINAL_COPY_WAIT_MS = 2_000;
+
+/** How long the final copy waits for the service's container, because a retry loses its standby. Docker's default grace period is 10 s. */
+const EXIT_WAIT_MS = 15_000;
 
 export interface ServiceDataOptions {
   readonly engineOf: (cluster: ClusterName, machine: MachineId) => Engine;
@@ -199,6 +203,8 @@ async function startWork(work: DataWork, context: JobContext, standbys: Standbys
     throw new JobError(`the previous work could not be stopped: ${error.message}`, { isInUse: true });
   });
   const job = await jobOf(work, context);
+  if (work.act.kind === 'copy' && isFinalCopy(work.act))
+    await awaitUnused(context.engine, work.act.sources, EXIT_WAIT_MS, context.signal);
   if (await standbys.release(context, work.id, DATA_CONTAINER, job)) return;
   await startScript(context, DATA_CONTAINER, { [LABEL.work]: work.id }, job);
 }

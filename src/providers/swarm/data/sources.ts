@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Engine } from '../../../docker/engine.ts';
 import { isSystemPath } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -62,6 +63,19 @@ export async function usersOf(
       },
     ];
   });
+}
+
+const EXIT_POLL_MS = 200;
+
+/** The swarm forgets a task before its container has exited. Returns after `limitMs` even if a source is still in use. */
+export async function awaitUnused(
+  engine: Engine,
+  sources: readonly string[],
+  limitMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let ms = 0; ms < limitMs && (await usersOf(engine, sources, signal)).length > 0; ms += EXIT_POLL_MS)
+    await sleep(EXIT_POLL_MS, undefined, { signal });
 }
 
 /**
