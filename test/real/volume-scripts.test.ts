@@ -1,16 +1,13 @@
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { FilesRestore } from '../../src/model/data/data-work.ts';
 import type { Job } from '../../src/providers/swarm/data/job.ts';
 import { moveJob } from '../../src/providers/swarm/data/move-jobs.ts';
+import { KILLED, type ScriptSandbox, startScriptSandbox } from '../support/engine/script-sandbox.ts';
 import { aScriptedNode } from '../support/engine/scripted-node.ts';
-import { removeFolder } from '../support/remove-folder.ts';
 
-/** The scripts of moves and of skep 0.6's restores, in this machine's shell. test/long/move-copies.test.ts runs them with BusyBox and restic. */
+/** The scripts of moves and of skep 0.6's restores, with a stub for restic. test/long/move-copies.test.ts runs them with BusyBox and restic. */
 
 type Files = Readonly<Record<string, string>>;
 
@@ -41,11 +38,15 @@ while [ "\${1#--}" != "$1" ]; do shift; done
 rm -rf "$4$6"; mkdir -p "$4$6"; cp -a "$ROOT/store/$2/." "$4$6"`;
 /** A failing sleep ends the scripts' background watchers. */
 const COMMANDS = { mv: MV, restic: RESTIC, sync: '#!/bin/sh', sleep: '#!/bin/sh\nexit 1' };
-const SCRIPTS = fileURLToPath(new URL('../../programs/data/', import.meta.url));
+
+let sandbox: ScriptSandbox;
+beforeAll(async () => {
+  sandbox = await startScriptSandbox('vol-scripts');
+});
+afterAll(() => sandbox?.down());
 
 function aVolume(has: Files = OLD) {
-  const root = mkdtempSync(join(tmpdir(), 'skep-volume-'));
-  onTestFinished(() => removeFolder(root));
+  const root = sandbox.createDirectory();
   const volume = join(root, 'data/v');
   const put = (files: Files): void => {
     for (const [path, text] of Object.entries(files)) {
@@ -59,9 +60,9 @@ function aVolume(has: Files = OLD) {
   function runScript({ script, variables, release }: Job, diesAt: number) {
     put({ count: '0\n' });
     const paths = { SKEP_DATA: `${root}/data`, SKEP_SOURCES: volume, TMPDIR: root, ROOT: root };
-    const env = { ...variables, ...paths, DIES_AT: String(diesAt), PATH: `${root}/bin:${process.env.PATH}` };
-    const command = ['-c', 'export MAIN=$$; exec sh "$0" 4<&0', join(SCRIPTS, script)];
-    return spawnSync('sh', command, { env, input: release === undefined ? '' : `${release}\n`, encoding: 'utf8' });
+    const env = { ...variables, ...paths, DIES_AT: String(diesAt) };
+    const input = release === undefined ? '' : `${release}\n`;
+    return sandbox.run('export MAIN=$$; exec sh "$0" 4<&0', script, { env, wrappers: `${root}/bin`, input });
   }
   const run = async (act: FilesRestore | typeof UNDO, diesAt = 1_000) =>
     runScript(await moveJob(act, aScriptedNode().context), diesAt);
@@ -99,7 +100,7 @@ describe('a file restore', () => {
     'preserves the previous data when it is killed at rename %i and run again',
     async (at) => {
       const { run, files } = aVolume();
-      expect((await run(RESTORE, at)).signal).toBe(at < 8 ? 'SIGKILL' : null);
+      expect((await run(RESTORE, at)).status).toBe(at < 8 ? KILLED : 0);
       expect((await run(RESTORE)).status).toBe(0);
       expect(files()).toEqual({ ...NEW, ...within('.skep_before_1', OLD) });
     },
@@ -184,7 +185,7 @@ describe('the cleanup after a move', () => {
     (at) => {
       const before = { ...OLD, '.skep_moved_1/a': 'left by skep 0.6' };
       const { finishMove, entries, replacedFiles } = aVolume({ ...before, '.skep_copying': '' });
-      expect(finishMove(at).signal).toBe('SIGKILL');
+      expect(finishMove(at).status).toBe(KILLED);
       expect(finishMove()).toMatchObject({ status: 0, stdout: expect.stringContaining('"replaced":["replaced"]') });
       expect(entries()).toEqual([]);
       expect(replacedFiles()).toEqual(before);

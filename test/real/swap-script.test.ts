@@ -1,8 +1,6 @@
-import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -11,19 +9,16 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { areaTable, type Journal } from '../../src/providers/swarm/data/journal.ts';
 import { resultOf } from '../../src/providers/swarm/data/result.ts';
-import { removeFolder } from '../support/remove-folder.ts';
+import { type ScriptSandbox, startScriptSandbox } from '../support/engine/script-sandbox.ts';
 
-/** Runs the scripts on a directory that stands for a node. test/long/file-restores.test.ts runs them in containers. */
+/** Runs the scripts on a directory that stands for a node. test/long/file-restores.test.ts runs them as the controller does. */
 
 type Files = Readonly<Record<string, string>>;
 
-const SCRIPTS = fileURLToPath(new URL('../../programs/data', import.meta.url));
 const OLD = { a: 'old', 'd/b': 'old', '.only': 'old' };
 const NEW = { a: 'new', 'd/b': 'new' };
 /** The commands at which a script is killed. */
@@ -52,10 +47,15 @@ interface Faults {
   readonly fails?: string;
 }
 
+let sandbox: ScriptSandbox;
+beforeAll(async () => {
+  sandbox = await startScriptSandbox('swap-script');
+});
+afterAll(() => sandbox?.down());
+
 /** @param isAcrossFileSystems the probe for renames fails, as it does between file systems */
 function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = false) {
-  const root = mkdtempSync(join(tmpdir(), 'skep-swap-'));
-  onTestFinished(() => removeFolder(root));
+  const root = sandbox.createDirectory();
   const write = (directory: string, files: Files): void => {
     mkdirSync(join(root, directory), { recursive: true });
     for (const [path, text] of Object.entries(files)) {
@@ -92,18 +92,17 @@ function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = f
 
   function run(script: string, variables: Files, { killedAt, fails }: Faults = {}) {
     write('.', { count: '0\n' });
-    const wrappers = killedAt === undefined && !fails ? '' : `${root}/wrappers:`;
+    const wrappers = killedAt === undefined && !fails ? undefined : `${root}/wrappers`;
     const env = {
       ...variables,
       SKEP_AREAS: areaTable(journals),
       SKEP_HOST: root,
-      PATH: `${wrappers}${process.env.PATH}`,
       AT: String(killedAt),
       FAILS: fails ?? '',
     };
     // A real sync would flush the whole disk of the machine that runs the tests.
     const prelude = `export MAIN=$$; sync() { :; }; rm() { false; }; ${isAcrossFileSystems ? NO_RENAME : ''}`;
-    const ran = spawnSync('sh', ['-c', `${prelude} . "$0"`, join(SCRIPTS, script)], { env, encoding: 'utf8' });
+    const ran = sandbox.run(`${prelude} . "$0"`, script, { env, wrappers });
     // The controller's part: see src/providers/swarm/data/deletion.ts.
     for (const [, path = ''] of ran.stdout.matchAll(/"deleteDirectory":"([^"]+\/\.skep_trash_\w+)"/g))
       rmSync(join(root, relative(root, path).replaceAll('..', '')), { recursive: true, force: true });
@@ -111,7 +110,7 @@ function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = f
       rmSync(join(root, volume), { recursive: true, force: true });
       write(`${volume}/_data`, {});
     }
-    return resultOf(ran.status ?? 137, ran.stdout, ran.stderr);
+    return resultOf(ran.status, ran.stdout, ran.stderr);
   }
 
   return {
@@ -143,7 +142,7 @@ describe('swap', () => {
   it.each([
     ['renames', false],
     ['copies between file systems', true],
-  ])('completes after a kill at any step when it %s', { timeout: 600_000 }, (_, isAcross) => {
+  ])('completes after a kill at any step when it %s', (_, isAcross) => {
     for (let killedAt = 0, wasKilled = true; wasKilled; killedAt++) {
       const node = aNode({ v: OLD, w: { c: 'old' } }, isAcross);
       const journal = node.stage('_1', NEW);
