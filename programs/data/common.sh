@@ -1,6 +1,6 @@
 # Functions that report to the controller. src/providers/swarm/data/result.ts parses their output.
 
-# Scratch files. Tests that run a script outside a container set TMPDIR.
+# Scratch files. Tests that run a script directly set TMPDIR.
 TMPDIR=${TMPDIR:-/tmp}
 
 # fail MESSAGE: exits. The last line on standard error is the error that the user sees.

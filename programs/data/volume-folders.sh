@@ -67,5 +67,5 @@ put_in_place() {
   sync -f "$1"
 }
 
-# Where the volumes are mounted. Tests that run a script outside a container set SKEP_DATA.
+# Where the volumes are mounted. Tests that run a script directly set SKEP_DATA.
 DATA=${SKEP_DATA:-/data}
