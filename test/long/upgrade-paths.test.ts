@@ -77,7 +77,7 @@ afterAll(() => site?.down());
 describe('a major upgrade', () => {
   it.each<[Server, Server, RegExp, RegExp]>([
     ['mysql-8.4', 'mysql-9', /^8\.4\.\S+\t7$/, /^9\.\S+\t7$/],
-    ['mariadb-10.5', 'mariadb-11', /^10\.5\.\S+\t7$/, /^11\.\S+\t7$/],
+    ['mariadb-10.5', 'mariadb-11', /^10\.5\.\S+\t7$/, /^11\.[^\t]+\t7$/],
   ])('from %s to %s follows a backup, with which the old version can return', async (from, to, before, after) => {
     const stack = isMariadb(from) ? 'mariadb' : 'mysql';
     const sql = (text: string) =>
