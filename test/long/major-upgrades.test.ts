@@ -128,6 +128,9 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     await sql('insert into orders values (18)');
     await skep(0, 'restore', 'prod', 'shop_db', '--undo');
     await heldWith('from PostgreSQL 17 to PostgreSQL 18');
+    await until('no manual change', ({ drift }) =>
+      drift.some(({ difference }) => difference.startsWith('the upgrade was undone')),
+    );
     expect([await version(), await sql('select count(*) from orders where id = 18')]).toEqual(['17', '0']);
   });
 

@@ -13,6 +13,8 @@ export function describePhase(operation: Operation): string {
   if (operation.phase === 'finish' || operation.phase === 'discard') return `cleaning up on ${node}`;
   if (operation.kind === 'verify') return `testing a restore of ${service} on ${node}`;
   if (operation.kind === 'prune') return `pruning old backups of ${service}`;
+  if (operation.kind === 'restore' && operation.phase === 'stage' && !operation.stage)
+    return `preparing to swap the replaced data of ${service} back in on ${node}`;
   const services = (operation.kind === 'restore' && Object.keys(operation.stopped).join(', ')) || service;
   const retry = operation.kind === 'restore' && operation.failures > 0 ? ` (attempt ${operation.failures + 1})` : '';
   return {

@@ -23,6 +23,8 @@ interface DriftedService {
   readonly fields: readonly string[] | null;
   /** Consecutive deployments that left this difference. 0 if the service changed after the last one. */
   readonly mismatches: number;
+  /** An operator has undone the upgrade to the declared image. */
+  readonly isUndone?: boolean;
 }
 
 /**
@@ -38,7 +40,9 @@ function driftedServices(stack: StackSituation, stackRecord: StackRecord): reado
     const mismatches = stackRecord.mismatches?.[name];
     if (isUnchanged && mismatches === undefined) return [];
     const fields = differingFields(declared, service, stack, stackRecord.verified?.[name]);
-    return [{ name, fields, mismatches: isUnchanged ? (mismatches ?? 0) : 0 }];
+    const replacedImage = stack.situation.record.backups?.services[name]?.aside?.setup?.image;
+    const isUndone = replacedImage !== undefined && replacedImage.split('@')[0] === declared.image?.split('@')[0];
+    return [{ name, fields, mismatches: isUnchanged ? (mismatches ?? 0) : 0, isUndone }];
   });
 }
 
@@ -50,10 +54,16 @@ function describeDrift(drifted: readonly DriftedService[]): string {
     return items.length > 0 ? [`${heading}: ${items.join(', ')}`] : [];
   };
   const changed = drifted.filter(({ mismatches }) => mismatches === 0);
+  const undone = changed.filter(({ isUndone }) => isUndone);
   const uncorrected = drifted.filter(({ mismatches }) => mismatches > 0);
-  return [...list('changed manually', changed), ...list('still different after the deployment', uncorrected)].join(
-    '; ',
-  );
+  return [
+    ...list(
+      'changed manually',
+      changed.filter((service) => !undone.includes(service)),
+    ),
+    ...list('the upgrade was undone, but is still in the compose file', undone),
+    ...list('still different after the deployment', uncorrected),
+  ].join('; ');
 }
 
 /** Whether the stack was last deployed to a swarm that `skep recover --start-over` abandoned. */
