@@ -50,6 +50,8 @@ export const SKEP = {
   backUp: (cluster: string, service: string) => `skep backup ${cluster} ${service}`,
   /** Without a service: all services that await a restore. */
   restore: (cluster: string, service?: string) => `skep restore ${cluster}${service ? ` ${service}` : ''}`,
+  restoreFrom: (cluster: string, service: string, source: string) =>
+    `skep restore ${cluster} ${service} --from-service ${source}`,
   restoreLostNode: (cluster: string, node: string) => `skep restore ${cluster} --lost-node ${node}`,
   startEmpty: (cluster: string, service: string) => `skep restore ${cluster} ${service} --empty`,
   listBackups: (cluster: string, service?: string) => line('skep backups', cluster, service),

@@ -26,10 +26,11 @@ export async function chooseSnapshot(
   list: () => Promise<readonly Snapshot[]>,
 ): Promise<Result<SnapshotChoice, string>> {
   const latest = notRestored ?? lastGood;
-  const isForeign = fromCluster !== undefined || fromService !== undefined;
+  // The service of a renamed stack may still run, and have backups that the status does not show yet.
+  const isForeign = (fromCluster ?? fromService ?? renamedFrom) !== undefined;
   if (latest?.bytes && at === undefined && !isForeign)
     return ok({
-      snapshot: { ...latest, at: Date.parse(latest.at), service: renamedFrom ?? service, marks: [] },
+      snapshot: { ...latest, at: Date.parse(latest.at), service, marks: [] },
       isSuspect: false,
     });
   const source = fromService ?? renamedFrom ?? service;
@@ -39,7 +40,8 @@ export async function chooseSnapshot(
   const [oldest] = serviceSnapshots;
   if (!oldest) {
     const available = [...new Set(restorable.map((candidate) => candidate.service))].sort().join(', ') || 'none';
-    return fail(`the repository has no backups of ${subject} (found: ${available})`);
+    const hint = restorable.length > 0 ? '. --from-service selects the backups of another service' : '';
+    return fail(`the repository has no backups of ${subject} (found: ${available})${hint}`);
   }
   const good = goodSnapshots(serviceSnapshots);
   // Lists show whole seconds, and a time copied from a list must select that backup.

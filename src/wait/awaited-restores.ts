@@ -14,5 +14,5 @@ export function unrequestedRestores({ metadata: { name }, status }: StatusFile):
   const startEmptyHint = `To start a service without its data, run: ${SKEP.startEmpty(name, first.service)}`;
   return blocked.some(({ snapshot }) => snapshot)
     ? `${summary}. ${startEmptyHint}. To restore, run: ${SKEP.restore(name)}`
-    : `${summary}, but no backup is available: ${first.because}. ${startEmptyHint}`;
+    : `${summary}, but skep has no backup to offer: ${first.because}. ${startEmptyHint}`;
 }

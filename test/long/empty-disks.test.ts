@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { SKEP } from '../../src/model/commands.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { openShop } from '../support/hosts/disaster-guide.ts';
 import { SHOP_IMAGES, type ShopSite, startShopSite } from '../support/hosts/shop-site.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 type Backup = NonNullable<ClusterStatus['backups']>[number];
 
@@ -97,8 +99,22 @@ describe('services whose data is missing', () => {
     expect(await site.serversWith('store_db')).toEqual([]);
     await edit('prod.yaml', (text) => text.replace('prd/', ''));
     await untilBackup('store_db', 'is offered the backup again', isOffered);
+    await site.exec('shop_db', 'psql', '-U', 'postgres', '-c', 'insert into orders values (-1)');
+    await skep(0, 'backup', 'prod', 'shop_db');
     await skep(0, 'restore', 'prod', 'store_db');
     const restored = await site.exec('store_db', 'psql', '-U', 'postgres', '-Atc', 'select id from orders');
-    expect(restored.split('\n')).toEqual(expect.arrayContaining([...rows.db]));
+    expect(restored.split('\n')).toEqual(expect.arrayContaining([...rows.db, '-1']));
+  });
+
+  it('wait for a choice when two stacks may have been renamed', async () => {
+    await skep(0, 'backup', 'prod', 'store_db');
+    await edit('prod.yaml', (text) => text.replace('name: store', 'name: market'));
+    const advice = SKEP.restoreFrom('prod', 'market_db', 'SERVICE');
+    const { backups } = await untilBackup('market_db', 'has a choice', ({ because }) => because.includes(advice));
+    expect(await skep(2, 'restore', 'prod', 'market_db')).toContain('--from-service');
+    await runAdvice(JSON.stringify(backups), advice, (line) =>
+      skep(0, ...line.replace('SERVICE', 'store_db').split(' ').slice(1)),
+    );
+    expect(await site.exec('market_db', 'psql', '-U', 'postgres', '-Atc', 'select id from orders')).toMatch(/^-1$/m);
   });
 });

@@ -17,6 +17,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   adoptShow: [SKEP.adoptShow('USER@SERVER')],
   backUp: [SKEP.backUp('shop', 'shop_db')],
   restore: [SKEP.restore('shop', 'shop_db')],
+  restoreFrom: [SKEP.restoreFrom('shop', 'store_db', 'shop_db')],
   restoreLostNode: [SKEP.restoreLostNode('shop', 'w1')],
   startEmpty: [SKEP.startEmpty('shop', 'shop_db')],
   listReplaced: [SKEP.listReplaced('shop'), SKEP.listReplaced('shop', '0a1b2c3d')],

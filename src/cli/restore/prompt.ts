@@ -61,8 +61,12 @@ function stepsOf(
       : '';
   const restore = `Restore ${service} on ${to} from the backup${source} taken at ${time} (${ago(snapshot.at, now)}, ${formatByteSize(snapshot.bytes)})${suspect}${newer}${describeMounts(mounts, snapshot.way)}`;
   const loss = isForeign ? `${service} loses all its current data` : `${service} loses all changes made after ${time}`;
+  const ifRenamed =
+    snapshot.service !== service && fromCluster === undefined
+      ? `. If ${snapshot.service} still runs, first stop its clients and run: ${SKEP.backUp(cluster, snapshot.service)}`
+      : '';
   if (state === 'AwaitingRestore')
-    return [restore, `Start ${describeAffectedServices(backup)}. Changes made after ${time} are lost`];
+    return [restore, `Start ${describeAffectedServices(backup)}. Changes made after ${time} are lost${ifRenamed}`];
   const restart = `Stop ${describeAffectedServices(backup)}, swap in the restored data, and restart on ${to}. Clients are disconnected`;
   if (node === undefined || node === to)
     return [

@@ -22,6 +22,15 @@ describe('skep restore with a service', () => {
     ]);
   });
 
+  it('takes the latest backup of a renamed stack from the repository, and advises another one', async () => {
+    const backups = [waiting('store_db', { renamedFrom: 'shop_db' })];
+    const repository = { demo: [aSnapshot('latest'), aSnapshot('newer', { at: JAN_3 + 60_000 })] };
+    const workspace = await createBackupCli({ backups }, { repository });
+    expect(await workspace.run('restore', 'demo', 'store_db')).toBe(0);
+    expect(await workspace.intents()).toMatchObject([{ service: 'store_db', snapshot: { id: 'newer' } }]);
+    expect(workspace.output()).toContain(`stop its clients and run: ${SKEP.backUp('demo', 'shop_db')}`);
+  });
+
   it('passes on --to and --drop-databases', async () => {
     const workspace = await createBackupCli();
     expect(await workspace.run('restore', 'demo', 'shop_db', '--to', 'w2', '--drop-databases')).toBe(0);
@@ -219,7 +228,7 @@ describe('skep wait while a service awaits a restore', () => {
       { repository: { demo: [aSnapshot('old', { service: 'db' })] } },
     );
     expect(await workspace.type('skep wait demo')).toBe(1);
-    expect(workspace.output()).toContain('no backup is available: connection refused');
+    expect(workspace.output()).toContain('no backup to offer: connection refused');
     expect(await runAdvice(workspace.output(), SKEP.startEmpty('demo', 'db'), workspace.type)).toBe(0);
     expect(await workspace.intents()).toMatchObject([{ kind: 'restore', service: 'db', empty: true }]);
     expect(await runAdvice(workspace.output(), SKEP.listBackups('demo', 'db'), workspace.type)).toBe(0);

@@ -9,7 +9,7 @@ import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, sharersOf } from './data-nodes.ts';
 import { hasLeftItsDisk } from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
-import { formerNameOf, type StackService } from './renamed-stack.ts';
+import { formerNamesOf, type StackService } from './renamed-stack.ts';
 import { placeStep, serviceNamed } from './transition.ts';
 
 /**
@@ -28,6 +28,8 @@ const LISTING_ATTEMPTS = 3;
 /** Whether the repository has a backup of one service. */
 export type BackupAvailability =
   | { readonly kind: 'backup'; readonly snapshot: Snapshot; readonly all: readonly Snapshot[] }
+  /** Several stacks may have been renamed to this one. Only an operator can choose. */
+  | { readonly kind: 'ambiguous'; readonly formerNames: readonly string[] }
   | { readonly kind: 'none'; readonly hasRepository: boolean }
   | { readonly kind: 'error'; readonly problem: string }
   | { readonly kind: 'unknown' };
@@ -53,8 +55,9 @@ function findBackup(service: StackService, situation: LiveSituation, maxAgeMs: n
   const { snapshots, hasRepository } = last.result.value;
   const restorable = snapshots.filter(isRestorable);
   const hasOwn = restorable.some((snapshot) => snapshot.service === service.name);
-  const name = hasOwn ? service.name : formerNameOf(service, restorable, situation);
-  const all = snapshots.filter((snapshot) => snapshot.service === name);
+  const names = hasOwn ? [service.name] : formerNamesOf(service, restorable, situation);
+  if (names.length > 1) return { kind: 'ambiguous', formerNames: names };
+  const all = snapshots.filter((snapshot) => snapshot.service === names[0]);
   const snapshot = defaultSnapshot(all);
   return snapshot ? { kind: 'backup', snapshot, all } : { kind: 'none', hasRepository };
 }
@@ -76,7 +79,8 @@ export function withAwaitedData(
   const hasLeftItsData = hasNewVolume || hasLeftItsDisk(service, situation);
   const lost = !isDisposable && lastGood?.bytes && hasLeftItsData ? lastGood : undefined;
   if (!isAwaitingRestore(service)) return { ...(lost && { notRestored: lost }), ...entry };
-  const hadBackup = awaits?.hadBackup === true || backupAvailabilityOf(service, situation).kind === 'backup';
+  const { kind } = backupAvailabilityOf(service, situation);
+  const hadBackup = awaits?.hadBackup === true || kind === 'backup' || kind === 'ambiguous';
   return { ...entry, awaits: { repository: awaits?.repository ?? entry.repository ?? '', hadBackup } };
 }
 
@@ -143,12 +147,18 @@ export const isOnSomeNode = (volume: string, { nodes, record }: LiveSituation): 
  * @param isDeploymentWaiting a stack waits for the result
  */
 export function listingSteps(isDeploymentWaiting: boolean, situation: LiveSituation): readonly Step[] {
-  const { data, swarm, nodes, desired } = situation;
+  const { data, swarm, nodes, desired, record } = situation;
   if (!data || data.listing?.isRunning || !desired.spec.spec.backups) return [];
   const waiting = swarm.services.filter((service) => isAwaitingRestore(service) && backupMethodOf(service) !== null);
-  const maxAgeMs = waiting.every((service) => backupAvailabilityOf(service, situation).kind === 'backup')
-    ? REFRESH_MS
-    : FRESH_MS;
+  const hasLastBackup = (service: ServiceView): boolean => {
+    const availability = backupAvailabilityOf(service, situation);
+    if (availability.kind !== 'backup') return false;
+    // The service of a renamed stack is backed up until it is removed.
+    const source = availability.snapshot.service;
+    const good = source === service.name ? undefined : record.backups?.services[source]?.good;
+    return !good || availability.all.some(({ id }) => id === good.id);
+  };
+  const maxAgeMs = waiting.every(hasLastBackup) ? REFRESH_MS : FRESH_MS;
   const last = data.listing?.last;
   const isStale = waiting.some((service) => backupAvailabilityOf(service, situation, maxAgeMs).kind === 'unknown');
   if (!isDeploymentWaiting && !isStale) return [];

@@ -12,16 +12,15 @@ export interface StackService {
 }
 
 /**
- * The name of the service before its stack was renamed: the repository has backups of a service with the same name and
- * volumes in a stack that is no longer declared. Null if there is none. Of several, the last one that was backed up.
- * @param snapshots oldest first
+ * The names that the service may have had before its stack was renamed: the repository has backups of a service with the
+ * same name and volumes in a stack that is no longer declared. Unrelated stacks often share names such as `db` and `data`.
  */
-export function formerNameOf(
+export function formerNamesOf(
   { name, stack, sources }: StackService,
   snapshots: readonly Snapshot[],
   { desired, record, swarm, stacks }: LiveSituation,
-): string | null {
-  if (stack === undefined) return null;
+): readonly string[] {
+  if (stack === undefined) return [];
   const suffix = name.slice(stack.length);
   const isFormer = (snapshot: Snapshot): boolean => {
     const formerStack = snapshot.service.slice(0, -suffix.length);
@@ -36,5 +35,5 @@ export function formerNameOf(
       volume.startsWith(`${formerStack}_`) ? stack + volume.slice(formerStack.length) : volume;
     return volumes.some((volume) => sources.includes(renamed(volume)));
   };
-  return snapshots.findLast(isFormer)?.service ?? null;
+  return [...new Set(snapshots.filter(isFormer).map(({ service }) => service))].sort();
 }

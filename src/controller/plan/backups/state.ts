@@ -153,9 +153,10 @@ const affectsService = (operation: Operation, service: string): boolean =>
     ? operation.service === service || service in operation.stopped
     : operation.kind === 'backup' && operation.service === service;
 
-function describeFirstBackup({ data }: LiveSituation): string {
+function describeFirstBackup({ data, record }: LiveSituation): string {
   const result = data?.listing?.last?.result;
-  return result?.ok && !result.value.hasRepository
+  const hasAnyBackup = Object.values(record.backups?.services ?? {}).some(({ good }) => good);
+  return result?.ok && !result.value.hasRepository && !hasAnyBackup
     ? 'spec.backups.to has no repository yet, and the first backup will create one. If you expected backups there, check the address'
     : 'the first backup has not been taken yet';
 }
@@ -180,6 +181,8 @@ function describeWait(
         ? `${cause}, and the repository has ${backup}. Run ${restore}. ${empty}`
         : `${cause}, and the stack seems to be renamed: ${source} has ${backup}. To keep later changes, give the stack its old name again. Otherwise run ${restore}. ${empty}`;
     }
+    case 'ambiguous':
+      return `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names. To restore one of them, run ${SKEP.restoreFrom(cluster, service, 'SERVICE')}. ${empty}`;
     case 'error':
       return `${cause}, and the repository cannot be read: ${availability.problem}. Correct spec.backups or its env file, and check the result with ${SKEP.listBackups(cluster)}`;
     case 'unknown':

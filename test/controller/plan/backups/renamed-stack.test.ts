@@ -1,0 +1,26 @@
+import { describe, expect, it } from 'vitest';
+import { STACK_LABEL } from '../../../../src/model/stack.ts';
+import { START } from '../../../support/planner/builders.ts';
+import { aBackupWorld, aSnapshot, DAY, DB, waiting } from './support/backup-world.ts';
+
+const snapshotOf = (stack: string) =>
+  aSnapshot(stack, START - DAY, { service: `${stack}_db`, marks: [`volume=${stack}_pg`] });
+
+function stateWith(...stacks: readonly string[]) {
+  const world = aBackupWorld([waiting({ ...DB, labels: { [STACK_LABEL]: 'shop' } })]);
+  world.repository = stacks.map(snapshotOf);
+  world.repeat(3);
+  expect(world.placed).toEqual([]);
+  return world.state();
+}
+
+describe('a waiting service without backups of its own', () => {
+  it('is offered the backup of the only stack that matches', () =>
+    expect(stateWith('store')).toMatchObject({ renamedFrom: 'store_db', snapshot: { id: 'store' } }));
+
+  it('is offered no backup if several stacks match, and keeps waiting', () => {
+    const state = stateWith('store', 'blog');
+    expect(state).toMatchObject({ state: 'AwaitingRestore', snapshot: null });
+    expect(state?.because).toMatch(/blog_db and store_db .* skep restore demo shop_db --from-service SERVICE/);
+  });
+});
