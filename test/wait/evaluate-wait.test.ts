@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StackState } from '../../src/model/stack.ts';
 import type { Condition } from '../../src/model/status/status.ts';
-import { evaluateWait } from '../../src/wait/evaluate-wait.ts';
+import { evaluateWait, withDeliveryProblem } from '../../src/wait/evaluate-wait.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 
 const condition = (type: Condition['type'], status: Condition['status'] = 'True'): Condition => ({
@@ -111,4 +111,15 @@ describe('waiting for Deployed', () => {
     const target = { for: 'Deployed', specHash: 'hash-1', stacks: { shop: 'files' } } as const;
     expect(evaluateWait(aStatus('demo', fields), target).kind).toBe(kind);
   });
+});
+
+it('names a failed fetch only while the controller has not seen the files', () => {
+  const notices = [{ kind: 'ControllerTask', what: 'cannot fetch main', cure: 'push the branch' }] as const;
+  const file = aStatus('demo', { notices: [...notices], observedSpecHash: 'old' });
+  const target = { for: 'Ready', specHash: 'new' } as const;
+  expect(withDeliveryProblem(evaluateWait(file, target), file, undefined, target)).toMatchObject({
+    reason: expect.stringMatching(/has not seen this version .*: cannot fetch main$/),
+  });
+  const other = { kind: 'waiting', reason: 'a node is starting' } as const;
+  expect(withDeliveryProblem(other, file, undefined, target)).toEqual(other);
 });
