@@ -40,9 +40,10 @@ try {
       return connected(deadline);
     });
   // The client supports only trust authentication. An upgrade retains this file.
-  const trust = (volume) => `sed -i '1i host all all all trust' /var/lib/docker/volumes/${volume}/_data/pg_hba.conf`;
+  const trust = (container) =>
+    `docker exec -u postgres ${container} sh -c 'printf "local all all trust\\nhost all all all trust\\n" >$PGDATA/pg_hba.conf; pg_ctl reload'`;
   await on(`until task=$(docker ps -q --filter name=shop_db); docker exec $task pg_isready -qh 127.0.0.1; do sleep 1; done
-    ${trust('shop_db')}; docker kill -s HUP $task`);
+    ${trust('$task')}`);
   const database = await connected();
   await database.query('create table orders (id bigserial primary key, item text)');
   // The first backup is followed by a restore test, which must not run during a measurement.
@@ -93,7 +94,7 @@ try {
         docker exec old pg_dumpall -U postgres >/var/lib/docker/dump.sql; docker stop old
         ${start('load', 'by-hand', 17)}
         docker exec -i load psql -qU postgres </var/lib/docker/dump.sql >/dev/null
-        docker exec load psql -qU postgres -c analyze; docker stop -t 600 load; ${trust('by-hand')}
+        docker exec load psql -qU postgres -c analyze; ${trust('load')}; docker stop -t 600 load
         ${start('new', 'by-hand', 17, '-p 5432:5432')}`),
     );
     await on('docker rm -f old load new; docker volume rm by-hand; rm /var/lib/docker/dump.sql');

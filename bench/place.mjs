@@ -74,7 +74,7 @@ export async function openPlace(name, { through = async (host) => host, images =
   };
 }
 
-/** `more`: lines of `spec`, and of `spec.local`. */
+/** `more`: lines of `spec`, and of `spec.local`. A node needs SYS_PTRACE to exec into a task that runs as another user. */
 export function document(name, subnet, managers, workers, { nodeImage = image, spec = '', local = '' } = {}) {
   return `apiVersion: skep/v1alpha1
 kind: ClusterSpec
@@ -86,7 +86,7 @@ spec:
 ${spec}  local:
     image: "${nodeImage}"
     privileged: false
-    capAdd: [SYS_ADMIN, NET_ADMIN]
+    capAdd: [SYS_ADMIN, NET_ADMIN, SYS_PTRACE]
     securityOpt: [seccomp=unconfined, systempaths=unconfined]
     binds: ["/sys/fs/cgroup:/sys/fs/cgroup:rw"]
     subnet: ${subnet}
