@@ -65,6 +65,8 @@ export interface DesiredService {
   readonly needs?: Pick<ServiceView, 'constraints' | 'reservations' | 'hostPorts'> & { readonly isGlobal?: true };
   /** Omitted if the service has no data, or its data may be discarded. */
   readonly data?: DeclaredData;
+  /** True: a database without any named volume or bind mount, whose data may not be discarded. */
+  readonly isVolatile?: true;
   /** Omitted if nothing is known about the service's files. */
   readonly fields?: WrittenFields;
   /**

@@ -61,6 +61,28 @@ describe('services whose data is missing', () => {
     expect((await eventually('the services run', 120_000, site.rows)).db).toEqual(expect.arrayContaining([...rows.db]));
   });
 
+  it('are held when their volume is removed or renamed, and then report the lost data until a restore', async () => {
+    const setVolumes = (volumes: readonly string[]) =>
+      edit('stacks/shop.yaml', (text) => {
+        const file = parse(text);
+        file.services.db.volumes = volumes;
+        return stringify({ ...file, volumes: { ...file.volumes, pg: {} } });
+      });
+    const heldWith = async (text: string) =>
+      (await until(text, ({ stacks }) => stacks?.[0]?.state === 'Held' && stacks[0].because.includes(text)))
+        .stacks?.[0];
+    await setVolumes([]);
+    await heldWith('shop_db without shop_db');
+    await setVolumes(['pg:/var/lib/postgresql/data']);
+    await skep(0, 'confirm', 'prod', '--change', (await heldWith('on shop_pg instead of shop_db'))?.change ?? '');
+    await untilBackup('shop_db', 'is not restored', ({ notRestored }) => notRestored !== undefined);
+    await until('deployed', ({ stacks }) => stacks?.[0]?.state === 'Healthy');
+    await skep(0, 'restore', 'prod', 'shop_db');
+    expect((await site.rows()).db).toEqual(expect.arrayContaining([...rows.db]));
+    await untilBackup('shop_db', 'is restored', ({ notRestored }) => notRestored === undefined);
+    await skep(0, 'backup', 'prod', 'shop_db');
+  });
+
   it('wait when their server is reinstalled, which joins nevertheless', async () => {
     const id = await workerId();
     await site.hosts.reinstall('w1');

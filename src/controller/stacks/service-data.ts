@@ -99,6 +99,11 @@ export function dataOf(
   };
 }
 
+export function isVolatileDatabase({ image, volumes = [], deploy }: Service): boolean {
+  const { way = 'files' } = declaredMethod(deploy?.labels ?? {}, image) ?? {};
+  return way !== 'files' && !isDiscarded(deploy?.labels) && volumes.every(({ source }) => !source);
+}
+
 function layoutOf(stack: string, service: Service, declared: Volumes = {}): NonNullable<DeclaredData['database']> {
   const targets = (service.volumes ?? []).flatMap(({ type, source, target, read_only: isReadOnly }) => {
     if (!source || !target || isReadOnly) return [];

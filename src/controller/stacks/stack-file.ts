@@ -5,7 +5,7 @@ import type { DeclaredStack, DesiredService, LiveSettings } from '../../model/st
 import { LABEL } from '../../model/swarm/labels.ts';
 import { parseConfigOutput } from './config-output.ts';
 import { jobDeploy } from './job-deploy.ts';
-import { type ComposeVolume, dataOf } from './service-data.ts';
+import { type ComposeVolume, dataOf, isVolatileDatabase } from './service-data.ts';
 import { startConditionsOf } from './service-needs.ts';
 import { contentOf, fieldsOf, type WrittenService } from './written-fields.ts';
 
@@ -156,6 +156,7 @@ export function desiredFrom(stack: string, file: StackFile, written?: RawService
       ...(isOneShot(service.deploy ?? {}) && { isOneShot: true }),
       ...startConditionsOf(stack, service),
       ...(data && { data }),
+      ...(isVolatileDatabase(service) && { isVolatile: true }),
       ...(written && { fields: { ...fieldsOf(written[key] ?? []), ...fields } }),
       ...(renamed.length > 0 && { renamed }),
     };

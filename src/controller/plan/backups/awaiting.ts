@@ -7,7 +7,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { matchesMountName } from '../drains/local-data.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, sharersOf } from './data-nodes.ts';
-import { hasLeftItsDisk } from './disk-identity.ts';
+import { hasLeftItsDisk, hasLeftItsVolume } from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
 import { formerNamesOf, type StackService } from './renamed-stack.ts';
 import { placeStep, serviceNamed } from './transition.ts';
@@ -76,7 +76,7 @@ export function withAwaitedData(
   const entry: ServiceBackupRecord = hasNewVolume ? corrected : recorded;
   const lastGood = lastGoodOf(entry);
   const isDisposable = situation.desired.spec.spec.backups?.restoreBeforeStart === false;
-  const hasLeftItsData = hasNewVolume || hasLeftItsDisk(service, situation);
+  const hasLeftItsData = hasNewVolume || hasLeftItsDisk(service, situation) || hasLeftItsVolume(service, situation);
   const lost = !isDisposable && lastGood?.bytes && hasLeftItsData ? lastGood : undefined;
   if (!isAwaitingRestore(service)) return { ...(lost && { notRestored: lost }), ...entry };
   const { kind } = backupAvailabilityOf(service, situation);

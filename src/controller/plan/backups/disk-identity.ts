@@ -1,6 +1,7 @@
 import type { DataDisk } from '../../../model/data/data-disks.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { Node } from '../nodes.ts';
@@ -67,4 +68,11 @@ export function hasLeftItsDisk(service: ServiceView, situation: LiveSituation): 
   if (!disk || disk.missing?.isAccepted) return disk !== undefined;
   const node = nodeRunning(service, situation);
   return node !== null && hostnameOf(node) === disk.node && hasDisk(node, disk) === false;
+}
+
+/** Whether an operator has confirmed a deployment that takes a volume away from the service. */
+export function hasLeftItsVolume(service: ServiceView, { record }: LiveSituation): boolean {
+  const isConfirmed = record.deployments?.[service.labels[STACK_LABEL] ?? '']?.agreed !== undefined;
+  const { volumes = [] } = record.disks?.[service.name] ?? {};
+  return isConfirmed && volumes.some((volume) => !service.localData.includes(volume));
 }

@@ -67,7 +67,10 @@ export function dataStrandedBy(
   return { because, change, isHeld };
 }
 
-/** Volumes of pinned or backed-up services that the files exchange for a volume or directory that no node is known to have. */
+/**
+ * Volumes of pinned or backed-up services that the files exchange for a volume or directory that no node is known to have,
+ * or that they take away from a database.
+ */
 function volumesReplacedBy(
   { observed, desired, liveServices, situation }: StackSituation,
   names: readonly string[],
@@ -80,17 +83,22 @@ function volumesReplacedBy(
     situation.nodes.some(({ machine }) =>
       machine.things?.some(({ kind, name }) => kind === 'volume' && matchesMountName(name, volume)),
     );
-  const descriptions = desired.services.flatMap(({ name, data }) => {
+  const descriptions = desired.services.flatMap(({ name, data, isVolatile }) => {
     const service = liveServices.find((candidate) => candidate.name === name);
-    if (!data || !service || !names.includes(name)) return [];
-    if (!(backups && data.isBackedUp) && pinOf(service) === null) return [];
-    const current = localSourcesOf(service);
-    const dropped = without(current, data.sources).filter((source) =>
+    if (!(data || isVolatile) || !service || !names.includes(name)) return [];
+    if (!(backups && (data?.isBackedUp || isVolatile)) && pinOf(service) === null) return [];
+    const [current, declared] = [localSourcesOf(service), data?.sources ?? []];
+    const dropped = without(current, declared).filter((source) =>
       source.startsWith('/') ? service.databaseData?.includes(source) : hasData(source),
     );
-    const added = without(data.sources, current).filter((source) => !isOnSomeNode(source, situation));
-    return dropped.length > 0 && added.length > 0
-      ? `${name} on ${added.join(', ')} instead of ${dropped.join(', ')}`
+    const added = without(declared, current);
+    if (added.length === 0)
+      return dropped.some((source) => service.databaseData?.includes(source))
+        ? `${name} without ${dropped.join(', ')}`
+        : [];
+    const empty = added.filter((source) => !isOnSomeNode(source, situation));
+    return dropped.length > 0 && empty.length > 0
+      ? `${name} on ${empty.join(', ')} instead of ${dropped.join(', ')}`
       : [];
   });
   if (descriptions.length === 0) return null;

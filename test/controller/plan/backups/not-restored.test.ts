@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { STACK_LABEL } from '../../../../src/model/stack.ts';
 import { START } from '../../../support/planner/builders.ts';
 import {
   aBackedUpWorld,
@@ -64,6 +65,25 @@ describe('a change of spec.backups.to', () => {
     expect(world.state()).toMatchObject({ state: 'Waiting', snapshot: null });
     world.repeat(1, EMPTY, 3 * MINUTE);
     expect(world.state()).toMatchObject({ notRestored: { id: 'real' }, warnings: [{ reason: 'NotRestored' }] });
+  });
+});
+
+describe('a service that no longer mounts the volume on which it last ran', () => {
+  it.each([
+    [{ agreed: 'digest' }, true],
+    [{}, false],
+  ])('is reported as not restored only after a confirmed deployment: %j', (confirmation, isReported) => {
+    const world = aBackedUpWorld([{ ...DB, labels: { [STACK_LABEL]: 'shop' } }]);
+    const disk = world.record().disks?.shop_db;
+    world.store({
+      ...world.record(),
+      disks: { shop_db: { ...disk, volumes: ['shop_old'] } },
+      deployments: {
+        shop: { hash: 'h', at: START, commit: null, services: {}, isClean: true, releases: [], ...confirmation },
+      },
+    });
+    world.repeat(2, EMPTY);
+    expect(world.state()?.notRestored?.id).toBe(isReported ? world.stored()[0] : undefined);
   });
 });
 

@@ -25,6 +25,7 @@ const NOTE: StackRecord = {
 interface Case {
   /** What the new version of the file says. */
   readonly data?: DeclaredData | null;
+  readonly isVolatile?: true;
   readonly service?: Partial<ServiceView> | null;
   /** Where its task runs. */
   readonly runsOn?: string | null;
@@ -39,7 +40,18 @@ interface Case {
 }
 
 /** A database that runs on w1, and whose file was changed. */
-function plan({ data = on(W2), service, runsOn = W1, disks = [W1], record, note, pool, labels, ...rest }: Case = {}) {
+function plan({
+  data = on(W2),
+  service,
+  runsOn = W1,
+  disks = [W1],
+  record,
+  note,
+  pool,
+  labels,
+  isVolatile,
+  ...rest
+}: Case = {}) {
   const workers = [{ name: 'web', count: 2, ...pool }];
   const stacks = [{ name: 'shop', compose: ['shop.yaml'] }];
   const desired = aDesired({ spec: { provider: 'local', stacks, workers } });
@@ -59,7 +71,16 @@ function plan({ data = on(W2), service, runsOn = W1, disks = [W1], record, note,
   const swarm = { ok: true, value: { ...world.swarm, services: service === null ? [] : [living], tasks } } as const;
   const wish = {
     hash: 'h2',
-    services: [{ name: 'shop_db', hash: 'd2', ports: [], isLive: false, ...(data && { data }) }],
+    services: [
+      {
+        name: 'shop_db',
+        hash: 'd2',
+        ports: [],
+        isLive: false,
+        ...(data && { data }),
+        ...(isVolatile && { isVolatile }),
+      },
+    ],
   };
   const look = { name: 'shop', desired: ok(wish), doing: null, last: null };
   const seen = { swarm, now: START, stacks: [look] };
@@ -135,7 +156,18 @@ describe('a pinned service whose volume is renamed', () => {
     expect(agreed).toMatchObject({ ...DEPLOYED, note: { agreed: held.change } });
   });
 
+  it.each<Case>([{ data: null, isVolatile: true }, { data: { ...RENAMED, sources: [] } }])(
+    'is also held if it is a database that loses its volume: %j',
+    (change) =>
+      expect(plan({ ...change, service: { databaseData: ['shop_db'] } })).toMatchObject({
+        ...HELD,
+        because: expect.stringContaining('shop_db without shop_db'),
+      }),
+  );
+
   it.each<[string, Case]>([
+    ['it drops a volume and is no database', { data: { ...RENAMED, sources: [] } }],
+    ['its data may now be discarded', { data: null, service: { databaseData: ['shop_db'] } }],
     ['it only gets another volume', { data: { ...RENAMED, sources: ['shop_db', 'shop_pg'] } }],
     ['the old volume does not exist', { data: RENAMED, disks: [] }],
     ['the old volume is disposable', { data: RENAMED, kind: 'free' }],
