@@ -109,6 +109,8 @@ export const undoSteps = (backup: ServiceBackup, restoredFrom: number): readonly
 
 export const emptySteps = (cluster: string, backup: ServiceBackup): readonly string[] => [
   `Start ${describeAffectedServices(backup)} with empty volumes`,
-  `Keep the existing backups in the repository. To list them, run: ${SKEP.listBackups(cluster, backup.service)}`,
-  `Keep the last of them as the default for a restore, until you accept the new data with: ${SKEP.backUp(cluster, backup.service)}`,
+  `Keep the existing backups in the repository. To list them, run: ${SKEP.listBackups(cluster, backup.renamedFrom ?? backup.service)}`,
+  backup.renamedFrom === undefined
+    ? `Keep the last of them as the default for a restore, until you accept the new data with: ${SKEP.backUp(cluster, backup.service)}`
+    : `Treat ${backup.service} as a new service, which is unrelated to ${backup.renamedFrom}`,
 ];

@@ -111,9 +111,9 @@ function startEmpty(
   const { proof, rowsLost, ...entry } = previous;
   const availability = backupAvailabilityOf(service, situation);
   // If the repository cannot be read and the record knows no backup, the first backup finds the lost data.
-  const lost =
-    entry.notRestored ??
-    (availability.kind === 'backup' ? toRecordedSnapshot(availability.snapshot) : lastGoodOf(entry));
+  // The backup of a stack that only seemed to be renamed may belong to another application.
+  const isOwn = availability.kind === 'backup' && availability.snapshot.service === service.name;
+  const lost = entry.notRestored ?? (isOwn ? toRecordedSnapshot(availability.snapshot) : lastGoodOf(entry));
   return {
     kind: 'update',
     // `planMissingData` reads the request too, and returns the service to its node.

@@ -179,7 +179,7 @@ function describeWait(
       const backup = `a backup of ${formatUtcTime(at)} (${formatByteSize(bytes)})`;
       return source === service
         ? `${cause}, and the repository has ${backup}. Run ${restore}. ${empty}`
-        : `${cause}, and the stack seems to be renamed: ${source} has ${backup}. To keep later changes, give the stack its old name again. Otherwise run ${restore}. ${empty}`;
+        : `${cause}, and the stack seems to be renamed: ${source} has ${backup}. To keep later changes, give the stack its old name again. Otherwise run ${restore}. If ${service} is a new service, run ${SKEP.startEmpty(cluster, service)}`;
     }
     case 'ambiguous':
       return `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names. To restore one of them, run ${SKEP.restoreFrom(cluster, service, 'SERVICE')}. ${empty}`;
