@@ -42,7 +42,10 @@ function hold({ service, change, setup, obstacle, digests }: PendingChange, repl
   const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirm('NAME', digests.deploy)}`;
   if (obstacle !== null) {
     // Without `change`, no command or page recommends the deployment that takes the database down.
-    const undo = isDowngrade && replaced ? `; to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore('NAME', name)}` : '';
+    const undo =
+      isDowngrade && replaced
+        ? `; to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore('NAME', name)}`
+        : '';
     return {
       state: 'Held',
       because: `${cause}; skep cannot convert the data: ${obstacle}${undo}; ${asItIs}`,
