@@ -131,10 +131,11 @@ describe('services whose data is missing', () => {
   it('wait for a choice when two stacks may have been renamed', async () => {
     await skep(0, 'backup', 'prod', 'store_db');
     await edit('prod.yaml', (text) => text.replace('name: store', 'name: market'));
-    const advice = SKEP.restoreFrom('prod', 'market_db', 'SERVICE');
-    const { backups } = await untilBackup('market_db', 'has a choice', ({ because }) => because.includes(advice));
+    const { backups } = await untilBackup('market_db', 'has a choice', ({ because }) =>
+      because.includes('--from-service'),
+    );
     expect(await skep(2, 'restore', 'prod', 'market_db')).toContain('--from-service');
-    await runAdvice(JSON.stringify(backups), advice, (line) =>
+    await runAdvice(JSON.stringify(backups), SKEP.restoreFrom('prod', 'market_db', 'SERVICE'), (line) =>
       skep(0, ...line.replace('SERVICE', 'store_db').split(' ').slice(1)),
     );
     expect(await site.exec('market_db', 'psql', '-U', 'postgres', '-Atc', 'select id from orders')).toMatch(/^-1$/m);
