@@ -26,7 +26,9 @@ if [ ! -d /var/lib/mysql/mysql ]; then
   until sql --execute='SELECT 1' &>/dev/null; do kill -0 $!; sleep 0.2; done
   account=
   [ -z "${MYSQL_USER-}" ] || account="CREATE USER $MYSQL_USER IDENTIFIED BY '$MYSQL_PASSWORD'; GRANT ALL ON $MYSQL_DATABASE.* TO $MYSQL_USER;"
+  # mariadb-install-db creates root accounts without a password for the loopback addresses, which would match before root@'%'.
   sql <<SQL
+DROP USER IF EXISTS root@'127.0.0.1', root@'::1';
 CREATE USER root@'%' IDENTIFIED BY '$MYSQL_ROOT_PASSWORD';
 GRANT ALL ON *.* TO root@'%' WITH GRANT OPTION;
 ${MYSQL_DATABASE:+CREATE DATABASE $MYSQL_DATABASE;}
