@@ -14,10 +14,12 @@ import type { Database } from './database.ts';
 import { importServer, type Server, volumeOf } from './servers.ts';
 import { REPOSITORY, RESTIC_PASSWORD, type SwarmNode, swarmNode } from './swarm-node.ts';
 
+type DataJobs = Pick<ServiceData, 'start' | 'observe' | 'stop'>;
+
 /** The code of one version of skep. */
 export interface Version {
   readonly createEngine: typeof createEngine;
-  readonly createServiceData: typeof createServiceData;
+  readonly createServiceData: (...args: Parameters<typeof createServiceData>) => DataJobs;
 }
 
 /** A swarm of one node, on which tests call the provider as the planner does. */
@@ -59,7 +61,7 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
 
   const { signal } = new AbortController();
   let closing = new AbortController();
-  let data: ServiceData;
+  let data: DataJobs;
   let works = 0;
   let restores = 0;
   const mark = (): string => `_before_20270101_${String(restores).padStart(6, '0')}`;
