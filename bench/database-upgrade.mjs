@@ -22,7 +22,7 @@ const place = await openPlace('bench-major');
 const run = async (...command) =>
   (await promisify(execFile)(command[0], command.slice(1), { env: place.env, timeout: LIMIT_MS })).stdout.trim();
 const note = (text) => console.log(`${process.uptime().toFixed(0)} s: ${text}`);
-const skep = (...args) => run(process.execPath, `${root}/bin/skep.js`, ...args, ...place.paths);
+const skep = (...args) => run(process.execPath, `${root}/bin/skep.js`, ...args);
 const addressOf = (name) =>
   place.docker('inspect', '-f', '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}', name);
 const untilStack = (state) => place.until('db', state, ({ stacks }) => stacks?.[0]?.state === state, 250);

@@ -45,7 +45,7 @@ export async function openPlace(name, { through = async (host) => host, images =
     }
   };
   return {
-    env: { ...process.env, DOCKER_HOST: host },
+    env: { ...process.env, DOCKER_HOST: host, SKEP_SPECS: specs, SKEP_STATUS: status, SKEP_STATE: state },
     specs,
     pid: controller.pid,
     paths,
