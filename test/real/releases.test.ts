@@ -10,6 +10,9 @@ import { runAdvice } from '../support/run-advice.ts';
  * replicas, a health check and start-first. Each case prints what the client saw.
  */
 
+/** `npm run test:long -- releases`. CI has the checks, the order of a migration, and `skep rollback`. */
+const LONG = process.env.SKEP_TEST_LONG === '1';
+
 let shop: Awaited<ReturnType<typeof startReleaseCluster>>;
 let clients: Awaited<ReturnType<typeof shop.startClient>>[] = [];
 
@@ -136,7 +139,7 @@ describe('a release that a check catches fails no request', () => {
   });
 });
 
-describe('a release that fails is rolled back automatically', () => {
+describe.runIf(LONG)('a release that fails is rolled back automatically', () => {
   const limit = { resources: { limits: { memory: '16M' } } };
   it.each<[string, Version, string?]>([
     ['it crashes at once', { tag: '3', script: 'exit 2' }],
@@ -191,7 +194,7 @@ it('skep rollback returns to the old digest and secret, and its git revert makes
   expect([await tasks(), await migrationRuns()]).toEqual([before, 5]);
 });
 
-it('a commit during a migration waits for that run, and its own migration starts afterwards', async () => {
+it.runIf(LONG)('a commit during a migration waits for that run, and its own migration starts afterwards', async () => {
   const tasks = async () => (await shop.cluster.swarm('service', 'ps', '-q', 'shop_migrate')).split('\n');
   const earlier = await tasks();
   await release('Slow migration', { migration: 'sleep 15' });
@@ -208,7 +211,7 @@ it('a commit during a migration waits for that run, and its own migration starts
   expect(Date.parse(next[0] ?? '')).toBeGreaterThan(Date.parse(slow[1] ?? ''));
 });
 
-describe('a migration that is an ordinary service', () => {
+describe.runIf(LONG)('a migration that is an ordinary service', () => {
   const once = (script: string, labels: object = {}) => {
     const deploy = { labels, endpoint_mode: 'dnsrr', restart_policy: { condition: 'none' } };
     const { services, ...rest } = compose();
@@ -231,7 +234,7 @@ describe('a migration that is an ordinary service', () => {
   });
 });
 
-describe('an operator', () => {
+describe.runIf(LONG)('an operator', () => {
   const untilRefused = () => shop.until('refused', ({ state, change }) => state === 'Failed' && change);
   const confirm = async ({ change = '' }: Stack) =>
     expect(await shop.skep('confirm', 'rel', '--change', change)).toMatchObject({ code: 0 });
