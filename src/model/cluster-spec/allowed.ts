@@ -48,7 +48,7 @@ export function allowedText(field: Field): string {
   if (field.const !== undefined) return String(field.const);
   if (field.enum) return field.enum.map(String).join(', ');
   if (field.minimum !== undefined && field.maximum !== undefined) return `${field.minimum}–${field.maximum}`;
-  if (field.examples) return `such as ${field.examples.map(String).join(', ')}`;
+  if (field.examples) return `a value such as ${field.examples.map(String).join(', ')}`;
   if (field.properties) return `the keys ${Object.keys(field.properties).join(', ')}`;
   if (field.maxLength !== undefined) return `${field.minLength ?? 0}–${field.maxLength} characters`;
   if (field.minLength !== undefined) return `at least ${field.minLength} character`;

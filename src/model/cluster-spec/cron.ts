@@ -73,7 +73,8 @@ function findError(schedule: string): string | null {
   const zoneError = timeZone === null ? null : timeZoneError(timeZone);
   if (zoneError !== null || intervalOf(expression) !== null) return zoneError;
   const quoted = JSON.stringify(shorten(expression));
-  if (/^@every\b/.test(expression)) return `${quoted} has no valid interval (allowed: such as 90s, 15m or 1h30m)`;
+  if (/^@every\b/.test(expression))
+    return `${quoted} has no valid interval (allowed: a duration such as 90s, 15m or 1h30m)`;
   if (expression.startsWith('@') && !DESCRIPTORS.has(expression)) {
     const names = [...DESCRIPTORS.keys()];
     const suggestion = nearest(expression, names);

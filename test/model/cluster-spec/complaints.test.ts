@@ -72,7 +72,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       '  provider: local\n',
       '  provider: local\n  health: {maxUnhealthy: 2.5}\n',
-      '8:26 spec.health.maxUnhealthy: 2.5 is not allowed (allowed: such as 20%, 1)',
+      '8:26 spec.health.maxUnhealthy: 2.5 is not allowed (allowed: a value such as 20%, 1)',
     ],
     [
       'count: 2',
@@ -87,7 +87,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       '"28.5.2"',
       '28.5',
-      '11:21 spec.engine.version: expected a string, found the number 28.5 (allowed: such as 28.5.2; put it in quotes)',
+      '11:21 spec.engine.version: expected a string, found the number 28.5 (allowed: a value such as 28.5.2; put it in quotes)',
     ],
     [
       'provider: local',
@@ -128,7 +128,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       'drainTimeout: 5m',
       'drainTimeout: 900',
-      '22:27 spec.rollout.drainTimeout: expected a string, found the number 900 (allowed: such as 30s, 15m, 1h30m, 90d)',
+      '22:27 spec.rollout.drainTimeout: expected a string, found the number 900 (allowed: a value such as 30s, 15m, 1h30m, 90d)',
     ],
     ['drainTimeout: 5m', 'drainTimeout: 9999d', '22:27 spec.rollout.drainTimeout: too long (allowed: at most 365d)'],
     [
@@ -165,7 +165,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       '"127.0.0.1:8080:80"',
       '8080',
-      '26:15 spec.local.publish[0]: expected a string, found the number 8080 (allowed: such as 8080:80, 127.0.0.1:8080:80)',
+      '26:15 spec.local.publish[0]: expected a string, found the number 8080 (allowed: a value such as 8080:80, 127.0.0.1:8080:80)',
     ],
     [
       '{env: prod}',
