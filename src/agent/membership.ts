@@ -67,9 +67,9 @@ export function createMembership(
     founding: FounderClaim | null,
     signal: AbortSignal,
   ): Promise<void> {
-    failpoint('obey:before');
+    failpoint('membership:before');
     const result = await runRequest(agent, state, request, { founding, before: requestIdAtStartup ?? null }, signal);
-    failpoint('obey:after');
+    failpoint('membership:after');
     lastHandledId = request.id;
     if (!result.ok) sink.emit('SKP605', { what: `${request.verb}: ${describeProblem(result.problem)}` });
     state.request = { id: request.id, problem: result.ok ? null : result.problem };

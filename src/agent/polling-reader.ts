@@ -9,7 +9,7 @@ export interface PollingReader extends Pick<Table, 'read'> {
 }
 
 /**
- * An eventually consistent read (`glance`) costs half as much but may be stale, so it is used only to detect changes.
+ * An eventually consistent read costs half as much but may be stale, so it is used only to detect changes.
  * The agent acts only on the strongly consistent read that follows.
  */
 export function createPollingReader(table: Pick<Table, 'read' | 'readEventual'>, clock: Clock): PollingReader {

@@ -476,7 +476,7 @@ describe('an agent', () => {
       expect(did).toEqual([verb, verb]);
     });
 
-    it.each(['obey:before', 'obey:after'])('joins once, even if it is killed at %s', async (place) => {
+    it.each(['membership:before', 'membership:after'])('joins once, even if it is killed at %s', async (place) => {
       isIn = false;
       await appointed('i-other' as MachineId, SWARM);
       must(

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { KINDS } from '../providers/aws/items.ts';
 import { typeText } from '../providers/aws/type-text.ts';
-import { expectWhole, namesOf } from '../support/planner/healing.ts';
+import { expectConverged, namesOf } from '../support/planner/healing.ts';
 import { LATER, usedBy } from '../support/release/other-release.ts';
 import { createMemoryTable } from '../support/table/memory-table.ts';
 import { createTableLife } from '../support/table/table-life.ts';
@@ -19,16 +19,16 @@ describe.each(['next', 'last'] as const)('a cluster with agents of the %s releas
     try {
       sim.declare({ managers: 3, workers: { web: 2 } });
       await sim.keep();
-      await expectWhole(sim, 3, 2);
+      await expectConverged(sim, 3, 2);
       const first = await namesOf(sim);
       const spec = { engine: { config: { 'max-concurrent-downloads': 4 } } };
       sim.declare({ managers: 3, workers: { web: 3 }, spec });
       await sim.keep(60 * 60_000);
-      await expectWhole(sim, 3, 3);
+      await expectConverged(sim, 3, 3);
       expect((await namesOf(sim)).filter((id) => first.includes(id))).toEqual([]);
       sim.declare({ managers: 1, workers: { web: 1 }, spec });
       await sim.keep(60 * 60_000);
-      await expectWhole(sim, 1, 1);
+      await expectConverged(sim, 1, 1);
       const writers = new Set([...memory.rows.values()].map(({ columns }) => columns.writer));
       expect(writers).toContain(release === 'next' ? '0.5' : '0.3');
     } finally {

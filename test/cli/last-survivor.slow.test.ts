@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../src/model/ids.ts';
-import { keepFor, namesOf } from '../support/planner/healing.ts';
+import { namesOf, reconcileFor } from '../support/planner/healing.ts';
 import { createCliWithController, said, type Workspace } from './support/cli-with-controller.ts';
 
 /** What may be left of a swarm: one manager, in each state in which it may be found. Its disk holds all that there is. */
@@ -30,7 +30,7 @@ describe('advice about the last manager', () => {
     await STATES[state](workspace, last);
     for (const id of managers.slice(0, -1)) await sim.acts.removeMachine(sim.cluster, id);
     for (const ms of [4_000, 60_000, 1_200_000]) {
-      await keepFor(sim, ms);
+      await reconcileFor(sim, ms);
       const { holds, notices, because } = sim.status().status;
       expect(JSON.stringify({ holds, notices, because })).not.toMatch(HARM);
     }

@@ -23,8 +23,8 @@ export function simulatedActs(worlds: WorldStore): OutsideActs {
       return () => mend(how, cluster, machine);
     },
     removeNetwork: async ({ cluster }) => must(await acts.damageInfrastructure(cluster, 'the network is missing')),
-    deployService: async ({ cluster }, _, wish) =>
-      must(await acts.deployService(cluster, { ...wish, updateOrder: 'start-first' })),
+    deployService: async ({ cluster }, _, service) =>
+      must(await acts.deployService(cluster, { ...service, updateOrder: 'start-first' })),
     async deployExitingService({ cluster }, _, name, exit) {
       const failure = exit === 'crash' ? NON_ZERO_EXIT : 'task: non-zero exit (137): dockerexec: unhealthy container';
       const behavior: Partial<NewService> =

@@ -10,7 +10,7 @@ import { createHostActs } from '../simulation/search/operators/host-acts.ts';
 import { typeDocker, typeOnNode } from '../support/engine/simulated-docker.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';
 import { SOURCE, START } from '../support/planner/builders.ts';
-import { aCluster, keepFor, namesOf, one, type SimulatedController } from '../support/planner/healing.ts';
+import { aCluster, namesOf, one, reconcileFor, type SimulatedController } from '../support/planner/healing.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
@@ -34,7 +34,7 @@ const told = (sim: SimulatedController): string => {
 async function applyRemediation(sim: SimulatedController, cure: string): Promise<string> {
   const command = withName(cure, sim.cluster);
   const said = await runAdvice(told(sim), command, (line) => typeDocker(sim, line));
-  await keepFor(sim, 2 * MINUTE);
+  await reconcileFor(sim, 2 * MINUTE);
   expect(told(sim)).not.toContain(command);
   return said;
 }
@@ -47,10 +47,10 @@ async function shrinking(
 ): Promise<SimulatedController> {
   const sim = await aCluster({ workers: { web: 3 } });
   await sim.acts.deployService(sim.cluster, { constraints: ON_WEB, ...service });
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   await before?.(sim);
   sim.declare({ workers: { web: 2 } });
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   expect(await workersOf(sim)).toBe(3);
   return sim;
 }
@@ -88,7 +88,7 @@ describe('a node pending removal', () => {
     const node = await one(sim, 'web');
     await sim.acts.labelByHand(sim.cluster, node, { 'skep.hold': 'mine' });
     sim.declare({ workers: { web: 0 } });
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await applyRemediation(sim, REMEDIATION_COMMANDS.removeHoldLabel(node));
     expect(await workersOf(sim)).toBe(0);
   });
@@ -103,9 +103,9 @@ describe('a node pending removal', () => {
         constraints: ON_WEB,
         localData: ['pgdata'],
       });
-      await keepFor(sim, MINUTE);
+      await reconcileFor(sim, MINUTE);
       sim.declare({ workers: { web: 0 }, managers: 1 });
-      await keepFor(sim, MINUTE);
+      await reconcileFor(sim, MINUTE);
       if (ofAll) await applyRemediation(sim, REMEDIATION_COMMANDS.discardNodeData(node));
       else await applyRemediation(sim, REMEDIATION_COMMANDS.discardServiceData('db'));
     }
@@ -135,7 +135,7 @@ describe('a node pending removal', () => {
     await sim.clock.step(2_000);
     for (const web of [2, 1]) {
       sim.declare({ workers: { web } });
-      await keepFor(sim, MINUTE);
+      await reconcileFor(sim, MINUTE);
     }
     await applyRemediation(sim, REMEDIATION_COMMANDS.forceUpdate('db'));
     expect(await workersOf(sim)).toBe(1);
@@ -158,20 +158,20 @@ it('a server with local data is upgraded once the service is pinned to it and al
   const hosts = ['m1', 'm2', 'm3', 'w1', 'w2'].map((name) => ({ name, zone: 'a', engineVersion: '26.1.5' }));
   await createHostActs(sim.worlds).standUp(sim.cluster, 'me', hosts, null);
   declare('26.1.5');
-  await keepFor(sim, 2 * MINUTE);
+  await reconcileFor(sim, 2 * MINUTE);
   await sim.acts.deployService(sim.cluster, {
     name: 'db',
     replicas: 1,
     localData: ['pgdata'],
     constraints: ['node.hostname!=m1', 'node.hostname!=m2', 'node.hostname!=m3'],
   });
-  await keepFor(sim, 5_000);
+  await reconcileFor(sim, 5_000);
   declare('28.5.2');
-  await keepFor(sim, 5 * MINUTE);
+  await reconcileFor(sim, 5 * MINUTE);
   const [home = ''] = /(?<=node\.hostname==)\w+/.exec(told(sim)) ?? [];
   await applyRemediation(sim, REMEDIATION_COMMANDS.pinToNode('db', home));
   await applyRemediation(sim, REMEDIATION_COMMANDS.stopInDrain('db'));
-  await keepFor(sim, 5 * MINUTE);
+  await reconcileFor(sim, 5 * MINUTE);
   expect(sim.worlds.read(sim.cluster)?.machines.map(({ engineVersion }) => engineVersion)).toEqual(
     hosts.map(() => '28.5.2'),
   );
@@ -180,7 +180,7 @@ it('a server with local data is upgraded once the service is pinned to it and al
 it('a node whose agent does not report local data is queried directly', async () => {
   const sim = createSimulatedController(1, { over: withOlderAgents });
   sim.declare({ workers: { web: 1 } });
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   const node = await one(sim, 'web');
   await sim.acts.deployService(sim.cluster, {
     name: 'db',
@@ -188,7 +188,7 @@ it('a node whose agent does not report local data is queried directly', async ()
     localData: ['pgdata'],
     constraints: ON_WEB,
   });
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   const said = await runAdvice(told(sim), ON_SERVER.listVolumes(), (line) => typeOnNode(sim, node, line));
   expect(said).toContain('pgdata');
 });
@@ -201,7 +201,7 @@ describe('manager remediation', () => {
     // The others notice it after a second, and until then Docker lets another one go.
     await sim.clock.step(950);
     await typeDocker(sim, withName(REMEDIATION_COMMANDS.demote(first?.hostname ?? ''), sim.cluster));
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await applyRemediation(sim, REMEDIATION_COMMANDS.promote(first?.hostname ?? ''));
   });
 
@@ -210,7 +210,7 @@ describe('manager remediation', () => {
     await sim.acts.joinByHand(sim.cluster, 'laptop');
     await sim.clock.step(5_000);
     await typeDocker(sim, withName(REMEDIATION_COMMANDS.promote('laptop'), sim.cluster));
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await applyRemediation(sim, REMEDIATION_COMMANDS.demote('laptop'));
   });
 
@@ -220,14 +220,14 @@ describe('manager remediation', () => {
     await sim.acts.freeze(sim.cluster, gone);
     await sim.clock.step(MINUTE);
     await sim.acts.rotateRoot(sim.cluster);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await applyRemediation(sim, REMEDIATION_COMMANDS.removeMember(gone));
   });
 
   it('reports an expiring root certificate, and renews it', async () => {
     const sim = createSimulatedController(1, { over: withOldRoot });
     sim.declare({ managers: 3 });
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await applyRemediation(sim, REMEDIATION_COMMANDS.rotateRoot());
     expect(sim.status().status.phase).toBe('Ready');
   });
@@ -242,7 +242,7 @@ describe('manager remediation', () => {
       await sim.clock.step(5_000);
     }
     await sim.acts.thaw(sim.cluster, lost);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await applyRemediation(sim, REMEDIATION_COMMANDS.leave(lost, 'simulated'));
     expect(sim.status().status.phase).toBe('Ready');
   });
@@ -250,7 +250,7 @@ describe('manager remediation', () => {
   it('reports autolock, with commands to get the key and to disable autolock', async () => {
     const sim = await aCluster({ managers: 3 });
     await sim.acts.autolock(sim.cluster, true);
-    await keepFor(sim, 5_000);
+    await reconcileFor(sim, 5_000);
     expect(
       await runAdvice(told(sim), withName(REMEDIATION_COMMANDS.showUnlockKey(), sim.cluster), (line) =>
         typeDocker(sim, line),
@@ -264,7 +264,7 @@ describe('manager remediation', () => {
     const locked = await one(sim, 'managers');
     await sim.acts.autolock(sim.cluster, true);
     await sim.acts.lock(sim.cluster, locked);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await applyRemediation(sim, REMEDIATION_COMMANDS.unlock(locked, 'simulated'));
   });
 });

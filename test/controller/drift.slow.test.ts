@@ -4,7 +4,7 @@ import type { Member } from '../../src/model/swarm/swarm-view.ts';
 import type { SpecOptions } from '../support/planner/builders.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
-const WISH = {
+const SPEC = {
   managers: 3,
   workers: { web: { count: 2, nodeLabels: { tier: 'web' } } },
 } as const satisfies SpecOptions;
@@ -28,7 +28,7 @@ describe('a running cluster', () => {
 
   beforeEach(async () => {
     sim = createSimulatedController();
-    sim.declare(WISH);
+    sim.declare(SPEC);
     await sim.keep();
     worker = (await sim.world()).machines.find((m) => m.pool === 'web')?.id as MachineId;
     sim.events.length = 0;
@@ -99,7 +99,7 @@ describe('a running cluster', () => {
         await sim.pass();
       }
       expect((await member()).labels.tier).toBe('db');
-      sim.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { tier: 'front' } } } });
+      sim.declare({ ...SPEC, workers: { web: { count: 2, nodeLabels: { tier: 'front' } } } });
       for (let i = 0; i < 3; i++) await sim.pass();
       expect((await member()).labels.tier).toBe('front');
     });
@@ -114,10 +114,10 @@ describe('a running cluster', () => {
 
   it('applies the labels in its spec, and removes only labels that came from the spec', async () => {
     await sim.acts.labelByHand(sim.cluster, worker, { disk: 'mine' });
-    sim.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { tier: 'front', ssd: 'yes' } } } });
+    sim.declare({ ...SPEC, workers: { web: { count: 2, nodeLabels: { tier: 'front', ssd: 'yes' } } } });
     await sim.keep();
     expect((await member()).labels).toMatchObject({ tier: 'front', ssd: 'yes', disk: 'mine' });
-    sim.declare({ ...WISH, workers: { web: { count: 2 } } });
+    sim.declare({ ...SPEC, workers: { web: { count: 2 } } });
     await sim.keep();
     const { labels } = await member();
     expect([labels.tier, labels.ssd, labels.disk]).toEqual([undefined, undefined, 'mine']);
@@ -130,10 +130,10 @@ describe('a running cluster', () => {
   });
 
   it('removes labels from a spec that was superseded before it was fully applied', async () => {
-    sim.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { half: 'way' } } } });
+    sim.declare({ ...SPEC, workers: { web: { count: 2, nodeLabels: { half: 'way' } } } });
     for (let i = 0; i < 3; i++) await sim.pass();
     expect((await member()).labels.half).toBe('way');
-    sim.declare(WISH);
+    sim.declare(SPEC);
     await sim.keep();
     expect((await members()).filter((m) => m.labels.half !== undefined)).toEqual([]);
   });
@@ -155,7 +155,7 @@ describe('a running cluster', () => {
     it('in the spec applies them without reporting drift', async () => {
       const before = (await sim.world()).swarm;
       sim.declare({
-        ...WISH,
+        ...SPEC,
         spec: { swarm: { taskHistoryLimit: 3, dispatcherHeartbeat: '7s', certExpiry: '30d' } },
       });
       await sim.keep();
@@ -204,14 +204,14 @@ describe('a running cluster', () => {
     it('reactivates the node if its pool sets undoManualDrain', async () => {
       const manager = (await sim.world()).machines.find((m) => m.pool === 'managers')?.id as MachineId;
       for (const id of [worker, manager]) await sim.acts.drainByHand(sim.cluster, id);
-      sim.declare({ ...WISH, workers: { web: { ...WISH.workers.web, health: { undoManualDrain: true } } } });
+      sim.declare({ ...SPEC, workers: { web: { ...SPEC.workers.web, health: { undoManualDrain: true } } } });
       await sim.keep();
       expect([(await member()).availability, (await member(manager)).availability]).toEqual(['active', 'drain']);
     });
   });
 
   describe('whose spec drains the managers', () => {
-    const drained = { ...WISH, spec: { managers: { count: 3, availability: 'Drain' } } } as const;
+    const drained = { ...SPEC, spec: { managers: { count: 3, availability: 'Drain' } } } as const;
     const availabilities = async () => (await members()).filter((m) => m.manager !== null).map((m) => m.availability);
 
     it('drains them, counts them as ready, and reactivates them when the spec changes back', async () => {
@@ -220,7 +220,7 @@ describe('a running cluster', () => {
       expect(await availabilities()).toEqual(['drain', 'drain', 'drain']);
       expect(sim.status().status.pools[0]).toMatchObject({ name: 'managers', ready: 3 });
       expect([drift(), told('SKP208')]).toEqual([[], []]);
-      sim.declare(WISH);
+      sim.declare(SPEC);
       await sim.keep();
       expect(await availabilities()).toEqual(['active', 'active', 'active']);
       expect((await members()).filter((m) => m.labels['skep.availability'] !== undefined)).toEqual([]);
@@ -247,7 +247,7 @@ describe('a running cluster', () => {
 
   it('reports no drift before it has matched its spec once', async () => {
     const other = createSimulatedController(2);
-    other.declare(WISH);
+    other.declare(SPEC);
     while (other.worlds.read(other.cluster)?.carriers == null) await other.pass();
     await other.acts.damageInfrastructure(other.cluster, 'the forwarder is missing');
     await other.keep();
@@ -261,13 +261,13 @@ describe('a running cluster', () => {
     expect(sim.status().status.strangers).toEqual([
       { what: 'member laptop', why: 'it belongs to no machine of this cluster' },
     ]);
-    sim.declare({ ...WISH, workers: {} });
+    sim.declare({ ...SPEC, workers: {} });
     await sim.keep();
     expect(await member('laptop')).toMatchObject({ state: 'ready', availability: 'active', labels: {} });
   });
 
   it('keeps its earlier machine hash without engine.config, and gets a different hash with it', () => {
-    const hash = (spec: object) => sim.declare({ ...WISH, spec: { ...spec } }).pools.map((p) => p.machineHash);
+    const hash = (spec: object) => sim.declare({ ...SPEC, spec: { ...spec } }).pools.map((p) => p.machineHash);
     const [plain] = hash({});
     expect(hash({ engine: { config: {} } })[0]).toBe(plain);
     expect(hash({ engine: { config: { debug: true } } })[0]).not.toBe(plain);

@@ -24,7 +24,7 @@ it('an observation does not treat a deployment as done if it finished after the 
   } as unknown as Provider;
   const stacks = {
     observe: async () => [
-      { name: 'shop', wish: null, doing: isOver ? null : WORK, last: isOver ? { ...WORK, problem: null } : null },
+      { name: 'shop', desired: null, doing: isOver ? null : WORK, last: isOver ? { ...WORK, problem: null } : null },
     ],
   } as unknown as Stacks;
   const desired = aDesired({ spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } });

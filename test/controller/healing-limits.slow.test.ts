@@ -4,11 +4,11 @@ import type { MachineId } from '../../src/model/ids.ts';
 import type { Intent } from '../../src/model/record.ts';
 import {
   aCluster,
-  expectWhole,
+  expectConverged,
   holdsOf,
-  keepFor,
   namesOf,
   one,
+  reconcileFor,
   removals,
   stepsOf,
 } from '../support/planner/healing.ts';
@@ -29,18 +29,18 @@ describe('the healing circuit breaker', () => {
     if (!first || !second) throw new Error('two workers');
     await sim.acts.freeze(sim.cluster, first);
     await sim.acts.freeze(sim.cluster, second);
-    await keepFor(sim, 8 * MINUTE);
+    await reconcileFor(sim, 8 * MINUTE);
     expect(holdsOf(sim)).toEqual(['Braked', 'Braked']);
     expect(sim.status().status.because).toContain('2 of 5 nodes of web are unhealthy');
     expect(await namesOf(sim, 'web')).toEqual(names);
     await sim.acts.thaw(sim.cluster, first);
     const eased = sim.clock.now();
-    await keepFor(sim, 4 * MINUTE);
+    await reconcileFor(sim, 4 * MINUTE);
     expect(removals(sim), 'the other one has its whole time again').toEqual([]);
     await sim.keep(20 * MINUTE);
     expect(removals(sim)).toEqual([`remove machine ${second}`]);
     expect(sim.clock.now() - eased).toBeGreaterThan(5 * MINUTE);
-    await expectWhole(sim, 1, 5);
+    await expectConverged(sim, 1, 5);
   });
 
   it('does not block recreating machines that no longer exist', async () => {
@@ -48,7 +48,7 @@ describe('the healing circuit breaker', () => {
     const names = await namesOf(sim, 'web');
     for (const name of names.slice(0, 4)) await sim.acts.removeMachine(sim.cluster, name);
     await sim.keep();
-    await expectWhole(sim, 1, 5);
+    await expectConverged(sim, 1, 5);
   });
 
   it("blocks replacements in an entirely unhealthy zone, regardless of the pool's limit", async () => {
@@ -57,7 +57,7 @@ describe('the healing circuit breaker', () => {
     const zone = machines.filter((m) => m.zone === 'b').map((m) => m.id);
     expect(zone).toHaveLength(2);
     for (const name of zone) await sim.acts.freeze(sim.cluster, name);
-    await keepFor(sim, 8 * MINUTE);
+    await reconcileFor(sim, 8 * MINUTE);
     expect(sim.status().status.because).toContain('all 2 nodes in zone b are unhealthy');
     expect(removals(sim)).toEqual([]);
   });
@@ -65,7 +65,7 @@ describe('the healing circuit breaker', () => {
   it('blocks every removal when maxUnhealthy is 0', async () => {
     const sim = await aCluster({ ...WIDE, spec: { health: { maxUnhealthy: 0 } } });
     await sim.acts.freeze(sim.cluster, await one(sim, 'web'));
-    await keepFor(sim, 8 * MINUTE);
+    await reconcileFor(sim, 8 * MINUTE);
     expect(holdsOf(sim)).toEqual(['Braked']);
     expect(removals(sim)).toEqual([]);
   });
@@ -77,13 +77,13 @@ describe('a machine that never joins', () => {
   it('is replaced three times in a row, then held until skep retry', async () => {
     const sim = await aCluster({ workers: { web: 1 } });
     sim.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
-    await keepFor(sim, 8 * MINUTE);
+    await reconcileFor(sim, 8 * MINUTE);
     expect(removals(sim)).toHaveLength(3);
     expect(holdsOf(sim)).toEqual(['StartupFailed']);
     expect(sim.status().status.holds[0]?.release).toContain('skep retry demo');
     const at = sim.clock.now();
     sim.intents.push({ id: 'r', kind: 'retry', by: 'ana', at, reason: null, until: null } satisfies Intent);
-    await keepFor(sim, 8 * MINUTE);
+    await reconcileFor(sim, 8 * MINUTE);
     expect(removals(sim)).toHaveLength(6);
     expect(holdsOf(sim)).toEqual(['StartupFailed']);
   });
@@ -91,11 +91,11 @@ describe('a machine that never joins', () => {
   it('has its attempt count reset by a spec change', async () => {
     const sim = await aCluster({ workers: { web: 1 } });
     sim.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
-    await keepFor(sim, 8 * MINUTE);
+    await reconcileFor(sim, 8 * MINUTE);
     expect(holdsOf(sim)).toEqual(['StartupFailed']);
     sim.declare({ workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
     await sim.keep(20 * MINUTE);
-    await expectWhole(sim, 1, 2);
+    await expectConverged(sim, 1, 2);
   });
 
   it('is started if the controller crashed between creating and starting it', async () => {
@@ -110,7 +110,7 @@ describe('a machine that never joins', () => {
     sim.declare({ workers: { web: 2 } });
     await sim.keep();
     expect(stepsOf(sim)).toContain('start demo-web-abcd');
-    await expectWhole(sim, 1, 2);
+    await expectConverged(sim, 1, 2);
   });
 });
 
@@ -118,7 +118,7 @@ describe('an unhealthy node is not replaced', () => {
   it('when health.replace is false', async () => {
     const sim = await aCluster({ workers: { web: { count: 1, health: { replace: false } } } });
     await sim.acts.freeze(sim.cluster, await one(sim, 'web'));
-    await keepFor(sim, 7 * MINUTE);
+    await reconcileFor(sim, 7 * MINUTE);
     expect(holdsOf(sim)).toEqual(['ReplacementHeld']);
     expect(removals(sim)).toEqual([]);
   });
@@ -129,7 +129,7 @@ describe('an unhealthy node is not replaced', () => {
     await sim.clock.step(5_000);
     const id = await one(sim, 'web');
     await sim.acts.freeze(sim.cluster, id);
-    await keepFor(sim, 7 * MINUTE);
+    await reconcileFor(sim, 7 * MINUTE);
     expect(holdsOf(sim)).toEqual(['LocalDataHeld']);
     expect(removals(sim)).toEqual([]);
     await sim.acts.removeMachine(sim.cluster, id);
@@ -143,7 +143,7 @@ describe('an unhealthy node is not replaced', () => {
     const id = await one(sim, 'web');
     await sim.acts.labelByHand(sim.cluster, id, { 'skep.hold': 'mine' });
     await sim.acts.stopMachine(sim.cluster, id);
-    await keepFor(sim, 7 * MINUTE);
+    await reconcileFor(sim, 7 * MINUTE);
     expect(holdsOf(sim)).toContain('Paused');
     expect(stepsOf(sim).filter((s) => s.includes(id) && /^(start|remove)/.test(s))).toEqual([]);
   });
@@ -155,7 +155,7 @@ describe('an unhealthy node is not replaced', () => {
     sim.say(GONE);
     await sim.acts.freeze(sim.cluster, frozen);
     await sim.acts.stopMachine(sim.cluster, stopped);
-    await keepFor(sim, 7 * MINUTE);
+    await reconcileFor(sim, 7 * MINUTE);
     expect(stepsOf(sim)).toContain(`start ${stopped}`);
     expect(removals(sim)).toEqual([]);
   });

@@ -3,11 +3,11 @@ import type { MachineId, NodeId } from '../../src/model/ids.ts';
 import type { Call, Fault } from '../../src/providers/simulated/faults.ts';
 import {
   aCluster,
-  expectWhole,
+  expectConverged,
   holdsOf,
-  keepFor,
   namesOf,
   one,
+  reconcileFor,
   type SimulatedController,
   stepsOf,
 } from '../support/planner/healing.ts';
@@ -37,7 +37,7 @@ describe('lost managers', () => {
       for (let i = 0; i < 3; i++) {
         await sim.acts.removeMachine(sim.cluster, await one(sim, 'managers'));
         await sim.keep();
-        await expectWhole(sim, managers, 1);
+        await expectConverged(sim, managers, 1);
       }
     },
   );
@@ -49,7 +49,7 @@ describe('lost managers', () => {
     const before = stepsOf(sim).length;
     for (const id of lost) await sim.acts.removeMachine(sim.cluster, id);
     await sim.keep();
-    await expectWhole(sim, 5, 0);
+    await expectConverged(sim, 5, 0);
     const steps = stepsOf(sim).slice(before);
     const demotions = lost.map((id) => indexOf(steps, `demote ${id}`));
     expect(Math.min(...demotions)).toBeGreaterThanOrEqual(0);
@@ -62,20 +62,20 @@ describe('lost managers', () => {
     const frozen = (await namesOf(sim, 'managers')).slice(0, 2);
     const done = stepsOf(sim).length;
     for (const id of frozen) await sim.acts.freeze(sim.cluster, id);
-    await keepFor(sim, 20 * MINUTE);
+    await reconcileFor(sim, 20 * MINUTE);
     expect(holdsOf(sim)).toEqual(['SwarmUnreachable']);
     expect(stepsOf(sim).slice(done)).toEqual([]);
     for (const id of frozen) await sim.acts.thaw(sim.cluster, id);
     await sim.keep();
     expect(await namesOf(sim)).toEqual(before);
-    await expectWhole(sim, 3, 1);
+    await expectConverged(sim, 3, 1);
   });
 
   it('result in QuorumLost with recovery instructions when quorum is permanently lost', async () => {
     const sim = await aCluster({ managers: 3, workers: { web: 1 } });
     const [first, second, survivor] = await namesOf(sim, 'managers');
     for (const id of [first, second]) await sim.acts.removeMachine(sim.cluster, id as MachineId);
-    await keepFor(sim, 20 * MINUTE);
+    await reconcileFor(sim, 20 * MINUTE);
     expect(holdsOf(sim)).toEqual(['QuorumLost']);
     expect(sim.status().status.because).toContain(`skep recover demo --survivor ${survivor}`);
     expect(await namesOf(sim, 'managers')).toEqual([survivor]);
@@ -106,7 +106,7 @@ describe('lost managers', () => {
       return { ok: true, value: undefined };
     });
     const done = stepsOf(sim).length;
-    await keepFor(sim, 20 * MINUTE);
+    await reconcileFor(sim, 20 * MINUTE);
     expect(stepsOf(sim).slice(done)).toEqual([]);
     expect(holdsOf(sim)[0]).toMatch(/QuorumLost|SwarmUnreachable/);
   });
@@ -124,7 +124,7 @@ describe('raft membership', () => {
     await sim.acts.removeMachine(sim.cluster, id);
     await sim.keep();
     expect(sim.events.map(({ data }) => data?.what).join('\n')).toContain(`remove swarm node ${id} (forced)`);
-    await expectWhole(sim, 1, 1);
+    await expectConverged(sim, 1, 1);
   });
 
   it('is not changed while raft has a member missing from the node list, until the leader removes it', async () => {
@@ -136,8 +136,8 @@ describe('raft membership', () => {
       { reason: 'MembershipUnsettled', release: expect.stringMatching(/^the leader removes them automatically/) },
     ]);
     expect(stepsOf(sim).slice(done).join()).not.toMatch(/promote|demote/);
-    await keepFor(sim, MINUTE);
-    await expectWhole(sim, 3, 0);
+    await reconcileFor(sim, MINUTE);
+    await expectConverged(sim, 3, 0);
   });
 });
 
@@ -154,7 +154,7 @@ describe('a manually demoted manager', () => {
     const done = stepsOf(sim).length;
     expect((await sim.provider.swarm.demote(ref, swarm.through, node, signal)).ok).toBe(true);
     await sim.keep();
-    await expectWhole(sim, 3, 1);
+    await expectConverged(sim, 3, 1);
     const steps = stepsOf(sim).slice(done);
     expect(steps).not.toContain(`promote ${id}`);
     expect(indexOf(steps, 'promote')).toBeLessThan(indexOf(steps, `drain ${id}`));

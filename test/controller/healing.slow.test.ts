@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { must, signal } from '../conformance/subject.ts';
-import { aCluster, expectWhole, namesOf, one, recordOf, stepsOf } from '../support/planner/healing.ts';
+import { aCluster, expectConverged, namesOf, one, recordOf, stepsOf } from '../support/planner/healing.ts';
 
 const MINUTE = 60_000;
 
@@ -11,7 +11,7 @@ describe('a failed node', () => {
     await sim.acts.killMachine(sim.cluster, await one(sim, pool));
     await sim.keep();
     expect(await namesOf(sim)).toEqual(before);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
   });
 
   it.each(['web', 'managers'])('is replaced immediately if its machine no longer exists: %s', async (pool) => {
@@ -21,7 +21,7 @@ describe('a failed node', () => {
     await sim.acts.removeMachine(sim.cluster, id);
     await sim.keep();
     expect(await namesOf(sim)).not.toContain(id);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     expect(sim.clock.now() - at).toBeLessThan(MINUTE);
   });
 
@@ -37,7 +37,7 @@ describe('a failed node', () => {
     expect(sick.every((s) => s.conditions.some((c) => c.type === 'Remediating' && c.status === 'True'))).toBe(true);
     expect(sim.status().status.conditions.map((c) => c.type)).not.toContain('Remediating');
     expect(await namesOf(sim)).not.toContain(id);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     expect(sim.clock.now() - since).toBeGreaterThan(5 * MINUTE);
   });
 
@@ -51,7 +51,7 @@ describe('a failed node', () => {
     await sim.acts.heal(sim.cluster, id);
     await sim.keep(2 * MINUTE);
     expect(await namesOf(sim)).toEqual(before);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     expect((await recordOf(sim)).health.filter((n) => n.kind === 'bad')).toEqual([]);
   });
 
@@ -61,7 +61,7 @@ describe('a failed node', () => {
     must(await sim.provider.swarm.leave({ cluster: sim.cluster }, await one(sim, 'web'), signal));
     await sim.keep();
     expect(await namesOf(sim)).toEqual(before);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
   });
 
   it('is replaced after three unsuccessful starts within ten minutes', async () => {
@@ -76,7 +76,7 @@ describe('a failed node', () => {
     await sim.keep();
     expect(stepsOf(sim).filter((s) => s === `start ${id}`)).toHaveLength(3);
     expect(await namesOf(sim)).not.toContain(id);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
   });
 });
 
@@ -104,7 +104,7 @@ describe('a dead manager', () => {
     await sim.clock.step(30_000);
     await sim.keep(10 * MINUTE);
     expect(await namesOf(sim)).not.toContain(id);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
   });
 });
 
@@ -120,7 +120,7 @@ describe('nodes that all stopped at once', () => {
     await sim.keep();
     expect(await namesOf(sim)).toEqual(before);
     expect((await sim.world()).swarm?.id).toBe(swarmId);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     const steps = stepsOf(sim).slice(done);
     expect(steps.map((s) => s.split(' ')[0])).toEqual(Array(5).fill('start'));
     expect(steps.slice(0, 3).every((s) => s.includes('managers'))).toBe(true);

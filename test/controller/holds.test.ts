@@ -16,7 +16,7 @@ import { aService, aSpec, aTask, SOURCE, type SpecOptions } from '../support/pla
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 /** Ready: 3 managers and 2 workers, as a simulated world shows them. */
-const WISH: SpecOptions = { managers: 3, workers: { web: 2 } };
+const CLUSTER: SpecOptions = { managers: 3, workers: { web: 2 } };
 const desired = wanted({});
 let living: Living;
 
@@ -298,7 +298,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
 describe('a hold', () => {
   beforeAll(async () => {
     const sim = createSimulatedController();
-    sim.declare(WISH);
+    sim.declare(CLUSTER);
     await sim.keep();
     await sim.pass();
     const { record, infrastructure, swarm } = sim.status().status.observation as Observed;
@@ -391,7 +391,7 @@ function accepted(declared: Declared, observed: Observed, facts: PlanFacts): Pla
 }
 
 function wanted({ spec = {}, ...options }: SpecOptions): Desired {
-  return expand(aSpec({ name: 'demo', ...WISH, ...options, spec }), SOURCE);
+  return expand(aSpec({ name: 'demo', ...CLUSTER, ...options, spec }), SOURCE);
 }
 
 function withRecord(over: Partial<ClusterRecord>) {

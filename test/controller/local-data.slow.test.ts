@@ -30,7 +30,7 @@ const workers = async (sim: SimulatedController) =>
   (await sim.world()).machines.filter(({ pool }) => pool === 'web').map(({ id }) => id);
 const whys = (sim: SimulatedController) => sim.status().status.holds.map(({ reason, why }) => `${reason}: ${why}`);
 
-async function keepFor(sim: SimulatedController, ms: number): Promise<void> {
+async function reconcileFor(sim: SimulatedController, ms: number): Promise<void> {
   for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
     await sim.pass();
     await sim.clock.step(5_000);
@@ -47,12 +47,12 @@ describe('the only copy of data', () => {
   it('is retained when its node failed briefly and the task was rescheduled', async () => {
     const { sim, first } = await withDatabase();
     await sim.acts.freeze(sim.cluster, first);
-    await keepFor(sim, 30_000);
+    await reconcileFor(sim, 30_000);
     await sim.acts.thaw(sim.cluster, first);
-    await keepFor(sim, 30_000);
+    await reconcileFor(sim, 30_000);
     expect(await homeOf(sim)).not.toBe(first);
     shrink(sim);
-    await keepFor(sim, 5 * MINUTE);
+    await reconcileFor(sim, 5 * MINUTE);
     expect(await workers(sim)).toContain(first);
     expect(whys(sim)).toEqual(['LocalDataHeld: its disk has data that no other node has: volume pgdata of service db']);
   });
@@ -61,9 +61,9 @@ describe('the only copy of data', () => {
     const { sim, first } = await withDatabase();
     await sim.pass();
     await sim.acts.freeze(sim.cluster, first);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await forgetTasks(sim);
-    await keepFor(sim, 10 * MINUTE);
+    await reconcileFor(sim, 10 * MINUTE);
     expect(await workers(sim)).toContain(first);
     expect(whys(sim)).toEqual(['LocalDataHeld: its disk has data that no other node has: volume pgdata of service db']);
   });
@@ -78,9 +78,9 @@ describe('the only copy of data', () => {
     await sim.pass();
     await sim.acts.freeze(sim.cluster, first);
     failing = 3;
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await forgetTasks(sim);
-    await keepFor(sim, 10 * MINUTE);
+    await reconcileFor(sim, 10 * MINUTE);
     expect(await workers(sim)).toContain(first);
     expect(whys(sim)).toEqual(['LocalDataHeld: its disk has data that no other node has: volume pgdata of service db']);
   });
@@ -93,7 +93,7 @@ describe('the only copy of data', () => {
     sim.declare({ workers: { web: 0 } });
     await sim.pass();
     await sim.acts.runContainer(sim.cluster, id, 'mydb');
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     expect(await workers(sim)).toEqual([id]);
     expect(whys(sim)).toEqual(['LocalDataHeld: its disk has data that no other node has: container mydb']);
   });
@@ -101,7 +101,7 @@ describe('the only copy of data', () => {
   it('is deleted with its node when an operator marks the node as discardable', async () => {
     const { sim, first } = await withDatabase();
     await sim.acts.labelByHand(sim.cluster, first, { 'skep.data': 'discard' });
-    await keepFor(sim, 10_000);
+    await reconcileFor(sim, 10_000);
     shrink(sim);
     await sim.keep();
     expect(await workers(sim)).not.toContain(first);
@@ -118,7 +118,7 @@ it('a dead manager with unknown disk contents leaves raft and is replaced, but i
   // Statuses remember what is on the disks of silent machines.
   sim.ports.statuses.read = async () => null;
   await sim.acts.freeze(sim.cluster, dead);
-  await keepFor(sim, 15 * MINUTE);
+  await reconcileFor(sim, 15 * MINUTE);
   expect((await raft()).map(({ manager }) => manager?.reachability)).toEqual(['reachable', 'reachable', 'reachable']);
   expect((await sim.world()).machines.map(({ id }) => id)).toContain(dead);
   expect(whys(sim)).toEqual(['LocalDataHeld: its engine is unreachable, so skep cannot tell what data is on it']);
@@ -181,7 +181,7 @@ describe('a manually removed machine whose disk remains', () => {
     const [id] = (await workers(sim)) as [MachineId];
     going.add(id);
     await rm(id);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     expect([...disks]).toEqual([id]);
     expect(sim.status().status).toMatchObject({ phase: 'Ready' });
     expect(sim.status().status.notices).toBeUndefined();
@@ -200,7 +200,7 @@ describe('a manually removed machine whose disk remains', () => {
     await sim.pass();
     await rm(id);
     await sim.keep();
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     expect([...disks]).toEqual([id]);
     const { phase, notices } = sim.status().status;
     expect(phase).toBe('Ready');
@@ -212,7 +212,7 @@ describe('a manually removed machine whose disk remains', () => {
       },
     ]);
     await runAdvice(notices?.[0]?.cure ?? '', REMEDIATION_COMMANDS.removeDisk('v1'), async () => disks.clear());
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     expect(sim.status().status.notices).toBeUndefined();
   });
 });

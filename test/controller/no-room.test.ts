@@ -22,16 +22,16 @@ it('creating a machine is retried until the cloud has capacity, with no other ac
   });
   sim.declare({ workers: { web: 3 }, spec: { provider: 'cloud', cloud: { program: 'paper', zones: [] } } });
   const told = new Set<string>();
-  async function keepFor(ms: number): Promise<void> {
+  async function reconcileFor(ms: number): Promise<void> {
     for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
       const { nextMs } = await sim.pass();
       told.add(sim.status().status.because.replace(/; not Ready since.*/, ''));
       await sim.clock.step(nextMs ?? 20_000);
     }
   }
-  await keepFor(60_000);
+  await reconcileFor(60_000);
   told.clear();
-  await keepFor(900_000);
+  await reconcileFor(900_000);
   expect([...told]).toEqual([
     expect.stringMatching(
       /^could not create demo-web-\w+: insufficient capacity: paper: the account may have 3 machines; retrying$/,
@@ -39,6 +39,6 @@ it('creating a machine is retried until the cloud has capacity, with no other ac
   ]);
   expect(sim.status().status.nodes.map(({ state }) => state)).not.toContain('stopped');
   limit = 4;
-  await keepFor(60_000);
+  await reconcileFor(60_000);
   expect(sim.status().status.phase).toBe('Ready');
 });

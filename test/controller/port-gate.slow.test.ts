@@ -7,7 +7,7 @@ import type { World, WorldMachine } from '../../src/providers/simulated/world.ts
 import { createHostActs } from '../simulation/search/operators/host-acts.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';
 import { SOURCE } from '../support/planner/builders.ts';
-import { keepFor } from '../support/planner/healing.ts';
+import { reconcileFor } from '../support/planner/healing.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 const MINUTE = 60_000;
@@ -36,10 +36,10 @@ async function aSwarmWithPorts(fault?: Fault) {
   const hosts = HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '26.1.5' }));
   await createHostActs(worlds).standUp(cluster, 'me', hosts, null);
   declare('26.1.5');
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   await acts.deployService(cluster, { name: 'web', replicas: 2, ingressPorts: [8080] });
   await acts.deployService(cluster, { name: 'edge', replicas: 'global', hostPorts: ['8081/tcp'] });
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
 
   const change = (mutate: (world: World) => unknown) =>
     worlds.change(cluster, null, stop.signal, ({ world }) => void (world && mutate(world)));
@@ -69,7 +69,7 @@ async function aSwarmWithPorts(fault?: Fault) {
     repair: () => change((world) => delete world.troubles),
     reboot: () => submit({ kind: 'reboot', machines: HOSTS }),
     async runFor(minutes: number) {
-      await keepFor(sim, minutes * MINUTE);
+      await reconcileFor(sim, minutes * MINUTE);
       const { phase, holds } = sim.status().status;
       const members = worlds.read(cluster)?.swarms[0]?.members ?? [];
       const drained = members.flatMap(({ hostname, availability }) => (availability === 'active' ? [] : hostname));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Leaving } from '../../src/model/swarm/leaving.ts';
-import { aCluster, expectWhole, namesOf, one, stepsOf } from '../support/planner/healing.ts';
+import { aCluster, expectConverged, namesOf, one, stepsOf } from '../support/planner/healing.ts';
 
 const MINUTE = 60_000;
 
@@ -18,7 +18,7 @@ describe('a node that its provider reclaims', () => {
     await sim.acts.announce(sim.cluster, id, { cause, at: null });
     const way = (await sim.keep(2 * MINUTE)).map(({ status }) => status);
     expect(await namesOf(sim)).not.toContain(id);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     // Whoever reads the status learns which node, why, and what it waits for.
     const told = way.flatMap(({ nodes }) => nodes.flatMap((n) => (n.name === id ? (n.message ?? []) : [])));
     expect(told[0]).toMatch(/^its provider (is terminating it|expects to reclaim it soon)$/);
@@ -42,7 +42,7 @@ describe('a node that its provider reclaims', () => {
       expect(about).toEqual(pool === 'web' ? [`drain ${id}`] : [`demote ${id}`, `drain ${id}`]);
       await sim.keep(3 * MINUTE);
       expect(await namesOf(sim)).not.toContain(id);
-      await expectWhole(sim, 3, 2);
+      await expectConverged(sim, 3, 2);
     },
   );
 });

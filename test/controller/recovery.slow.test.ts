@@ -5,10 +5,10 @@ import type { Recovery } from '../../src/model/recovery.ts';
 import type { Faults } from '../../src/providers/simulated/faults.ts';
 import {
   aCluster,
-  expectWhole,
+  expectConverged,
   holdsOf,
-  keepFor,
   namesOf,
+  reconcileFor,
   recordOf,
   type SimulatedController,
   stepsOf,
@@ -30,11 +30,11 @@ async function withoutQuorum(
 ): Promise<{ sim: SimulatedController; swarmId: SwarmId; managers: readonly MachineId[] }> {
   const sim = await aCluster({ managers: 3, workers: { web: 2 } });
   await sim.acts.deployService(sim.cluster, { name: 'hello', replicas: 4 });
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   const managers = await namesOf(sim, 'managers');
   const { swarmId } = await recordOf(sim);
   for (const id of managers.slice(0, lost)) await sim.acts.removeMachine(sim.cluster, id);
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   expect(holdsOf(sim)).toEqual(['QuorumLost']);
   return { sim, swarmId: swarmId as SwarmId, managers };
 }
@@ -56,7 +56,7 @@ describe('a swarm that lost two of three managers', () => {
     agree(sim, { how: 'survivor', survivor, swarmId, removes: [] });
     await sim.keep(10 * MINUTE);
     expect(stepsOf(sim).slice(done)).toContain(`make ${survivor} the only manager of its swarm`);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     const record = await recordOf(sim);
     expect(record).toMatchObject({ swarmId, intents: [] });
     expect(await namesOf(sim, 'managers')).toContain(survivor);
@@ -66,26 +66,26 @@ describe('a swarm that lost two of three managers', () => {
   it('also recovers if its root certificate was rotated earlier, without starting another rotation', async () => {
     const sim = await aCluster({ managers: 3, workers: { web: 2 } });
     await sim.acts.rotateRoot(sim.cluster);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     const { swarmId, security } = await recordOf(sim);
     expect(security).toEqual({ autolock: false, rootRotations: 1 });
     const [first, second, survivor] = await namesOf(sim, 'managers');
     for (const id of [first, second]) await sim.acts.removeMachine(sim.cluster, id as MachineId);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     agree(sim, { how: 'survivor', survivor: survivor as MachineId, swarmId: swarmId as SwarmId, removes: [] });
-    await keepFor(sim, 5_000);
+    await reconcileFor(sim, 5_000);
     expect((await sim.world()).swarm).toMatchObject({ rootRotationInProgress: false });
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
   });
 
   it('recovers during a CA rotation that is waiting for the lost managers', async () => {
     const { sim, swarmId, managers } = await withoutQuorum();
     agree(sim, { how: 'survivor', survivor: managers[2] as MachineId, swarmId, removes: [] });
-    await keepFor(sim, 2_000);
+    await reconcileFor(sim, 2_000);
     await sim.acts.rotateRoot(sim.cluster);
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
   });
 
   it('is left alone while an old manager may return, and recovers once it cannot', async () => {
@@ -93,7 +93,7 @@ describe('a swarm that lost two of three managers', () => {
     const survivor = managers[2] as MachineId;
     const done = stepsOf(sim).length;
     agree(sim, { how: 'survivor', survivor, swarmId, removes: [] });
-    await keepFor(sim, 2 * MINUTE);
+    await reconcileFor(sim, 2 * MINUTE);
     expect(sim.status().status.because).toContain('an old manager may return');
     expect(
       stepsOf(sim)
@@ -102,7 +102,7 @@ describe('a swarm that lost two of three managers', () => {
     ).toEqual([]);
     await sim.acts.removeMachine(sim.cluster, managers[1] as MachineId);
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     expect((await recordOf(sim)).swarmId).toBe(swarmId);
   });
 
@@ -110,7 +110,7 @@ describe('a swarm that lost two of three managers', () => {
     const { sim, swarmId, managers } = await withoutQuorum();
     agree(sim, { how: 'survivor', survivor: managers[2] as MachineId, swarmId, removes: [] });
     await sim.clock.step(15 * MINUTE);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     expect(holdsOf(sim)).toEqual(['QuorumLost']);
     expect((await recordOf(sim)).intents).toEqual([]);
   });
@@ -123,7 +123,7 @@ async function withoutQuorumFrozen(): Promise<Awaited<ReturnType<typeof withoutQ
   const { swarmId } = await recordOf(sim);
   await sim.acts.freeze(sim.cluster, managers[1] as MachineId);
   await sim.acts.removeMachine(sim.cluster, managers[0] as MachineId);
-  await keepFor(sim, MINUTE);
+  await reconcileFor(sim, MINUTE);
   return { sim, swarmId: swarmId as SwarmId, managers };
 }
 
@@ -133,7 +133,7 @@ describe('a swarm that lost all its managers', () => {
     const workers = await namesOf(sim, 'web');
     agree(sim, { how: 'start-over', swarmId, removes: [] });
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     const record = await recordOf(sim);
     expect(record.swarmId).not.toBe(swarmId);
     expect(record.swarmId).toBe((await sim.world()).swarm?.id);
@@ -167,7 +167,7 @@ describe('an interrupted recovery', () => {
     const swarmId = (await recordOf(sim)).swarmId as SwarmId;
     await sim.acts.killMachine(sim.cluster, stopped);
     for (const id of how === 'survivor' ? [gone] : [gone, left]) await sim.acts.removeMachine(sim.cluster, id);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     const about = { swarmId, removes: [stopped] };
     agree(sim, how === 'survivor' ? { how, survivor: left, ...about } : { how, ...about });
     return {
@@ -187,12 +187,12 @@ describe('an interrupted recovery', () => {
   ] as const)('with %s keeps the old manager state on disk while "%s" is rejected', async (how, method) => {
     const { sim, isThere, refuse } = await halfLost(how);
     refuse(method);
-    await keepFor(sim, 5 * MINUTE);
+    await reconcileFor(sim, 5 * MINUTE);
     expect(await isThere()).toBe(true);
     expect((await sim.world()).machines.filter((m) => m.state === 'stopped')).toHaveLength(1);
     refuse(null);
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 1);
+    await expectConverged(sim, 3, 1);
     expect(await isThere()).toBe(false);
   });
 
@@ -223,7 +223,7 @@ describe('an interrupted recovery', () => {
     }
     expect(died).toBe(1);
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 1);
+    await expectConverged(sim, 3, 1);
     expect(await isThere()).toBe(false);
   });
 
@@ -238,29 +238,29 @@ describe('an interrupted recovery', () => {
     const swarmId = (await recordOf(sim)).swarmId as SwarmId;
     const removes = [first, second];
     for (const id of removes) await sim.acts.killMachine(sim.cluster, id);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     agree(sim, { how: 'survivor', survivor, swarmId, removes });
     refused = null;
     while (!stepsOf(sim).includes(`make ${survivor} the only manager of its swarm`)) await sim.pass();
     await sim.acts.freeze(sim.cluster, survivor);
     const done = stepsOf(sim).length;
-    await keepFor(sim, 17 * MINUTE);
+    await reconcileFor(sim, 17 * MINUTE);
     expect(stepsOf(sim).slice(done)).toEqual([]);
     expect(holdsOf(sim)).toEqual(['QuorumLost']);
     expect(sim.status().status.because).toContain('second swarm');
     await sim.acts.removeMachine(sim.cluster, survivor);
-    await keepFor(sim, 5_000);
+    await reconcileFor(sim, 5_000);
     expect(stepsOf(sim).slice(done)).toEqual(expect.arrayContaining(removes.map((id) => `start ${id}`)));
   });
 
   it('includes old managers that are reachable, and leaves their tasks untouched', async () => {
     const sim = await aCluster({ managers: 5, workers: { web: 1 } });
     await sim.acts.deployService(sim.cluster, { name: 'hello', replicas: 6 });
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     const [first, second, third, survivor, other] = (await namesOf(sim, 'managers')) as MachineId[];
     const swarmId = (await recordOf(sim)).swarmId as SwarmId;
     for (const id of [first, second, third]) await sim.acts.removeMachine(sim.cluster, id as MachineId);
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     const tasksOn = () => {
       const swarm = sim.worlds.read(sim.cluster)?.swarms[0];
       const node = swarm?.members.find((m) => m.hostname === other)?.id;
@@ -270,7 +270,7 @@ describe('an interrupted recovery', () => {
     expect(before).not.toEqual([]);
     agree(sim, { how: 'survivor', survivor: survivor as MachineId, swarmId, removes: [] });
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 5, 1);
+    await expectConverged(sim, 5, 1);
     expect(tasksOn()).toEqual(expect.arrayContaining(before ?? []));
   });
 });
@@ -283,13 +283,13 @@ describe('a manager whose state is being backed up', () => {
     const at = sim.clock.now();
     const intent = { kind: 'backup', by: 'ann', reason: null, machine } as const;
     sim.intents.push({ ...intent, id: 'b1', at, until: at + 10 * MINUTE });
-    await keepFor(sim, 5 * MINUTE);
+    await reconcileFor(sim, 5 * MINUTE);
     const stopped = (await sim.world()).machines.filter((m) => m.state === 'stopped').map((m) => m.id);
     expect(stopped).toEqual([machine]);
     expect(sim.status().status.because).toContain(`${machine} is being backed up until`);
     sim.intents.push({ ...intent, id: 'b2', at: sim.clock.now(), until: sim.clock.now() });
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 1);
+    await expectConverged(sim, 3, 1);
     expect(await namesOf(sim, 'managers')).toContain(machine);
     expect((await recordOf(sim)).intents).toEqual([]);
   });
@@ -310,10 +310,10 @@ describe('a manager whose state is being backed up', () => {
       at,
       until: at + 60 * MINUTE,
     });
-    await keepFor(sim, MINUTE);
+    await reconcileFor(sim, MINUTE);
     await sim.acts.removeMachine(sim.cluster, other as MachineId);
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 1);
+    await expectConverged(sim, 3, 1);
     expect(await namesOf(sim, 'managers')).toContain(machine);
   });
 });

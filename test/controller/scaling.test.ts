@@ -16,7 +16,7 @@ const deploy = async (sim: SimulatedController, options: NewService) =>
   expect(await sim.acts.deployService(sim.cluster, options)).toMatchObject({ ok: true });
 const MINUTE = 60_000;
 /** Makes passes as the loop does: when skep asked for one, or at the resync. */
-async function keepFor(sim: SimulatedController, ms: number): Promise<void> {
+async function reconcileFor(sim: SimulatedController, ms: number): Promise<void> {
   const end = sim.clock.now() + ms;
   while (sim.clock.now() < end) {
     const { nextMs } = await sim.pass();
@@ -31,12 +31,12 @@ describe('an autoscaling pool', () => {
     await deploy(sim, service('api', 3, 3));
     await sim.keep();
     expect(await namesOf(sim, 'web')).toHaveLength(3);
-    await keepFor(sim, 30 * MINUTE);
+    await reconcileFor(sim, 30 * MINUTE);
     expect(await namesOf(sim, 'web')).toHaveLength(3);
     await sim.acts.removeService(sim.cluster, 'api');
-    await keepFor(sim, 9 * MINUTE);
+    await reconcileFor(sim, 9 * MINUTE);
     expect(await namesOf(sim, 'web')).toHaveLength(3);
-    await keepFor(sim, 12 * MINUTE);
+    await reconcileFor(sim, 12 * MINUTE);
     expect(await namesOf(sim, 'web')).toHaveLength(1);
   });
 

@@ -4,13 +4,15 @@ import type { SwarmInspection } from '../../src/model/hosts/swarm-inspection.ts'
 import type { ServiceView } from '../../src/model/swarm/swarm-view.ts';
 import type { ApiService } from '../../src/providers/swarm/api.ts';
 import { viewNetworks } from '../../src/providers/swarm/networks-view.ts';
-import { aCheckUp } from '../support/network/check-ups.ts';
 import { idOf } from '../support/network/networks.ts';
+import { aSwarmInspection } from '../support/network/swarm-inspections.ts';
 import { aService, aTask, START } from '../support/planner/builders.ts';
 
-const { swarm, networks } = aCheckUp();
+const { swarm, networks } = aSwarmInspection();
 const messagesOf = (inspection: Partial<SwarmInspection>, pattern: RegExp): readonly string[] =>
-  checkSwarm(aCheckUp(inspection), START).flatMap(({ level, saw }) => (pattern.test(saw) ? `${level}: ${saw}` : []));
+  checkSwarm(aSwarmInspection(inspection), START).flatMap(({ level, saw }) =>
+    pattern.test(saw) ? `${level}: ${saw}` : [],
+  );
 
 describe('the check for a single proxy', () => {
   const check = (service: Partial<ServiceView>, nodes: readonly string[], members = swarm.members) => {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { checkSwarmNetwork } from '../../src/doctor/swarm/check-network.ts';
 import { diagnoseNetwork } from '../../src/model/network/diagnose.ts';
-import { aCheckUp } from '../support/network/check-ups.ts';
+import { aSwarmInspection } from '../support/network/swarm-inspections.ts';
 import { readRecording, replay } from '../support/vm-lab/recordings.ts';
 
 function findingsFor(recording: string, edit?: (output: string) => string): readonly string[] {
   const round = replay(readRecording(recording), edit);
-  const inspection = aCheckUp({ networks: round.swarm, servers: [], ...diagnoseNetwork(round) });
+  const inspection = aSwarmInspection({ networks: round.swarm, servers: [], ...diagnoseNetwork(round) });
   return checkSwarmNetwork(inspection).map(({ level, saw }) => `${level}: ${saw}`);
 }
 

@@ -7,11 +7,11 @@ import { HOST_CHECKS, skipAll } from '../../src/model/hosts/skipped-check.ts';
 import type { SwarmInspection } from '../../src/model/hosts/swarm-inspection.ts';
 import { noFindings } from '../../src/model/network.ts';
 import type { Member, TaskView } from '../../src/model/swarm/swarm-view.ts';
-import { aCheckUp } from '../support/network/check-ups.ts';
 import { idOf } from '../support/network/networks.ts';
+import { aSwarmInspection } from '../support/network/swarm-inspections.ts';
 import { aService, aSpec, aTask, START } from '../support/planner/builders.ts';
 
-const well = aCheckUp();
+const well = aSwarmInspection();
 const NO_BACKUP = { 'skep.backup': 'none' };
 const wrongIn = (seen: SwarmInspection): readonly SwarmFinding[] =>
   checkSwarm(seen, START).filter(({ level }) => level !== 'ok');
@@ -20,10 +20,10 @@ const withMembers = (change: (member: Member) => Partial<Member> | null): SwarmI
     const changed = change(member);
     return changed === null ? [] : [{ ...member, ...changed }];
   });
-  return aCheckUp({ swarm: { ...well.swarm, members } });
+  return aSwarmInspection({ swarm: { ...well.swarm, members } });
 };
 const withServers = (change: Partial<SwarmInspection['servers'][number]>, names = ['w1']): SwarmInspection =>
-  aCheckUp({
+  aSwarmInspection({
     servers: well.servers.map((server) => (names.map(idOf).includes(server.node) ? { ...server, ...change } : server)),
   });
 
@@ -88,7 +88,7 @@ describe('the swarm checks of skep doctor', () => {
     const services = [aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP })];
     const swarm = { ...well.swarm, services, tasks: [aTask('db', idOf('w1'), { serviceId: 'db0' })] };
     const bind = { command: 'skep docker NAME -- service update --constraint-add node.hostname==w1 db' };
-    expect(wrongIn(aCheckUp({ swarm }))).toMatchObject([{ check: 'data', cures: [bind] }]);
+    expect(wrongIn(aSwarmInspection({ swarm }))).toMatchObject([{ check: 'data', cures: [bind] }]);
     const fault = {
       kind: 'NameLost',
       key: 'NameLost db0',
@@ -98,7 +98,7 @@ describe('the swarm checks of skep doctor', () => {
       effect: 'It is unknown.',
     } as const;
     const restart = { command: 'skep docker NAME -- service update --force db' };
-    expect(wrongIn(aCheckUp({ swarm, faults: [fault] }))[0]).toMatchObject({ cures: [bind, restart] });
+    expect(wrongIn(aSwarmInspection({ swarm, faults: [fault] }))[0]).toMatchObject({ cures: [bind, restart] });
   });
 
   describe('never pin a database to a volume that may be an empty copy', () => {
@@ -126,7 +126,7 @@ describe('the swarm checks of skep doctor', () => {
         'NODE',
       ],
     ])('when %s', (_, seen, saw, node) => {
-      const findings = wrongIn(aCheckUp({ ...seen, faults }));
+      const findings = wrongIn(aSwarmInspection({ ...seen, faults }));
       expect(findings.filter(({ check }) => check === 'data')).toMatchObject([{ saw }]);
       const pinned = JSON.stringify(findings).match(/(?<=node\.hostname==)\w+/g);
       expect(pinned).toEqual([node, node]);
@@ -135,12 +135,12 @@ describe('the swarm checks of skep doctor', () => {
 
   it('do not pin a service whose tasks have data on several servers', () => {
     const services = [aService('cache', { id: 'api0', replicas: 2, localData: ['data'], labels: NO_BACKUP })];
-    expect(wrongIn(aCheckUp({ swarm: { ...well.swarm, services } }))).toEqual([]);
+    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, services } }))).toEqual([]);
   });
 
   it('list volumes without a backup, unless an unreadable spec may configure a repository for them', () => {
     const services = [aService('db', { id: 'api0', replicas: 2, localData: ['data'] })];
-    const seen = aCheckUp({ swarm: { ...well.swarm, services } });
+    const seen = aSwarmInspection({ swarm: { ...well.swarm, services } });
     const said = (...given: Parameters<typeof checkSwarm>) =>
       checkSwarm(...given).flatMap(({ check, level, saw }) => (check === 'data' ? `${level} ${saw}` : []));
     const none = ['warning skep does not back up the volumes of db'];
@@ -154,7 +154,7 @@ describe('the swarm checks of skep doctor', () => {
     const tight = (tasks: number) => {
       const used = { services: 1, tasks, servers: 2 };
       const networks = well.networks.networks.map((one) => (one.name === 'shop' ? { ...one, size: 13, used } : one));
-      return wrongIn(aCheckUp({ networks: { ...well.networks, networks } })).map(
+      return wrongIn(aSwarmInspection({ networks: { ...well.networks, networks } })).map(
         ({ level, saw }) => `${level}: ${saw}`,
       );
     };
@@ -171,7 +171,7 @@ describe('the swarm checks of skep doctor', () => {
     });
     const failed = aTask('api', idOf('w1'), { id: 'f', serviceId: 'api0', state: 'failed', desired: 'shutdown' });
     const levels = (tasks: readonly TaskView[]) =>
-      wrongIn(aCheckUp({ swarm: { ...well.swarm, tasks } })).map(({ level, saw }) => `${level}: ${saw}`);
+      wrongIn(aSwarmInspection({ swarm: { ...well.swarm, tasks } })).map(({ level, saw }) => `${level}: ${saw}`);
     expect(levels(coming)).toEqual(['warning: 0 of 2 tasks of api are running']);
     expect(levels([...coming, failed])).toEqual(['trouble: 0 of 2 tasks of api are running: preparing']);
   });
@@ -181,7 +181,7 @@ describe('the swarm checks of skep doctor', () => {
       aTask('api', idOf('w1'), { serviceId: 'api0' }),
       aTask('api', null, { serviceId: 'api0', state: 'pending', detail: 'no suitable node' }),
     ];
-    expect(wrongIn(aCheckUp({ swarm: { ...well.swarm, tasks } }))).toMatchObject([
+    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, tasks } }))).toMatchObject([
       { level: 'warning', saw: '1 of 2 tasks of api is running: no suitable node' },
     ]);
   });
@@ -198,7 +198,7 @@ describe('the swarm checks of skep doctor', () => {
       constraints: [],
     };
     const services = [...well.swarm.services, aService('proxy', { mode: 'global', replicas: null, failure })];
-    expect(wrongIn(aCheckUp({ swarm: { ...well.swarm, services } }))).toMatchObject([
+    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, services } }))).toMatchObject([
       { saw: 'the global service proxy fails on w1: port 80 is already in use on w1' },
     ]);
   });
@@ -250,6 +250,6 @@ describe('the swarm checks of skep doctor', () => {
   });
 
   it('warn when they cannot run on any node', () => {
-    expect(wrongIn(aCheckUp({ servers: [] }))).toMatchObject([{ saw: expect.stringMatching(/^not checked/) }]);
+    expect(wrongIn(aSwarmInspection({ servers: [] }))).toMatchObject([{ saw: expect.stringMatching(/^not checked/) }]);
   });
 });

@@ -47,7 +47,7 @@ export function createSuites(root, isMeasured) {
       cwd,
       stdio: ['ignore', log, log],
       detached: before.length > 0,
-      env: { ...env, NO_COLOR: '1' }, // with CI set, FORCE_COLOR=0 counts as a wish for colours
+      env: { ...env, NO_COLOR: '1' }, // with CI set, FORCE_COLOR=0 enables colors
     });
     if (before.length > 0) endWithThis(child);
     return new Promise((resolve) => {

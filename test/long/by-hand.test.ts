@@ -8,7 +8,7 @@ import { type RealCluster, startRealCluster } from '../support/real-cluster/real
 import { openTerminal, type Terminal } from '../support/real-cluster/terminal.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
-const WISH = { managers: 3, workers: { web: 2 } } as const;
+const SPEC = { managers: 3, workers: { web: 2 } } as const;
 
 describe('after manual changes to a swarm', () => {
   let c: RealCluster;
@@ -16,7 +16,7 @@ describe('after manual changes to a swarm', () => {
   let paste: Terminal;
 
   beforeAll(async () => {
-    c = await startRealCluster('hand', 6, WISH);
+    c = await startRealCluster('hand', 6, SPEC);
     await c.untilReady(5);
     worker = await c.node('web');
     paste = await openTerminal(c.workspace, c.engine.dockerHost);
@@ -24,7 +24,7 @@ describe('after manual changes to a swarm', () => {
     // No routine look helps from here on.
     c.restart({ SKEP_RESYNC: '1h' });
     // A status without news is not written anew.
-    await c.commit({ ...WISH, spec: { health: { unhealthyAfter: '10m' } } });
+    await c.commit({ ...SPEC, spec: { health: { unhealthyAfter: '10m' } } });
     await c.until('looked at', ({ status }) => Number(status.controller?.term) > 1 && status.phase === 'Ready');
   });
   afterAll(() => c?.down());

@@ -118,7 +118,7 @@ it('the advice for a server leads to a swarm that skep can adopt', async () => {
 }, 600_000);
 
 it('the doctor reports engine problems, and passes once its advice is followed', async () => {
-  const path = join(workspace.state, 'wish.yaml');
+  const path = join(workspace.state, 'spec.yaml');
   const document = parse(await withWorkers('echo'));
   const examine = async () => (await skep('doctor', path)).said;
   const settings = (json: string) => on('echo')(`mkdir -p /etc/docker && echo '${json}' >/etc/docker/daemon.json`);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { aDesired, type SpecOptions } from '../support/planner/builders.ts';
 
-const policies = (wish: SpecOptions) => Object.fromEntries(aDesired(wish).pools.map((p) => [p.name, p.rollout]));
+const policies = (options: SpecOptions) => Object.fromEntries(aDesired(options).pools.map((p) => [p.name, p.rollout]));
 
 describe('the rollout policy of a pool', () => {
   it('is inherited from the spec unless the pool overrides it', () => {

@@ -7,7 +7,7 @@ import type { Provider } from '../../src/providers/provider.ts';
 import { aBackup } from '../cli/support/backup-cli.ts';
 import { createCliBench } from '../cli/support/cli-context.ts';
 import { aStatus, put, putStatus } from '../cli/support/status-builder.ts';
-import { aCheckUp } from '../support/network/check-ups.ts';
+import { aSwarmInspection } from '../support/network/swarm-inspections.ts';
 import { aService } from '../support/planner/builders.ts';
 
 const inStack = (name: string, over: Partial<ServiceView> = {}) =>
@@ -33,7 +33,7 @@ const SPEC = {
 
 /** The findings of `skep doctor prod` about a rebuild. `ignored`: the content of .gitignore, or null for no repository. */
 async function doctor(services: readonly ServiceView[], compose: string, ignored: string | null) {
-  const seen = aCheckUp({ swarm: { ...aCheckUp().swarm, services, tasks: [] } });
+  const seen = aSwarmInspection({ swarm: { ...aSwarmInspection().swarm, services, tasks: [] } });
   const provider = { inspectSwarm: async () => ok(seen), close: async () => {} } as unknown as Provider;
   const { dir, run, stdout } = await createCliBench({
     provider: async () => provider,

@@ -154,7 +154,7 @@ describe('a machine', () => {
       const { file, ask } = ASKED[kind];
       const hashOf = (spec: ClusterSpec) => expand(spec, SOURCE).pools.at(-1)?.machineHash;
       expect(await ask(changed), `${field} reaches no machine: pass it on in ${file}`).not.toEqual(await ask(usual));
-      const forgotten = `${field} replaces no machine: add it to MADE_OF in src/model/machine-hash.ts`;
+      const forgotten = `${field} replaces no machine: add it to HASHED_FIELDS in src/model/machine-hash.ts`;
       expect(hashOf(changed), forgotten).not.toBe(hashOf(usual));
     },
   );

@@ -117,7 +117,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   const stackIsHealthy = (): Promise<StatusFile> =>
     workspace.until(NAME, 'healthy in its stack', ({ status }) => status.stacks?.[0]?.state === 'Healthy', LIMIT_MS);
   /** Docker's members, EC2's instances and the groups are the same machines, and nothing else is there. */
-  const expectWhole = async (counts: Readonly<Record<string, number>>): Promise<void> => {
+  const expectConverged = async (counts: Readonly<Record<string, number>>): Promise<void> => {
     const groups = await groupsOf(account, NAME);
     const desired = groups.map((g) => [g.AutoScalingGroupName.replace(/.*-Pool-/, ''), g.DesiredCapacity]);
     expect(Object.fromEntries(desired)).toEqual(counts);
@@ -161,7 +161,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   it('is created with stacks, groups that only skep changes, and managers and workers in one swarm', async () => {
     await commit();
     await untilReady(NODES);
-    await expectWhole({ managers: MANAGERS, web: WORKERS });
+    await expectConverged({ managers: MANAGERS, web: WORKERS });
     const names = ['Base', 'Pool-managers', 'Pool-web'].map((each) => `skep-${NAME}-${each} CREATE_COMPLETE`);
     expect((await stacksOf(account, NAME)).map((each) => each.replace('UPDATE', 'CREATE'))).toEqual(names);
     for (const { SuspendedProcesses } of await groupsOf(account, NAME)) {
@@ -205,11 +205,11 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
   it.runIf(LONG)('scales up by a worker and by a pool, and scales down', async () => {
     await commit({ workers: { web: 3, batch: 1 } });
     await untilReady(NODES + 2);
-    await expectWhole({ managers: 3, web: 3, batch: 1 });
+    await expectConverged({ managers: 3, web: 3, batch: 1 });
     await commit();
     await untilReady(NODES);
     await eventually('both are gone', LIMIT_MS, () =>
-      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+      expectConverged({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
   });
 
@@ -234,7 +234,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     expect(skep.log()).toContain('parameter MaxSize is 7, declared 2000');
     await account.aws('autoscaling', 'set-desired-capacity', ...group, '--desired-capacity', '3');
     await eventually('what was made is gone', LIMIT_MS, () =>
-      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+      expectConverged({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
     await untilReady(NODES);
     expect(await ids('managers')).toEqual(before[0]);
@@ -247,7 +247,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await eventually('it is missed', LIMIT_MS, async () => !(await ids('web')).includes(victim));
     await untilReady(NODES, since);
     await eventually('no trace of it', 60_000, () =>
-      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+      expectConverged({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
   });
 
@@ -268,7 +268,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await takeAway(id);
     await untilReady(NODES);
     await eventually('no trace of it', 60_000, () =>
-      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+      expectConverged({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
   });
 
@@ -285,7 +285,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await commit(LARGE);
     await untilReady(NODES, since);
     await eventually('the old are gone', 60_000, () =>
-      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+      expectConverged({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
     expect(await least.stop()).toBe(2);
     const after = await instancesOf(account, NAME);

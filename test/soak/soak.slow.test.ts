@@ -19,7 +19,7 @@ const DAYS = Number(process.env.SKEP_TEST_SOAK_DAYS ?? 1);
 const HOUR = 3_600_000;
 /** Something befalls each cluster so often, on average. */
 const EVERY_MS = Number(process.env.SKEP_TEST_SOAK_EVERY_HOURS ?? 3) * HOUR;
-/** After the last misfortune. Longest of what is waited for: unhealthyAfter, startupTimeout, three starts in ten minutes. */
+/** After the last fault. Longest of what is waited for: unhealthyAfter, startupTimeout, three starts in ten minutes. */
 const QUIET_MS = 2 * HOUR;
 /** Hints make it fast; the resync of 60 s is not what is soaked here. */
 const RESYNC_MS = HOUR;

@@ -8,7 +8,7 @@ import type { Table } from '../../src/providers/aws/table/table.ts';
 import { wakeController } from '../../src/providers/aws/table/wakeup.ts';
 import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aFounding } from '../providers/aws/items.ts';
-import { expectWhole, keepFor, namesOf, recordOf } from '../support/planner/healing.ts';
+import { expectConverged, namesOf, reconcileFor, recordOf } from '../support/planner/healing.ts';
 import { createTableLife } from '../support/table/table-life.ts';
 import { makeTable, STORES_OF_LIVES, type TestTable } from './tables.ts';
 
@@ -34,7 +34,7 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
       expect(await founding()).toMatchObject({ swarm: swarmId });
       const workers = await namesOf(sim, 'web');
       for (const id of await namesOf(sim, 'managers')) await sim.acts.removeMachine(sim.cluster, id);
-      await keepFor(sim, MINUTE);
+      await reconcileFor(sim, MINUTE);
       expect(sim.status().status.holds.map(({ reason }) => reason)).toEqual(['QuorumLost']);
       expect(await founding()).toMatchObject({ swarm: swarmId });
 
@@ -43,7 +43,7 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
       const until = at + 15 * MINUTE;
       sim.intents.push({ id: 'r1', kind: 'recover', by: 'ann', at, reason: null, until, recovery });
       await sim.keep(15 * MINUTE);
-      await expectWhole(sim, 3, 2);
+      await expectConverged(sim, 3, 2);
       expect(await namesOf(sim, 'web')).toEqual(workers);
       const record = await recordOf(sim);
       expect(record.swarmId).not.toBe(swarmId);
@@ -72,7 +72,7 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
     try {
       sim.declare({ managers: 3 });
       await sim.keep(10 * MINUTE);
-      await expectWhole(sim, 3, 0);
+      await expectConverged(sim, 3, 0);
       expect(await namesOf(sim)).not.toContain(gone[0]);
       const last = must(await readFounding(own.table, DEMO, signal));
       expect(last?.swarm).toBe((await recordOf(sim)).swarmId);
@@ -123,7 +123,7 @@ describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on 
       isDying = false;
       sim.declare({ managers: 1, workers: { web: 1 } });
       await sim.keep();
-      await expectWhole(sim, 1, 1);
+      await expectConverged(sim, 1, 1);
     } finally {
       await stop();
       own.close();

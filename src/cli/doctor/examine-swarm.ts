@@ -19,7 +19,7 @@ import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 
 export interface ExaminedSwarm {
-  readonly checkUp: SwarmInspection;
+  readonly inspection: SwarmInspection;
   readonly findings: readonly SwarmFinding[];
   readonly durationMs: number;
 }
@@ -36,19 +36,19 @@ export async function examineSwarm(
   const status = 'spec' in target ? await readStatus(paths.status, target.spec.metadata.name) : null;
   const provider = await context.provider(kind, await ownerOf(status, paths, context), paths);
   try {
-    const checkUp = await collectSwarmInspection(target, provider, context);
-    if (!checkUp.ok) throw new CliError(describeProblem(checkUp.problem));
+    const inspection = await collectSwarmInspection(target, provider, context);
+    if (!inspection.ok) throw new CliError(describeProblem(inspection.problem));
     const cluster = 'spec' in target ? (target.spec.metadata.name as ClusterName) : null;
-    const findings = checkSwarm(checkUp.value, clock.now(), 'spec' in target ? target.spec : null).map((finding) =>
-      withCommandTargets(finding, checkUp.value.swarm, (machine, command) =>
+    const findings = checkSwarm(inspection.value, clock.now(), 'spec' in target ? target.spec : null).map((finding) =>
+      withCommandTargets(finding, inspection.value.swarm, (machine, command) =>
         cluster === null ? null : (provider.commandLineFor?.(cluster, machine, command) ?? null),
       ),
     );
     if ('spec' in target) {
       const inputs = await readRebuildInputs(target, paths.specs, context);
-      findings.push(...checkRebuild(target.spec, checkUp.value.swarm.services, status?.status ?? null, inputs));
+      findings.push(...checkRebuild(target.spec, inspection.value.swarm.services, status?.status ?? null, inputs));
     }
-    return { checkUp: checkUp.value, findings, durationMs: clock.monotonic() - startedAt };
+    return { inspection: inspection.value, findings, durationMs: clock.monotonic() - startedAt };
   } finally {
     await provider.close();
   }

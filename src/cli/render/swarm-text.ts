@@ -24,14 +24,14 @@ export interface SwarmTextOptions {
 
 /** Renders the doctor report for a swarm: each problem, its impact, and the commands that fix it. */
 export function swarmText(
-  { checkUp, findings, durationMs }: ExaminedSwarm,
+  { inspection, findings, durationMs }: ExaminedSwarm,
   { survey, cluster, width, paint }: SwarmTextOptions,
 ): readonly string[] {
-  const { members } = checkUp.swarm;
+  const { members } = inspection.swarm;
   const managers = members.filter(({ role }) => role === 'manager').length;
   const size = `${plural(members.length, 'server')}, ${plural(managers, 'manager')}`;
-  const address = members.find(({ id }) => id === checkUp.self)?.address ?? 'SERVER';
-  const manager = checkUp.servers.find(({ node }) => node === checkUp.self)?.ssh ?? survey?.destination ?? '';
+  const address = members.find(({ id }) => id === inspection.self)?.address ?? 'SERVER';
+  const manager = inspection.servers.find(({ node }) => node === inspection.self)?.ssh ?? survey?.destination ?? '';
   const isLocalhost = survey?.socket !== undefined;
   const heading = `${cluster ?? (isLocalhost ? 'This swarm' : survey?.destination)}: ${size}. Checked in ${Math.max(1, Math.round(durationMs / 1_000))} s; nothing was changed.`;
   const localizeCommands = (text: string): string => (cluster === null ? onManager(text) : withName(text, cluster));
@@ -74,7 +74,7 @@ export function swarmText(
     ...(survey && hasManagerCommands && !isLocalhost
       ? [`Run docker commands on a manager:  ssh ${sshCommandArguments(manager)}`]
       : []),
-    ...(survey && checkUp.managedBy === null
+    ...(survey && inspection.managedBy === null
       ? [`To manage this swarm (asks first):  ${SKEP.adopt(isLocalhost ? address : manager, 'prod')}`]
       : []),
     ...(cluster === null ? [] : [`To see what skep is doing:  ${SKEP.explain(cluster)}`]),

@@ -10,9 +10,9 @@ import { unpinnedServices } from './check-services.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** Checks connectivity between containers. Docker reports everything as healthy even when it is broken. */
-export function checkSwarmNetwork(checkUp: SwarmInspection): readonly SwarmFinding[] {
-  const { networks, faults, servers: checked } = checkUp;
-  const dataNodes = new Map(unpinnedServices(checkUp).map(({ service, dataOn }) => [service.id, dataOn]));
+export function checkSwarmNetwork(inspection: SwarmInspection): readonly SwarmFinding[] {
+  const { networks, faults, servers: checked } = inspection;
+  const dataNodes = new Map(unpinnedServices(inspection).map(({ service, dataOn }) => [service.id, dataOn]));
   const faultFindings = faults.map((fault): SwarmFinding => {
     const remediations = networkRemediationsOf(fault, networks, (service) => dataNodes.get(service) ?? null);
     // These are only notices in the status, but some clients fail until they are fixed.
@@ -48,7 +48,7 @@ export function checkSwarmNetwork(checkUp: SwarmInspection): readonly SwarmFindi
     ...(resolvedCount > 0 && hasNoMissingEntries
       ? [{ check: 'network', level: 'ok', saw: `${plural(resolvedCount, 'service')} resolved by DNS` } as const]
       : []),
-    ...checkPublishedPorts(checkUp),
+    ...checkPublishedPorts(inspection),
   ];
 }
 

@@ -22,8 +22,8 @@ const HOST_CHECKS = [
 ] as const;
 
 /** The host conditions of the servers, worded like notices: disks, memory, clocks, updates and restarts. */
-export function checkServers(checkUp: SwarmInspection, now: number): readonly SwarmFinding[] {
-  const notices = noticesOf(asObserved(checkUp, now), null, null).filter(
+export function checkServers(inspection: SwarmInspection, now: number): readonly SwarmFinding[] {
+  const notices = noticesOf(asObserved(inspection, now), null, null).filter(
     ({ kind }) => !REPORTED_ELSEWHERE.includes(kind),
   );
   const warn = (check: SwarmFinding['check'], { what, cure, condition }: Notice): SwarmFinding => {
@@ -35,25 +35,25 @@ export function checkServers(checkUp: SwarmInspection, now: number): readonly Sw
     };
   };
   const skipped = (select: (server: CheckedServer) => readonly SkippedCheck[] | undefined): readonly Notice[] =>
-    skippedNotices(asObserved(checkUp, now, select));
+    skippedNotices(asObserved(inspection, now, select));
   return [
-    ...(notices.length === 0 ? passedFindings(checkUp) : notices.map((notice) => warn('servers', notice))),
-    ...uncheckedServers(checkUp),
+    ...(notices.length === 0 ? passedFindings(inspection) : notices.map((notice) => warn('servers', notice))),
+    ...uncheckedServers(inspection),
     ...skipped(({ skippedChecks }) => skippedChecks).map((notice) => warn('servers', notice)),
     ...skipped(({ network }) => network?.unknown).map((notice) => warn('network', notice)),
   ];
 }
 
 /** Names only the checks that ran on every server that was reached. */
-function passedFindings(checkUp: SwarmInspection): readonly SwarmFinding[] {
-  const reached = checkUp.servers.filter(({ error, signs }) => error === null && signs !== null);
+function passedFindings(inspection: SwarmInspection): readonly SwarmFinding[] {
+  const reached = inspection.servers.filter(({ error, signs }) => error === null && signs !== null);
   const skipped = reached.flatMap(({ skippedChecks = [] }) => skippedChecks.map(({ check }) => check));
   const names = HOST_CHECKS.flatMap(([check, name]) => (skipped.includes(check) ? [] : [name]));
   if (reached.length === 0 || names.length === 0) return [];
   const checks = names.join(', ').replace(/, (\w+)$/, ' and $1');
   const scope =
-    reached.length < checkUp.servers.length
-      ? ` of ${formatList(reached.map(({ node }) => nameOf(node, checkUp)))}`
+    reached.length < inspection.servers.length
+      ? ` of ${formatList(reached.map(({ node }) => nameOf(node, inspection)))}`
       : '';
   return [{ check: 'servers', level: 'ok', saw: `${checks}${scope}` }];
 }
@@ -62,14 +62,14 @@ const nameOf = (node: NodeId, { swarm }: SwarmInspection): string =>
   swarm.members.find(({ id }) => id === node)?.hostname ?? node;
 
 /** Reports the servers that could not be checked. */
-function uncheckedServers(checkUp: SwarmInspection): readonly SwarmFinding[] {
-  const { servers } = checkUp;
+function uncheckedServers(inspection: SwarmInspection): readonly SwarmFinding[] {
+  const { servers } = inspection;
   const unreachable = servers.filter(({ error }) => error !== null);
   const reasons = [...new Set(unreachable.map(({ error }) => error))];
   const findings = reasons.map((reason): SwarmFinding => {
     const affected = unreachable.filter(({ error }) => error === reason);
     const [{ ssh = '' } = {}] = affected;
-    const message = `cannot check ${formatList(affected.map(({ node }) => nameOf(node, checkUp)))}, because Docker is not reachable there over SSH: ${reason}`;
+    const message = `cannot check ${formatList(affected.map(({ node }) => nameOf(node, inspection)))}, because Docker is not reachable there over SSH: ${reason}`;
     const command = ON_CONTROLLER_HOST.checkEngine(`ssh ${sshCommandArguments(ssh)}`);
     return {
       check: 'servers',

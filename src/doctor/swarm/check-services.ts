@@ -10,11 +10,11 @@ import { plural } from '../../report/words.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** Checks that services are running and cannot be rescheduled away from their data. */
-export const checkServices = (checkUp: SwarmInspection): readonly SwarmFinding[] => [
-  ...checkReplicas(checkUp.swarm),
-  ...checkGlobalServices(checkUp.swarm),
-  ...checkDisplacedData(checkUp),
-  ...checkUnpinnedData(checkUp),
+export const checkServices = (inspection: SwarmInspection): readonly SwarmFinding[] => [
+  ...checkReplicas(inspection.swarm),
+  ...checkGlobalServices(inspection.swarm),
+  ...checkDisplacedData(inspection),
+  ...checkUnpinnedData(inspection),
 ];
 
 /** The states of a task that is assigned to a node and is starting or running. */
@@ -90,12 +90,14 @@ export function unpinnedServices({ swarm, things }: SwarmInspection): readonly U
 }
 
 /** Reports services that run, or may be running, on a copy of their volumes that does not hold their data. */
-function checkDisplacedData(checkUp: SwarmInspection): readonly SwarmFinding[] {
-  const displaced = displacedVolumeNotices(checkUp.swarm, 'NAME').map(({ what, cure }): SwarmFinding => {
+function checkDisplacedData(inspection: SwarmInspection): readonly SwarmFinding[] {
+  const displaced = displacedVolumeNotices(inspection.swarm, 'NAME').map(({ what, cure }): SwarmFinding => {
     const effect = 'The service may be running on an empty volume.';
     return { check: 'data', level: 'trouble', saw: what, effect, cures: [{ description: cure }] };
   });
-  const suspects = unpinnedServices(checkUp).filter(({ service, copies }) => !service.displaced && copies.length > 0);
+  const suspects = unpinnedServices(inspection).filter(
+    ({ service, copies }) => !service.displaced && copies.length > 0,
+  );
   const possible = suspects.map(({ service, volumes, member, copies, dataOn }): SwarmFinding => {
     const message = `${service.name} runs on ${member.hostname}, and ${formatList(volumes)} may also be on ${formatList(copies)}`;
     const effect = 'The service may have left its data there, and can move again after a failure or an update.';
@@ -112,8 +114,10 @@ function checkDisplacedData(checkUp: SwarmInspection): readonly SwarmFinding[] {
   return [...displaced, ...possible];
 }
 
-function checkUnpinnedData(checkUp: SwarmInspection): readonly SwarmFinding[] {
-  const unpinned = unpinnedServices(checkUp).filter(({ service, copies }) => !service.displaced && copies.length === 0);
+function checkUnpinnedData(inspection: SwarmInspection): readonly SwarmFinding[] {
+  const unpinned = unpinnedServices(inspection).filter(
+    ({ service, copies }) => !service.displaced && copies.length === 0,
+  );
   const [first] = unpinned;
   if (!first) return [];
   const descriptions = unpinned.map(

@@ -15,17 +15,17 @@ import type { SwarmFinding } from './finding.ts';
  *   controller handles those
  */
 export function checkSwarm(
-  checkUp: SwarmInspection,
+  inspection: SwarmInspection,
   now: number,
   spec: ClusterSpec | null = null,
 ): readonly SwarmFinding[] {
   const findings = [
-    ...checkSwarmNetwork(checkUp),
-    ...checkMembers(checkUp.swarm).map((finding) => (spec ? { ...finding, cures: [] } : finding)),
-    ...checkServices(checkUp),
-    ...checkClientAccess(checkUp),
-    ...checkBackups(checkUp, spec),
-    ...checkServers(checkUp, now),
+    ...checkSwarmNetwork(inspection),
+    ...checkMembers(inspection.swarm).map((finding) => (spec ? { ...finding, cures: [] } : finding)),
+    ...checkServices(inspection),
+    ...checkClientAccess(inspection),
+    ...checkBackups(inspection, spec),
+    ...checkServers(inspection, now),
   ];
   const levels = ['trouble', 'warning', 'ok'] as const;
   return levels.flatMap((level) => findings.filter((finding) => finding.level === level));

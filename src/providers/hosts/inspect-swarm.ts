@@ -27,7 +27,7 @@ const MAX_CONCURRENT_PROBES = 8;
 const HOST_CHECK_TIMEOUT_MS = 30_000;
 
 /** Checks a swarm through one of its managers, and then each of its servers. Read-only. */
-export async function checkUp(
+export async function inspectSwarm(
   options: SurveyOptions,
   remote: Tunnels,
   clock: Clock,

@@ -20,7 +20,7 @@ import { createClaims } from './claims.ts';
 import { createDeclare, sshOf } from './declare.ts';
 import { createExamine } from './examine.ts';
 import { inspectServers } from './free-servers.ts';
-import { checkUp } from './inspect-swarm.ts';
+import { inspectSwarm } from './inspect-swarm.ts';
 import { withOwnKey } from './installed/own-key.ts';
 import { createMachines } from './machines.ts';
 import { surveySwarm } from './survey.ts';
@@ -92,11 +92,11 @@ export function createHostsProvider({ specs, spawn, installed, ...options }: Hos
     preflightServers: (servers, ssh, signal) => inspectServers(servers, ssh, tunnels, clock, signal),
     describeExistingSwarm: (options, signal) => surveySwarm(options, tunnels, clock, signal),
     async inspectSwarm(request, signal) {
-      if (!('spec' in request)) return checkUp(request, tunnels, clock, signal);
+      if (!('spec' in request)) return inspectSwarm(request, tunnels, clock, signal);
       const entries = request.spec.spec.hosts?.machines ?? [];
-      let result: Awaited<ReturnType<typeof checkUp>> = refused('the cluster spec lists no manager');
+      let result: Awaited<ReturnType<typeof inspectSwarm>> = refused('the cluster spec lists no manager');
       for (const { ssh: destination } of entries.filter(({ pool }) => pool === MANAGERS)) {
-        result = await checkUp({ destination, ssh: sshOf(request, specs) }, tunnels, clock, signal);
+        result = await inspectSwarm({ destination, ssh: sshOf(request, specs) }, tunnels, clock, signal);
         if (result.ok) return result;
       }
       return result;

@@ -5,8 +5,8 @@ import { ok } from '../../../src/base/result.ts';
 import { doctorReportSchema } from '../../../src/model/finding.ts';
 import { detectNetworkFaults } from '../../../src/model/network/detect-faults.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { aCheckUp } from '../../support/network/check-ups.ts';
 import { askedAll, idOf, SHOP, someNetworks } from '../../support/network/networks.ts';
+import { aSwarmInspection } from '../../support/network/swarm-inspections.ts';
 import { createCliBench } from '../support/cli-context.ts';
 import { aHost, anEngine, anExam } from '../support/host-exam.ts';
 import { put } from '../support/status-builder.ts';
@@ -141,7 +141,7 @@ describe('skep doctor with several servers', () => {
 
 describe('skep doctor with a swarm', () => {
   const asked: unknown[] = [];
-  const provider = (seen = aCheckUp()) => ({
+  const provider = (seen = aSwarmInspection()) => ({
     provider: async () =>
       ({
         inspectSwarm: async (request: unknown) => {
@@ -173,15 +173,15 @@ describe('skep doctor with a swarm', () => {
     const names = [{ network: SHOP, name: 'api', tasks: 1, found: 0 }];
     const findings = askedAll(['m1', 'm2', 'm3', 'w1', 'w2'], undefined, { m1: { entries: lost }, m2: { names } });
     const bench = await createCliBench(
-      provider(aCheckUp({ networks, faults: detectNetworkFaults(findings, networks) })),
+      provider(aSwarmInspection({ networks, faults: detectNetworkFaults(findings, networks) })),
     );
     expect(await bench.run('doctor', 'm1')).toBe(1);
     await expect(bench.stdout.text()).toMatchFileSnapshot('../render/doctor-swarm.txt');
   });
 
   it('conforms to its schema with -o json', async () => {
-    const members = aCheckUp().swarm.members.slice(1);
-    const bench = await createCliBench(provider(aCheckUp({ swarm: { ...aCheckUp().swarm, members } })));
+    const members = aSwarmInspection().swarm.members.slice(1);
+    const bench = await createCliBench(provider(aSwarmInspection({ swarm: { ...aSwarmInspection().swarm, members } })));
     expect(await bench.run('doctor', 'root@m2', '-o', 'json')).toBe(0);
     const report = doctorReportSchema.parse(JSON.parse(bench.stdout.text()));
     expect(report.findings[0]).toMatchObject({
@@ -202,8 +202,8 @@ describe('skep doctor with a swarm', () => {
   });
 
   it('accepts a cluster name, and points to what skep is doing about the problem', async () => {
-    const { swarm } = aCheckUp();
-    const seen = aCheckUp({ swarm: { ...swarm, members: swarm.members.slice(1) } });
+    const { swarm } = aSwarmInspection();
+    const seen = aSwarmInspection({ swarm: { ...swarm, members: swarm.members.slice(1) } });
     const bench = await createCliBench(provider(seen));
     const hosts = { machines: [{ name: 'm1', ssh: 'm1', pool: 'managers' }] };
     const spec = { provider: 'hosts', managers: { count: 1 }, hosts };

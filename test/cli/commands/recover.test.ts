@@ -7,7 +7,7 @@ import { DEFAULT_SWARM_SECURITY } from '../../../src/model/swarm/swarm-security.
 import type { Provider } from '../../../src/providers/provider.ts';
 import { UNLOCK_KEY } from '../../../src/providers/simulated/world.ts';
 import { openEncryptedBackup } from '../../../src/swarm-backup/encrypted-backup.ts';
-import { expectWhole, holdsOf, keepFor, namesOf, recordOf } from '../../support/planner/healing.ts';
+import { expectConverged, holdsOf, namesOf, reconcileFor, recordOf } from '../../support/planner/healing.ts';
 import { createCliWithController, lose, said, type Workspace } from '../support/cli-with-controller.ts';
 import { put } from '../support/status-builder.ts';
 import { aSwarmArchive } from '../support/swarm-archive.ts';
@@ -41,7 +41,7 @@ describe('skep recover', () => {
     expect(await workspace.run('recover', 'demo')).toBe(0);
     expect(said(workspace)).toContain('the swarm is recovered');
     await workspace.sim.keep(600_000);
-    await expectWhole(workspace.sim, 3, 1);
+    await expectConverged(workspace.sim, 3, 1);
     expect((await recordOf(workspace.sim)).swarmId).toBe(swarmId);
   });
 
@@ -51,7 +51,7 @@ describe('skep recover', () => {
 
     await workspace.sim.acts.freeze(workspace.sim.cluster, first as MachineId);
     await workspace.sim.acts.removeMachine(workspace.sim.cluster, second as MachineId);
-    await keepFor(workspace.sim, 60_000);
+    await reconcileFor(workspace.sim, 60_000);
     expect(await workspace.run('recover', 'demo')).toBe(1);
     expect(said(workspace)).toContain(`${first} is running, but its engine is unreachable`);
     expect(await workspace.intents()).toEqual([]);
@@ -75,7 +75,7 @@ describe('skep recover', () => {
     async function locked(): Promise<Workspace> {
       const workspace = await createCliWithController({ answer: 'yes' });
       await workspace.sim.acts.autolock(workspace.sim.cluster, true);
-      await keepFor(workspace.sim, 10_000);
+      await reconcileFor(workspace.sim, 10_000);
       await lose(workspace, 2);
       await writeFile(join(workspace.bench.dir, 'right'), `To unlock, use:\n\n    ${UNLOCK_KEY}\n`);
       await writeFile(join(workspace.bench.dir, 'wrong'), 'SWMKEY-1-another');
@@ -93,7 +93,7 @@ describe('skep recover', () => {
         signal,
       );
       expect(forced.ok).toBe(false);
-      await keepFor(sim, 10_000);
+      await reconcileFor(sim, 10_000);
     }
     const machines = ({ sim }: Workspace) => sim.worlds.read(sim.cluster)?.machines;
     /** An older skep noted nothing of it. */
@@ -148,7 +148,7 @@ describe('skep recover', () => {
       expect(await workspace.run('recover', 'demo', '--unlock-key-file', 'right')).toBe(0);
       expect(said(workspace)).toContain('skep unlocks the keys on the disk of');
       await workspace.sim.keep(600_000);
-      await expectWhole(workspace.sim, 3, 1);
+      await expectConverged(workspace.sim, 3, 1);
       expect((await workspace.sim.world()).swarm?.security).toMatchObject({ autolock: true });
       expect(said(workspace)).not.toContain(UNLOCK_KEY);
     });
@@ -162,13 +162,13 @@ describe('skep recover', () => {
       const { swarmId } = await recordOf(sim);
       const before = await namesOf(sim);
       for (const id of before) await sim.acts.expire(sim.cluster, id);
-      await keepFor(sim, 60_000);
+      await reconcileFor(sim, 60_000);
       expect(sim.status().status.holds).toMatchObject([{ reason: 'QuorumLost', release: 'skep recover demo' }]);
       expect(await workspace.run('recover', 'demo', '--start-over')).toBe(1);
       expect(said(workspace)).toContain('has the swarm state: skep recover demo recovers the swarm');
       expect(await workspace.run('recover', 'demo')).toBe(0);
       await sim.keep(600_000);
-      await expectWhole(sim, managers, 1);
+      await expectConverged(sim, managers, 1);
       expect((await recordOf(sim)).swarmId).toBe(swarmId);
       expect(await namesOf(sim)).toEqual(before);
     },
@@ -178,7 +178,7 @@ describe('skep recover', () => {
     const workspace = await createCliWithController({ answer: 'yes', managers: 5 });
     const { sim } = workspace;
     await sim.acts.autolock(sim.cluster, true);
-    await keepFor(sim, 10_000);
+    await reconcileFor(sim, 10_000);
     const [, , , , other] = await lose(workspace, 3);
     await writeFile(join(workspace.bench.dir, 'right'), UNLOCK_KEY);
     expect(await workspace.run('recover', 'demo', '--unlock-key-file', 'right')).toBe(0);
@@ -186,11 +186,11 @@ describe('skep recover', () => {
     expect(said(workspace)).toContain(
       `${other} joins the recovered swarm: within a minute it asks for its unlock key (${unlock}), and then it becomes a manager again`,
     );
-    await keepFor(sim, 60_000);
+    await reconcileFor(sim, 60_000);
     expect(sim.status().status.holds).toMatchObject([{ reason: 'Locked', release: unlock }]);
     await sim.acts.unlock(sim.cluster, other as MachineId);
     await sim.keep(600_000);
-    await expectWhole(sim, 5, 1);
+    await expectConverged(sim, 5, 1);
   });
 
   it('starts over when all managers are lost, after listing what is lost with them', async () => {
@@ -202,7 +202,7 @@ describe('skep recover', () => {
       `skep abandons swarm ${swarmId}: its services, secrets, configs and networks are lost`,
     );
     await workspace.sim.keep(600_000);
-    await expectWhole(workspace.sim, 3, 1);
+    await expectConverged(workspace.sim, 3, 1);
   });
 
   it('accepts only one recovery method, and requires a key with a backup', async () => {
@@ -253,7 +253,7 @@ describe('skep backup of the swarm state', () => {
     expect(sealed.metadata.machine).not.toBe(leader);
     expect(Buffer.concat(await sealed.state().toArray()).equals(STATE)).toBe(true);
     await workspace.sim.keep(600_000);
-    await expectWhole(workspace.sim, 3, 1);
+    await expectConverged(workspace.sim, 3, 1);
     expect(await namesOf(workspace.sim)).toEqual(before);
     expect((await recordOf(workspace.sim)).intents).toEqual([]);
   });
@@ -266,7 +266,7 @@ describe('skep backup of the swarm state', () => {
     expect(await workspace.intents()).toEqual([]);
     expect(await workspace.run('backup', 'demo', '--key-file', 'key', '--yes-i-know', 'demo')).toBe(0);
     await workspace.sim.keep(600_000);
-    await expectWhole(workspace.sim, 1, 1);
+    await expectConverged(workspace.sim, 1, 1);
   });
 
   it('deletes a backup that is not restorable, and has the manager restarted', async () => {
@@ -278,7 +278,7 @@ describe('skep backup of the swarm state', () => {
     expect(workspace.bench.stderr.text()).toContain('Backup failed');
     await expect(readFile(join(workspace.bench.dir, 'b'))).rejects.toThrow('ENOENT');
     await workspace.sim.keep(600_000);
-    await expectWhole(workspace.sim, 3, 1);
+    await expectConverged(workspace.sim, 3, 1);
   });
 
   it('fails with an error when the data is truncated in transit', async () => {
@@ -304,7 +304,7 @@ describe('skep backup of the swarm state', () => {
     expect(await workspace.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
     await expect(readFile(join(workspace.bench.dir, 'b'))).rejects.toThrow('ENOENT');
     await workspace.sim.keep(600_000);
-    await expectWhole(workspace.sim, 3, 1);
+    await expectConverged(workspace.sim, 3, 1);
   });
 
   it('refuses for a simulated cluster, without a key, or while no manager can be spared', async () => {
@@ -316,7 +316,7 @@ describe('skep backup of the swarm state', () => {
     const real = await createCliWithController({ provider: (raw) => withDisks(raw) });
     await writeFile(join(real.bench.dir, 'key'), KEY);
     await real.sim.acts.freeze(real.sim.cluster, (await namesOf(real.sim, 'managers'))[0] as MachineId);
-    await keepFor(real.sim, 30_000);
+    await reconcileFor(real.sim, 30_000);
     expect(holdsOf(real.sim)).toEqual([]);
     expect(await real.run('backup', 'demo', '--key-file', 'key')).toBe(1);
     expect(real.bench.stderr.text()).toContain('skep cannot stop one');

@@ -5,7 +5,7 @@ import { runCli } from '../../../src/cli/run-cli.ts';
 import { createInbox } from '../../../src/controller/store/inbox.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { aCluster, keepFor, namesOf, type SimulatedController } from '../../support/planner/healing.ts';
+import { aCluster, namesOf, reconcileFor, type SimulatedController } from '../../support/planner/healing.ts';
 import { type CliBench, createCliBench } from './cli-context.ts';
 import { aController, put } from './status-builder.ts';
 
@@ -73,7 +73,7 @@ export async function lose(workspace: Workspace, count: number): Promise<readonl
   const { sim } = workspace;
   const managers = await namesOf(sim, 'managers');
   for (const id of managers.slice(0, count)) await sim.acts.removeMachine(sim.cluster, id);
-  await keepFor(sim, 60_000);
+  await reconcileFor(sim, 60_000);
   return managers;
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../../src/model/ids.ts';
-import { aCluster, expectWhole, holdsOf, keepFor, namesOf, recordOf } from '../../support/planner/healing.ts';
+import { aCluster, expectConverged, holdsOf, namesOf, reconcileFor, recordOf } from '../../support/planner/healing.ts';
 import { recordWorlds, runningIn, swarmIn } from '../../support/planner/record-worlds.ts';
 
 /** What happened when managers were lost together, and what skep does instead. README.md tells what was learnt. */
@@ -18,13 +18,13 @@ describe('docker-archive/for-aws #153', () => {
       const sim = await aCluster({ managers: 3, workers: { web: 2 } });
       const before = await namesOf(sim);
       for (const id of await namesOf(sim, 'managers')) await sim.acts[how](sim.cluster, id);
-      await keepFor(sim, 40 * MINUTE);
+      await reconcileFor(sim, 40 * MINUTE);
       expect(await namesOf(sim)).toEqual(before);
       expect(sim.status().status.because).toMatch(/managers are running but unreachable|has had no leader/);
       for (const id of before) await sim.acts[how === 'freeze' ? 'thaw' : 'heal'](sim.cluster, id);
       await sim.keep();
       expect(await namesOf(sim)).toEqual(before);
-      await expectWhole(sim, 3, 2);
+      await expectConverged(sim, 3, 2);
     },
   );
 
@@ -32,7 +32,7 @@ describe('docker-archive/for-aws #153', () => {
     const sim = await aCluster({ managers: 3, workers: { web: 5 } });
     const before = await namesOf(sim, 'web');
     for (const id of before) await sim.acts.cutOff(sim.cluster, id);
-    await keepFor(sim, 40 * MINUTE);
+    await reconcileFor(sim, 40 * MINUTE);
     expect(await namesOf(sim, 'web')).toEqual(before);
     expect(new Set(holdsOf(sim))).toEqual(new Set(['Braked']));
   });
@@ -49,9 +49,9 @@ describe('docker-archive/for-aws #39', () => {
     const { swarmId } = await recordOf(sim);
     if (!swarmId) throw new Error('no swarm');
     for (const id of await namesOf(sim, 'managers')) await sim.acts.removeMachine(sim.cluster, id);
-    await keepFor(sim, 20 * MINUTE);
+    await reconcileFor(sim, 20 * MINUTE);
     sim.declare({ managers: 3, workers: { web: 4 } });
-    await keepFor(sim, 20 * MINUTE);
+    await reconcileFor(sim, 20 * MINUTE);
     expect(holdsOf(sim)).toEqual(['QuorumLost']);
     expect(sim.status().status.because).toMatch(/0 of 3 managers respond .* skep recover demo .* --start-over/);
     expect(await namesOf(sim)).toEqual(workers);
@@ -59,7 +59,7 @@ describe('docker-archive/for-aws #39', () => {
     const recovery = { how: 'start-over', swarmId, removes: [] } as const;
     sim.intents.push({ id: 'agreed', kind: 'recover', by: 'ann', at, reason: null, until: at + MINUTE, recovery });
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 4);
+    await expectConverged(sim, 3, 4);
     expect(await namesOf(sim, 'web')).toEqual(expect.arrayContaining([...workers]));
   });
 });
@@ -77,7 +77,7 @@ describe('docker-archive/for-aws #30', () => {
       await sim.acts.removeMachine(sim.cluster, id);
       const seen = await recordWorlds(sim, 10 * MINUTE);
       expect(seen.filter((world) => swarmIn(world).id !== swarmId)).toEqual([]);
-      await expectWhole(sim, 3, 2);
+      await expectConverged(sim, 3, 2);
     }
     expect((await namesOf(sim, 'managers')).filter((id) => before.includes(id))).toEqual([]);
     expect(runningIn((await recordWorlds(sim, MINUTE))[0] as never, 'hello')).toBe(4);
@@ -90,9 +90,9 @@ describe('docker-archive/for-aws #30', () => {
       const { swarmId } = await recordOf(sim);
       for (const id of await namesOf(sim, 'managers')) {
         await sim.acts.removeMachine(sim.cluster, id);
-        await keepFor(sim, ms);
+        await reconcileFor(sim, ms);
       }
-      await keepFor(sim, 20 * MINUTE);
+      await reconcileFor(sim, 20 * MINUTE);
       expect(sim.worlds.read(sim.cluster)?.swarms.map(({ id }) => id)).toEqual([swarmId]);
       expect(holdsOf(sim)).toEqual(['QuorumLost']);
     },
@@ -127,7 +127,7 @@ describe('moby #33769', () => {
     const before = placesOf();
     await sim.acts.stopAll(sim.cluster);
     await sim.keep(10 * MINUTE);
-    await expectWhole(sim, 3, 2);
+    await expectConverged(sim, 3, 2);
     expect(placesOf()).toEqual(before);
     expect((await recordOf(sim)).swarmId).toBe(swarmId);
   });

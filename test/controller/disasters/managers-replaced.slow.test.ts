@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../../src/model/ids.ts';
-import { aCluster, expectWhole, namesOf, recordOf, type SimulatedController } from '../../support/planner/healing.ts';
+import {
+  aCluster,
+  expectConverged,
+  namesOf,
+  recordOf,
+  type SimulatedController,
+} from '../../support/planner/healing.ts';
 import {
   machinesOfMembers,
   majority,
@@ -42,7 +48,7 @@ describe('docker-archive/for-aws #81', () => {
     sim.declare({ managers: 5, spec: NEWER });
     const seen = await recordWorlds(sim, 60 * MINUTE);
     expectSafe(seen, 6);
-    await expectWhole(sim, 5, 0);
+    await expectConverged(sim, 5, 0);
     expect((await namesOf(sim)).filter((id) => before.includes(id))).toEqual([]);
   });
 });
@@ -59,7 +65,7 @@ describe('moby #30847', () => {
       const seen = await recordWorlds(sim, 10 * MINUTE);
       expect(Math.max(...seen.map((world) => swarmIn(world).peers.length))).toBe(3);
       expect(Math.min(...seen.map((world) => swarmIn(world).peers.length))).toBe(2);
-      await expectWhole(sim, 3, 1);
+      await expectConverged(sim, 3, 1);
     }
   });
 });
@@ -76,7 +82,7 @@ describe('docker-archive/deploykit #401 (InfraKit)', () => {
     sim.declare({ managers: 3, workers: { web: 3 }, spec: NEWER });
     const seen = await recordWorlds(sim, 60 * MINUTE);
     expectSafe(seen, 4);
-    await expectWhole(sim, 3, 3);
+    await expectConverged(sim, 3, 3);
     expect((await namesOf(sim)).filter((id) => before.includes(id))).toEqual([]);
     const old = seen.map((world) =>
       machinesOfMembers(world).flatMap((m) => (m && before.includes(m.id) ? [m.id] : [])),
@@ -96,7 +102,7 @@ describe('docker-archive/deploykit #401 (InfraKit)', () => {
       await sim.acts.removeMachine(sim.cluster, leaderOf(sim));
     });
     expect(hasDied).toBe(true);
-    await expectWhole(sim, 3, 3);
+    await expectConverged(sim, 3, 3);
     expect((await namesOf(sim)).filter((id) => before.includes(id))).toEqual([]);
   });
 });
@@ -118,7 +124,7 @@ describe('kubernetes-sigs/cluster-api #11772', () => {
       });
       ends.add(Math.max(...seen.map((world) => swarmIn(world).peers.length)));
       expect(seen.filter((world) => machinesOfMembers(world).includes(null))).toEqual([]);
-      await expectWhole(sim, 1, 0);
+      await expectConverged(sim, 1, 0);
       expect((await recordOf(sim)).swarmId).toBe(swarmId);
     }
     // Some of the moments were before the second joined raft, others after.

@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { injectBootFaults } from '../../../src/simulation/startup-faults.ts';
-import { aCluster, expectWhole, holdsOf, namesOf, type SimulatedController } from '../../support/planner/healing.ts';
+import {
+  aCluster,
+  expectConverged,
+  holdsOf,
+  namesOf,
+  type SimulatedController,
+} from '../../support/planner/healing.ts';
 import { recordWorlds, runningIn, swarmIn, type WorldHistory } from '../../support/planner/record-worlds.ts';
 
 /** What happened when workers were replaced, and what skep does instead. README.md tells what was learnt. */
@@ -25,7 +31,7 @@ async function replaced(labels: Record<string, string>): Promise<{ sim: Simulate
   const before = await namesOf(sim, 'web');
   sim.declare({ managers: 1, workers: WORKERS, spec: NEWER });
   const seen = await recordWorlds(sim, 60 * MINUTE);
-  await expectWhole(sim, 1, 3);
+  await expectConverged(sim, 1, 3);
   expect((await namesOf(sim, 'web')).filter((id) => before.includes(id))).toEqual([]);
   return { sim, seen };
 }

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { createWorkQueue, PRIORITIES, type Priority, type WorkQueue } from '../../../src/controller/loop/work-queue.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
 
-/** What the queue ought to know, kept in the plainest way: per key one wish, whether it is out, its back-off. */
+/** What the queue ought to know, kept in the plainest way: per key one request, whether it is out, its back-off. */
 interface Model {
-  readonly wishes: Map<string, { at: number; rank: number }>;
+  readonly requests: Map<string, { at: number; rank: number }>;
   readonly out: Set<string>;
   /** Changed specs that are out, and until when routine looks wait for them. */
   readonly awaited: Map<string, number>;
@@ -20,7 +20,7 @@ type Command = fc.AsyncCommand<Model, Real>;
 const ROUTINE = PRIORITIES.indexOf('resync');
 const due = (model: Model, now: number) => {
   const isKept = [...model.awaited.values()].some((until) => now < until);
-  return [...model.wishes].filter(
+  return [...model.requests].filter(
     ([key, { at, rank }]) => at <= now && !model.out.has(key) && !(isKept && rank === ROUTINE),
   );
 };
@@ -28,14 +28,14 @@ const due = (model: Model, now: number) => {
 const command = (label: string, run: (model: Model, real: Real) => Promise<void> | void, check = (_: Model) => true) =>
   ({ check, run: async (model, real) => run(model, real), toString: () => label }) as Command;
 
-const wish = (key: string, ms: number, priority: Priority): Command =>
-  command(`wish(${key}, ${ms}, ${priority})`, (model, { clock, queue }) => {
+const enqueue = (key: string, ms: number, priority: Priority): Command =>
+  command(`enqueue(${key}, ${ms}, ${priority})`, (model, { clock, queue }) => {
     const now = clock.monotonic();
     if (priority === 'spec') model.troubles.delete(key);
-    const before = model.wishes.get(key);
+    const before = model.requests.get(key);
     const at = Math.max(now + ms, model.troubles.get(key)?.notBefore ?? 0);
     const rank = PRIORITIES.indexOf(priority);
-    model.wishes.set(key, before ? { at: Math.min(before.at, at), rank: Math.min(before.rank, rank) } : { at, rank });
+    model.requests.set(key, before ? { at: Math.min(before.at, at), rank: Math.min(before.rank, rank) } : { at, rank });
     if (ms === 0) queue.add(key, priority);
     else queue.addAfter(key, ms, priority);
   });
@@ -54,7 +54,7 @@ const take: Command = command('take', async (model, { clock, queue }) => {
   const mine = candidates.find(([key]) => key === taken.key)?.[1];
   expect(mine?.rank).toBe(Math.min(...candidates.map(([, { rank }]) => rank)));
   expect(PRIORITIES[mine?.rank ?? -1]).toBe(taken.priority);
-  model.wishes.delete(taken.key);
+  model.requests.delete(taken.key);
   model.out.add(taken.key);
   if (taken.priority === 'spec') model.awaited.set(taken.key, clock.monotonic() + 1_000);
 });
@@ -67,7 +67,7 @@ const end = (key: string, failed: boolean): Command =>
         const failures = (model.troubles.get(key)?.failures ?? 0) + 1;
         const notBefore = clock.monotonic() + failures * 100;
         model.troubles.set(key, { failures, notBefore });
-        const kept = model.wishes.get(key);
+        const kept = model.requests.get(key);
         if (kept && kept.rank > 0) kept.at = Math.max(kept.at, notBefore);
         queue.fail(key, failures * 100);
       } else {
@@ -85,7 +85,9 @@ const end = (key: string, failed: boolean): Command =>
 const keys = fc.constantFrom('a', 'b', 'c');
 const commands = fc.commands(
   [
-    fc.tuple(keys, fc.constantFrom(0, 0, 50, 300), fc.constantFrom(...PRIORITIES)).map((wishes) => wish(...wishes)),
+    fc
+      .tuple(keys, fc.constantFrom(0, 0, 50, 300), fc.constantFrom(...PRIORITIES))
+      .map((requests) => enqueue(...requests)),
     fc.constantFrom(10, 100, 500).map(step),
     fc.constant(take),
     fc.tuple(keys, fc.boolean()).map(([key, failed]) => end(key, failed)),
@@ -102,7 +104,7 @@ describe('the work queue compared with a reference model', () => {
         const real = { clock, queue: createWorkQueue<string>(clock, close.signal) };
         await fc.asyncModelRun(
           () => ({
-            model: { wishes: new Map(), out: new Set<string>(), awaited: new Map(), troubles: new Map() },
+            model: { requests: new Map(), out: new Set<string>(), awaited: new Map(), troubles: new Map() },
             real,
           }),
           run,

@@ -24,7 +24,7 @@ export interface CloudEngine {
 /** @param hasPackages there is `BARE_IMAGE` too, and apt on the machines offers Docker 28.5.2 */
 export async function startCloudEngine(name: string, cluster: string, hasPackages = false): Promise<CloudEngine> {
   const engine = await startEngine(name, ['--images', 'service']);
-  const folder = mkdtempSync(join(tmpdir(), 'skep-rented-'));
+  const folder = mkdtempSync(join(tmpdir(), 'skep-cloud-'));
   makeKey(join(folder, 'key'));
   const [first, second] = MACHINE_IMAGES;
   const load = async (image: string, ...args: string[]): Promise<unknown> =>

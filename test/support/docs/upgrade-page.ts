@@ -12,8 +12,8 @@ import { noPaint } from '../../../src/report/paint.ts';
 import { createSimulatedController } from '../planner/simulated-controller.ts';
 import { FACTS } from '../planner/worlds.ts';
 
-const WISH = { managers: 3, workers: { web: 2 } } as const;
-const NEWER = { ...WISH, spec: { engine: { config: { debug: true } } } };
+const SPEC = { managers: 3, workers: { web: 2 } } as const;
+const NEWER = { ...SPEC, spec: { engine: { config: { debug: true } } } };
 const WIDTHS = [80, 200];
 /** The tree of `skep status` shows only the next batch. */
 const NEAR: Planner = {
@@ -56,7 +56,7 @@ Three managers and two workers get another engine configuration, which replaces 
 
 async function upgrade() {
   const sim = createSimulatedController(6);
-  sim.declare(WISH);
+  sim.declare(SPEC);
   await sim.keep();
   const constraints = ['node.labels.skep.pool==web'];
   await sim.acts.deployService(sim.cluster, { name: 'shop', replicas: 2, constraints });

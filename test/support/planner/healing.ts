@@ -32,7 +32,7 @@ export const stepsOf = (sim: SimulatedController): readonly string[] =>
   sim.events.filter((e) => e.code === 'SKP302').map((e) => String(e.data?.what).split(' (')[0] ?? '');
 
 /** As declared, with nothing left over: no Down member, no dead peer, no stopped machine. */
-export async function expectWhole(sim: SimulatedController, managers: number, workers: number): Promise<void> {
+export async function expectConverged(sim: SimulatedController, managers: number, workers: number): Promise<void> {
   const { machines, swarm } = await sim.world();
   expect(sim.status().status.because).toBe('everything is as declared.');
   expect(machines.map((m) => m.state)).toEqual(Array(managers + workers).fill('running'));
@@ -50,7 +50,7 @@ export async function recordOf({ provider, cluster }: SimulatedController): Prom
 }
 
 /** Makes passes for this long, also when the cluster rests in between; at most one every two seconds, so that the test is fast. */
-export async function keepFor(sim: SimulatedController, ms: number): Promise<void> {
+export async function reconcileFor(sim: SimulatedController, ms: number): Promise<void> {
   const end = sim.clock.now() + ms;
   while (sim.clock.now() < end) {
     const { nextMs } = await sim.pass();

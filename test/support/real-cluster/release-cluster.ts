@@ -18,12 +18,12 @@ done`;
 /** A real swarm with the stack `shop`, whose files are in git and whose images are in a private registry. */
 export async function startReleaseCluster(name: string, subnet: number, fields: object) {
   const engineConfig = { engine: { config: { 'insecure-registries': ['10.0.0.0/8'] } } };
-  const wish = (stacks: readonly object[]) => ({
+  const specWith = (stacks: readonly object[]) => ({
     managers: 1 as const,
     workers: { web: 1 },
     spec: { stacks, ...engineConfig },
   });
-  const cluster = await startRealCluster(name, subnet, wish([]));
+  const cluster = await startRealCluster(name, subnet, specWith([]));
   const { workspace, engine } = cluster;
   const [a, b] = engine.subnet(0).split('.');
   const registry = startRegistry(`${a}.${b}.255.1:5443`);
@@ -43,7 +43,7 @@ export async function startReleaseCluster(name: string, subnet: number, fields: 
   }
   const declare = (more: object = {}) =>
     cluster.commit(
-      wish([{ name: 'shop', compose: ['stacks/shop/compose.yaml'], registryAuth: true, ...fields, ...more }]),
+      specWith([{ name: 'shop', compose: ['stacks/shop/compose.yaml'], registryAuth: true, ...fields, ...more }]),
     );
   await cluster.controller.stop();
   restart();

@@ -48,7 +48,7 @@ const ON_AWS: readonly ClusterSpec[] = [
   ),
 ];
 
-/** A cluster on rented machines, with every field that they are made from. */
+/** A cluster on cloud machines, with every field that they are made from. */
 const ON_CLOUD = clusterSpecSchema.parse({
   apiVersion: 'skep/v1alpha1',
   kind: 'ClusterSpec',

@@ -69,7 +69,7 @@ function plan({
   });
   const tasks = runsOn ? [aTask('shop_db', `n-${runsOn}`)] : [];
   const swarm = { ok: true, value: { ...world.swarm, services: service === null ? [] : [living], tasks } } as const;
-  const wish = {
+  const desiredStack = {
     hash: 'h2',
     services: [
       {
@@ -82,7 +82,7 @@ function plan({
       },
     ],
   };
-  const look = { name: 'shop', desired: ok(wish), doing: null, last: null };
+  const look = { name: 'shop', desired: ok(desiredStack), doing: null, last: null };
   const seen = { swarm, now: START, stacks: [look] };
   const { differences } = planCluster(
     { kind: 'document', desired },

@@ -69,8 +69,8 @@ function plan({ note = RELEASED, spec, service, facts, declared, look, stack, in
   const swarm = { ...world.swarm, services: [web], tasks: [aTask('shop_web', 'n-demo-managers-0001', task)] };
   const services = [{ name: 'shop_web', hash: 'w1', ports: [], isLive: false, image: 'shop/web:2', ...declared }];
   const specs = { shop_web: { fields: FIELDS, constraints: [], labels: {} } };
-  const wish = ok({ hash: declared?.hash ? 'h2' : 'h1', services });
-  const stacks = [{ name: 'shop', desired: wish, specs, doing: null, last: null, ...look }];
+  const desiredStack = ok({ hash: declared?.hash ? 'h2' : 'h1', services });
+  const stacks = [{ name: 'shop', desired: desiredStack, specs, doing: null, last: null, ...look }];
   const at = situationOf(
     desired,
     world.record,

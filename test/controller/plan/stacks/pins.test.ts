@@ -65,8 +65,8 @@ function plan({ data = {}, isChanged = true, service, runsOn = [W1], disks = run
   const swarm = { ...world.swarm, services: service === null ? [] : [running], tasks };
   const declared = data && { data: { sources: ['shop_data'], constraints: [], ...data } };
   const db = { name: 'shop_db', hash: isChanged ? 'd2' : 'd1', ports: [], isLive: false, ...declared };
-  const wish = { hash: isChanged ? 'h2' : 'h1', services: [db] };
-  const look = { name: 'shop', desired: ok(wish), doing: null, last: null, ...rest.look };
+  const desiredStack = { hash: isChanged ? 'h2' : 'h1', services: [db] };
+  const look = { name: 'shop', desired: ok(desiredStack), doing: null, last: null, ...rest.look };
   const seen = { swarm: ok(swarm), now: START, stacks: [look] };
   const at = situationOf(desired, world.record, anInfrastructure(world.machines), seen, FACTS, true);
   const { states, steps } = planStacks(at, true);

@@ -10,7 +10,7 @@ import type { ServiceView, StackFacts, TaskView } from '../../../../src/model/sw
 import { aDesired, anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { aSituation, FACTS } from '../../../support/planner/worlds.ts';
 
-const WISH = { hash: 'h2', services: [{ name: 'shop_web', hash: 'w2', ports: ['80/tcp'], isLive: false }] };
+const DESIRED = { hash: 'h2', services: [{ name: 'shop_web', hash: 'w2', ports: ['80/tcp'], isLive: false }] };
 const NOTE: StackRecord = {
   hash: 'h2',
   at: START - 60_000,
@@ -49,7 +49,7 @@ function plan({ look, services = [aStackService('shop_web')], note = NOTE, ...re
   const world = aSituation({ managers: 1 }, {}, { spec: desired.spec, specHash: desired.specHash, ...record });
   const tasks = rest.tasks ?? services.map(({ name }) => aTask(name, 'n-demo-managers-0001'));
   const swarm = { ok: true, value: { ...world.swarm, services, tasks } } as const;
-  const stacks = [{ name: 'shop', desired: ok(WISH), doing: null, last: null, ...look }];
+  const stacks = [{ name: 'shop', desired: ok(DESIRED), doing: null, last: null, ...look }];
   const seen = { swarm, now: START, stacks };
   const at = situationOf(desired, world.record, anInfrastructure(world.machines), seen, FACTS, true);
   const { states, steps, records, corrected, drift } = planStacks(at, true, rest.beside);
@@ -73,15 +73,15 @@ describe('a compose stack', () => {
 
   it('is deployed when a file changes, and the record has no hash until the deployment completes', () => {
     const changed = plan({
-      look: { desired: ok({ ...WISH, hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3' }] }) as never },
+      look: { desired: ok({ ...DESIRED, hash: 'h3', services: [{ ...DESIRED.services[0], hash: 'w3' }] }) as never },
     });
     expect(changed).toMatchObject({ state: 'Deploying', note: { hash: '' }, corrected: [] });
     expect(kinds(changed)).toEqual(['deploy']);
   });
 
   it('is deployed after a placement change of its service, never in the same reconciliation', () => {
-    const wish = { ...WISH, hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3' }] };
-    const changed = { look: { desired: ok(wish) as never } };
+    const desiredStack = { ...DESIRED, hash: 'h3', services: [{ ...DESIRED.services[0], hash: 'w3' }] };
+    const changed = { look: { desired: ok(desiredStack) as never } };
     const place = { kind: 'place-service', service: 's', name: 'shop_web', version: 1, to: { replicas: 0 }, why: '' };
     expect(plan({ ...changed, beside: [place as Step] })).toMatchObject({
       ...{ steps: [], state: 'Waiting', because: 'shop_web is waiting for its placement to be updated' },
@@ -106,7 +106,7 @@ describe('a compose stack', () => {
 
   it('reports which tag points to a new image, and gives pipelines the hash of the files only', () => {
     const followed = { filesHash: 'files', images: { 'r.test/web:main': `sha256:${'b'.repeat(64)}` } };
-    const services = [{ ...WISH.services[0], hash: 'w3', image: 'r.test/web:main' }];
+    const services = [{ ...DESIRED.services[0], hash: 'w3', image: 'r.test/web:main' }];
     const desired = ok({ hash: 'h3', services, followed }) as never;
     const note = { ...NOTE, images: { 'r.test/web:main': `sha256:${'a'.repeat(64)}` } };
     const moved = plan({ look: { desired }, note });
@@ -166,7 +166,7 @@ describe('a compose stack', () => {
     'updates the job %j after its run finishes, and starts no unscheduled run',
     (schedule) => {
       const labels = { 'com.docker.stack.namespace': 'shop', ...schedule };
-      const look = { desired: ok({ ...WISH, hash: 'h3' }) };
+      const look = { desired: ok({ ...DESIRED, hash: 'h3' }) };
       const services = [aStackService('shop_web', { labels, replicas: 1 })];
       const busy = plan({ look, services, tasks: [aTask('shop_web', 'n-1')] });
       expect(busy).toMatchObject({
@@ -218,8 +218,8 @@ describe('a compose stack', () => {
     expect(plan({ services: [old], note: none }).steps).toMatchObject([{ kind: 'deploy', first: ['shop_old'] }]);
     const needs = { constraints: [], reservations: { nanoCpus: 0, memoryBytes: 0 }, hostPorts: ['80/tcp'] };
     const inHostMode = { name: 'shop_web', hash: 'w2', ports: [], isLive: false, needs };
-    const look = { desired: ok({ ...WISH, services: [inHostMode] }) };
-    const overridden = { ...none, check: { hash: WISH.hash, at: 0, isOverridden: true as const } };
+    const look = { desired: ok({ ...DESIRED, services: [inHostMode] }) };
+    const overridden = { ...none, check: { hash: DESIRED.hash, at: 0, isOverridden: true as const } };
     expect(plan({ look, services: [old], note: overridden }).steps).toMatchObject([{ first: ['shop_old'] }]);
     expect(plan({ services: [aStackService('shop_old')], note: none }).steps).toMatchObject([{ first: [] }]);
     const services = [aStackService('shop_web'), old];
@@ -240,7 +240,7 @@ describe('a compose stack', () => {
 
   it('is deployed without the services whose files did not change', () => {
     const api = { name: 'shop_api', hash: 'a1', ports: [], isLive: false };
-    const desired = ok({ hash: 'h3', services: [{ ...api, hash: 'a2' }, ...WISH.services] });
+    const desired = ok({ hash: 'h3', services: [{ ...api, hash: 'a2' }, ...DESIRED.services] });
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'a1' };
     const services = [aStackService('shop_web'), aStackService('shop_api', { labels }, { specHash: 'x1' })];
     const note = { ...NOTE, hash: 'h2', services: { shop_web: 's2', shop_api: 'x1' } };
@@ -340,14 +340,17 @@ describe('a compose stack', () => {
   it('names the worst service first after a stopped update, and never says that a crashing one runs', () => {
     const paused = { stopped: 'paused', error: { why: 'exit 1', at: START - 1_000 }, startedAt: START } as const;
     const services = [aStackService('shop_web', {}, paused), aStackService('shop_api', { replicas: 2 })];
-    const desired = ok({ ...WISH, services: [...WISH.services, { ...WISH.services[0], name: 'shop_api' }] }) as never;
+    const desired = ok({
+      ...DESIRED,
+      services: [...DESIRED.services, { ...DESIRED.services[0], name: 'shop_api' }],
+    }) as never;
     const { because } = plan({ services, look: { desired }, tasks: [aTask('shop_web', 'n-1')] });
     expect(because).toMatch(/^shop_api has 0 of 2 tasks running; the update of shop_web stopped: exit 1; a new commit/);
   });
 
   it('only warns of a denied pull if the service may have a login from an earlier deployment', () => {
     const stateWith = (image: string, problem: string, stack = {}) => {
-      const desired = ok({ hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3', image }] }) as never;
+      const desired = ok({ hash: 'h3', services: [{ ...DESIRED.services[0], hash: 'w3', image }] }) as never;
       const failures = ['demo-managers-0001', 'demo-web-0001'].map((hostname) => ({
         service: 'shop_web',
         hostname,
@@ -378,7 +381,7 @@ describe('a compose stack', () => {
 
     it('is reverted only as far as the commit that added the files of the last healthy release', () => {
       const committed = plan({ note, commit: 'later' }).note;
-      const desired = ok({ ...WISH, hash: 'h3' }) as never;
+      const desired = ok({ ...DESIRED, hash: 'h3' }) as never;
       const { states } = plan({ note: committed ?? note, commit: 'bad', look: { desired } });
       expect(states[0]?.lastHealthy).toMatchObject({ commit: 'h2abcdef99', lastCommit: 'later' });
     });
@@ -481,7 +484,7 @@ describe('a compose stack', () => {
     });
 
     it('is retried when its files change, and on request', () => {
-      const desired = ok({ ...WISH, hash: 'h3', services: [{ ...WISH.services[0], hash: 'w3' }] }) as never;
+      const desired = ok({ ...DESIRED, hash: 'h3', services: [{ ...DESIRED.services[0], hash: 'w3' }] }) as never;
       for (const more of [{ look: { desired } }, { record: { intents: [retry] } }]) {
         const again = plan({ services: [touched], note, ...more });
         expect(again.steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'] }]);
@@ -490,7 +493,7 @@ describe('a compose stack', () => {
     });
 
     it('is healthy when its files are reverted', () => {
-      const desired = ok({ hash: 'h1', services: [{ ...WISH.services[0], hash: 'w1' }] }) as never;
+      const desired = ok({ hash: 'h1', services: [{ ...DESIRED.services[0], hash: 'w1' }] }) as never;
       const last = { kind: 'deploy', hash: 'h1', problem: null } as const;
       const { note: next } = plan({ services: [back], note: { ...NOTE, hash: '' }, look: { desired, last } });
       const later = { ...NOTE, ...next, at: START - 60_000, isClean: true };
@@ -517,7 +520,7 @@ describe('a compose stack', () => {
   describe('after skep retry', () => {
     const record = { intents: [retry] };
     const api = { name: 'shop_api', hash: 'a1', ports: [], isLive: false };
-    const desired = ok({ ...WISH, services: [api, ...WISH.services] });
+    const desired = ok({ ...DESIRED, services: [api, ...DESIRED.services] });
     const note = { ...NOTE, services: { ...NOTE.services, shop_api: 'x1' } };
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'a1' };
     const job = aStackService('shop_api', { labels, mode: 'replicated-job' }, { specHash: 'x1' });
@@ -551,7 +554,7 @@ describe('a compose stack', () => {
     const job = aStackService('shop_api', { labels, mode: 'replicated-job' });
     const services = [
       { name: 'shop_api', hash: 'a1', ports: [], isLive: false },
-      { ...WISH.services[0], hash: 'w4' },
+      { ...DESIRED.services[0], hash: 'w4' },
     ];
     const look = (touched: readonly string[]) => ({
       desired: ok({ hash: 'h4', services }) as never,
@@ -580,7 +583,7 @@ describe('a compose stack', () => {
   });
 
   it('waits for the stacks that it depends on', () => {
-    const look = { desired: ok({ ...WISH, hash: 'h3' }), last: null };
+    const look = { desired: ok({ ...DESIRED, hash: 'h3' }), last: null };
     const stack = { after: ['proxy'] };
     expect(plan({ services: [], note: null, look, stack })).toMatchObject({ state: 'Waiting', steps: [] });
   });

@@ -23,12 +23,12 @@ const subnets = ['a', 'b', 'c'].map((zone) => ({ id: `subnet-${zone}`, zone }));
 const base: Group = { ...createGroup('web', 'k1', 0), max: 20, launches: [launch('one')], subnets };
 
 /** Does at once all that is decided, until nothing is left to do. */
-function live(group: Group, now = 0, film?: (members: readonly Member[], group: Group) => void): Group {
+function live(group: Group, now = 0, history?: (members: readonly Member[], group: Group) => void): Group {
   let next = group;
   for (let step = 0; step < 200; step++) {
     const before = next;
     next = reconcileGroup(next, now);
-    film?.(next.members.filter(countsTowardCapacity), next);
+    history?.(next.members.filter(countsTowardCapacity), next);
     for (const { id, state } of next.members) {
       if (state === 'Pending') next = withStarted(next, id, '10.0.0.1', now);
       if (state === 'Terminating' || state === 'Terminating:Proceed') next = withTerminated(next, id, now);
@@ -138,12 +138,12 @@ describe('a rolling update', () => {
 
   /** The number of members after each decision, with those that are outdated. */
   function roll(group: Group) {
-    const film: string[] = [];
+    const history: string[] = [];
     const end = live(group, 0, (members, now) => {
       const said = `${members.length} (${members.filter((member) => isOutdated(now, member)).length} old)`;
-      if (film.at(-1) !== said) film.push(said);
+      if (history.at(-1) !== said) history.push(said);
     });
-    return { end, film };
+    return { end, history };
   }
   const outdated = (count: number): Group => ({
     ...live({ ...base, desired: count }),
@@ -151,13 +151,13 @@ describe('a rolling update', () => {
   });
 
   it('replaces instances in batches, and adds instances if all must stay in service', () => {
-    expect(roll({ ...outdated(3), rolling: { ...rolling, batch: 2, leastInService: 1 } }).film).toEqual([
+    expect(roll({ ...outdated(3), rolling: { ...rolling, batch: 2, leastInService: 1 } }).history).toEqual([
       ...['1 (1 old)', '3 (1 old)', '2 (0 old)', '3 (0 old)'],
     ]);
-    expect(roll({ ...outdated(3), rolling: { ...rolling, leastInService: 3 } }).film.slice(0, 3)).toEqual([
+    expect(roll({ ...outdated(3), rolling: { ...rolling, leastInService: 3 } }).history.slice(0, 3)).toEqual([
       ...['4 (3 old)', '3 (2 old)', '4 (2 old)'],
     ]);
-    expect(roll(outdated(2)).film).toEqual(['2 (2 old)']);
+    expect(roll(outdated(2)).history).toEqual(['2 (2 old)']);
   });
 
   it('waits until the last batch is ready', () => {
@@ -176,11 +176,11 @@ describe('a rolling update', () => {
     fc.assert(
       fc.property(number, number, number, number, (before, desired, batch, leastInService) => {
         const given = { ...outdated(before), desired, rolling: { ...rolling, batch, leastInService } };
-        const { end, film } = roll(given);
+        const { end, history } = roll(given);
         expect(there(end)).toHaveLength(desired);
         expect(there(end).every((member) => member.launch === 'two')).toBe(true);
         const least = Math.min(leastInService, desired, before);
-        for (const step of film) expect(Number.parseInt(step, 10)).toBeGreaterThanOrEqual(least);
+        for (const step of history) expect(Number.parseInt(step, 10)).toBeGreaterThanOrEqual(least);
       }),
     );
   });

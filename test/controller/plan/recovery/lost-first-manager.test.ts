@@ -20,8 +20,8 @@ const unborn = (founder: MachineId, over: Partial<ClusterRecord> = {}): Situatio
 const batch = (at: Situation, look = {}) => planCluster(at.declared, seen(at, look), FACTS).batch;
 const recordOf = (at: Situation, look = {}) => batch(at, look).find((step) => step.kind === 'write-record')?.next;
 
-describe('the list of abandoned founders', () => {
-  it('contains every founder that was lost before a swarm was known', () => {
+describe("the record's list of managers that were lost while creating the swarm", () => {
+  it('gains an entry for each lost manager', () => {
     const gone = 'demo-managers-0009' as MachineId;
     expect(recordOf(unborn(gone), noSwarm)).toMatchObject({ founder: M1, givenUp: [gone] });
     const again = unborn(gone, { givenUp: ['demo-managers-0008'] });
@@ -38,13 +38,13 @@ describe('the list of abandoned founders', () => {
     expect(batch(unborn(M2), noSwarm)[0]).not.toHaveProperty('options.givenUp');
   });
 
-  it('is empty once the swarm is known', () => {
+  it('is cleared once the record has a swarm ID', () => {
     const next = recordOf(withRecord(three, { swarmId: null, givenUp: ['s-old' as SwarmId] }));
     expect(next?.swarmId).toBe(three.swarm.id);
     expect(next).not.toHaveProperty('givenUp');
   });
 
-  it('excludes an existing founder, and the founder of a known swarm', () => {
+  it('omits a manager that still exists, or whose swarm is already recorded', () => {
     expect(recordOf(unborn(M1), noSwarm) ?? {}).not.toHaveProperty('givenUp');
     expect(recordOf(withRecord(three, { founder: 'demo-managers-0009' as MachineId })) ?? {}).not.toHaveProperty(
       'givenUp',

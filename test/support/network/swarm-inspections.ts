@@ -4,7 +4,7 @@ import { aMember, aService, aSwarm, asManager, aTask } from '../planner/builders
 import { askedAll, idOf, someNetworks } from './networks.ts';
 
 /** Three managers and two workers, on which everything is well. `api` runs on both workers. */
-export function aCheckUp(over: Partial<SwarmInspection> = {}): SwarmInspection {
+export function aSwarmInspection(over: Partial<SwarmInspection> = {}): SwarmInspection {
   const names = ['m1', 'm2', 'm3', 'w1', 'w2'];
   const findings = askedAll(names, undefined, { w1: { resolved: ['api'] }, w2: { resolved: ['api'] } });
   return {

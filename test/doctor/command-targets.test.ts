@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { withCommandTargets } from '../../../src/doctor/swarm/command-targets.ts';
-import { aCheckUp } from '../../support/network/check-ups.ts';
-import { idOf } from '../../support/network/networks.ts';
+import { withCommandTargets } from '../../src/doctor/swarm/command-targets.ts';
+import { idOf } from '../support/network/networks.ts';
+import { aSwarmInspection } from '../support/network/swarm-inspections.ts';
 
 const finding = {
   check: 'network',
@@ -13,7 +13,7 @@ const finding = {
     { description: 'restart its tasks', command: 'skep docker NAME -- service update --force api' },
   ],
 } as const;
-const { swarm } = aCheckUp();
+const { swarm } = aSwarmInspection();
 const [, , restart] = finding.cures;
 
 describe('a command for one server', () => {
