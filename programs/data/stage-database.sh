@@ -61,7 +61,8 @@ inspect_snapshot() {
   initial_accounts=initial-accounts
   case $snapshot in *"\"hostname\":\"$SKEP_SERVICE\""*"\"cluster=$SKEP_CLUSTER\""*) initial_accounts=initial-passwords ;; esac
   # The twin reads the tablespaces and the grantors of roles from the lines before the first database.
-  restic --quiet --no-cache --no-lock dump "$SKEP_SNAPSHOT" "$dump_path" 2>/dev/null | sed '/^\\connect /q; /^USE /q; 100000q' >$EXCHANGE/head
+  restic --quiet --no-cache --no-lock dump "$SKEP_SNAPSHOT" "$dump_path" 2>/dev/null | sed '/^\\connect /q; /^USE /q; 100000q' >&5
+  exec 5>&-
 }
 
 read_live_server() {
@@ -151,10 +152,9 @@ NEWLINE='
 open_repository
 [ -z "${SKEP_TASK-}" ] || cd "/proc/$SKEP_TASK/root" 2>/dev/null || SKEP_TASK=
 progress 'starting a temporary database server'
-inspect_snapshot
 for_each "$SKEP_AREAS" seed_area
 connect_twin
-step initialize
+step initialize inspect_snapshot
 [ ! -e $EXCHANGE/init-script-failed ] ||
   caveat 'An init script failed in the temporary server, so server settings that init scripts write may be missing.'
 

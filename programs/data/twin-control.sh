@@ -15,7 +15,7 @@ connect_twin() {
   } || exit
   # A pipe that is open for reading and writing never blocks its peer.
   exec 7<>$EXCHANGE/steps 9<>$EXCHANGE/done
-  exec 8<$EXCHANGE/done 6>$EXCHANGE/accounts
+  exec 8<$EXCHANGE/done 6>$EXCHANGE/accounts 5>$EXCHANGE/head
   [ -z "${SKEP_IGNORE_ERRORS-}" ] || : >$EXCHANGE/ignore-errors
   : >$EXCHANGE/ready
   until [ -e $EXCHANGE/started ]; do
@@ -27,7 +27,7 @@ connect_twin() {
 }
 
 # from_twin NAME: prints a file that the twin has written. A dump can run code in the twin, which could replace the file
-# with a link to one that only this container can read. For the same reason, "accounts" was opened before the load.
+# with a link to one that only this container can read. For the same reason, "accounts" and "head" are opened first.
 # shellcheck disable=SC2094 # the file is only read
 from_twin() { { [ "$(readlink /proc/self/fd/0)" = "$EXCHANGE/$1" ] && cat; } <"$EXCHANGE/$1"; }
 
@@ -37,7 +37,8 @@ disconnect_twin() {
   cat <&8 >/dev/null
 }
 
-try_step() { echo "$1" >&7 && read -r _ <&8; }
+# try_step NAME [COMMAND]: runs a step in the twin, and meanwhile the command in this shell.
+try_step() { echo "$1" >&7 && "${2:-:}" && read -r _ <&8; }
 
 twin_failed() {
   [ ! -s $EXCHANGE/error ] || fail "$(from_twin error | head -n 1)"
@@ -45,12 +46,12 @@ twin_failed() {
   fail "the temporary database server stopped unexpectedly. Check whether the node, or the service's memory limit, ran out of memory"
 }
 
-# step NAME: runs a step in the twin, and exits if it fails.
-step() { try_step "$1" || twin_failed; }
+# Like try_step, but exits if the step fails.
+step() { try_step "$@" || twin_failed; }
 
-# The last lines of a complete dump: of pg_dumpall, of mysqldump, and of mysqldump without comments.
+# Whether standard input ends like a complete dump: of pg_dumpall, of mysqldump, and of mysqldump without comments.
 is_complete() {
-  grep -av -e '^$' -e '^--$' -e '^\\unrestrict ' "$1" | tail -n 1 |
+  grep -av -e '^$' -e '^--$' -e '^\\unrestrict ' | tail -n 1 |
     grep -aqE '^-- (PostgreSQL database cluster dump complete|Dump completed)|^/\*M?![0-9]+ SET (SQL_NOTES|NOTE_VERBOSITY)=@OLD_'
 }
 
@@ -66,18 +67,20 @@ END
 # load_dump SNAPSHOT PATH: streams the dump into the twin's client. Exits unless all of it was loaded.
 load_dump() {
   local is_loaded=true pid
+  # If the twin stops reading, the second cat takes over: a broken pipe would kill restic before it removes its lock.
   {
     restic_read dump "$1" "$2"
     echo $? >"$TMPDIR/download-code"
-  } 7>&- | { tee $EXCHANGE/dump 2>/dev/null && : >"$TMPDIR/delivered"; } 7>&- | tail -c 500 >"$TMPDIR/dump-end" 7>&- &
+  } 7>&- | { cat >$EXCHANGE/dump 2>/dev/null || cat >/dev/null; } 7>&- &
   pid=$!
   try_step load || is_loaded=false
   # A dump that ends early also causes SQL errors, so report the cause instead.
-  if $is_loaded || [ -e "$TMPDIR/download-code" ]; then
+  if [ -e $EXCHANGE/dump-end ]; then
     wait $pid
-    [ -e "$TMPDIR/delivered" ] || { report_load_errors; twin_failed; }
     [ "$(cat "$TMPDIR/download-code")" = 0 ] || exit 1
-    is_complete "$TMPDIR/dump-end" || fail 'the dump in this backup is truncated. Choose another backup with --at'
+    from_twin dump-end | is_complete || fail 'the dump in this backup is truncated. Choose another backup with --at'
+  elif $is_loaded; then
+    fail 'the database client exited before it had read the whole dump'
   fi
   report_load_errors
   $is_loaded || twin_failed

@@ -159,11 +159,18 @@ stop_server() {
   wait "$job_pid" || fail "the database server did not shut down cleanly: $(first_error "$EXCHANGE/server.log")"
 }
 
+# Prints the dump. If all of it was delivered, "dump-end" has its last bytes before the reader sees the end of its input.
+# This runs in the twin because BusyBox, which the data container has, takes four times as long as GNU tee and tail.
+relay_dump() {
+  { { tee /dev/fd/5 <"$EXCHANGE/dump" && : >"$EXCHANGE/delivered"; } | tail -c 500 >"$EXCHANGE/tail"; } 5>&1 &&
+    [ -e "$EXCHANGE/delivered" ] && mv "$EXCHANGE/tail" "$EXCHANGE/dump-end"
+}
+
 # Step: the server's own client reads the dump. Stops at the first error that is not expected, unless the file
 # "ignore-errors" exists. Writes the errors of the dump's statements to "load-errors".
 load() {
   local client_pid
-  load_dump <"$EXCHANGE/dump" >/dev/null 2>"$EXCHANGE/load.log" &
+  relay_dump | load_dump >/dev/null 2>"$EXCHANGE/load.log" &
   client_pid=$!
   while kill -0 $client_pid 2>/dev/null; do
     check_load_errors

@@ -44,6 +44,16 @@ describe('restoring PostgreSQL', () => {
     expect(await db.sql('SELECT count(*) FROM orders')).toBe('1000');
   });
 
+  it.each([
+    ['an SQL error', 'SELECT nothing;', 'could not load the dump'],
+    ['a command that quits', '\\q', 'exited before it had read the whole dump'],
+  ])('rejects a large dump that starts with %s, and leaves no repository lock', async (_, first, problem) => {
+    const end = '-- PostgreSQL database cluster dump complete';
+    const large = await bench.store('db', `{ echo '${first}'; yes 'SELECT 1;' | head -n 5000000; echo '${end}'; }`);
+    expect((await bench.stage(db, large)).problem).toContain(problem);
+    expect(await bench.sh('restic --no-cache --no-lock list locks')).toBe('');
+  });
+
   it('refuses to lose a database that the backup lacks, except those left by skep 0.6', async () => {
     await db.sql('CREATE DATABASE newer; CREATE DATABASE shop_before_20260101_000001');
     expect((await bench.stage(db, snapshot)).problem).toMatch(/these databases: newer\. Add --drop-databases/);
