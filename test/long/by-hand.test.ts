@@ -36,7 +36,7 @@ describe('after manual changes to a swarm', () => {
   it('a drained worker is reported within seconds, with a remediation that runs as printed', async () => {
     await c.swarm('node', 'update', '--availability', 'drain', worker);
     const { status } = await c.until('told', (file) => file.status.drift.length > 0, 30_000);
-    expect(status.because).toContain(`node ${worker}: availability was manually set to drain`);
+    expect(status.because).toContain(`node ${worker} has drifted: availability was manually set to drain`);
     await runAdvice(status.drift[0]?.answer ?? '', withName(REMEDIATION_COMMANDS.activate(worker), c.name), paste);
     await c.until('well', (file) => file.status.drift.length === 0, 30_000);
   });
