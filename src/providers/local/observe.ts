@@ -61,6 +61,7 @@ type Observe = (ref: ClusterRef, signal: AbortSignal) => Promise<Result<Infrastr
 export function createObserve(options: ObserveOptions): Observe {
   const { host, owner, clock, images, forwarder, followedPorts, connections, readiness, hints } = options;
   const { swarmEvents, managed } = options;
+  const observedClusters = new Set<ClusterName>();
 
   async function observe(ref: ClusterRef, signal: AbortSignal): Promise<InfrastructureView> {
     const { cluster, spec } = ref;
@@ -89,6 +90,7 @@ export function createObserve(options: ObserveOptions): Observe {
       forwarder.targets(ref, labelled, signal),
       followedPorts.view(portRows, signal),
     ]);
+    observedClusters.add(cluster);
     swarmEvents.follow(cluster, machines);
     const orphanedDisks = await findOrphanedDisks(cluster, labelled, volumes, signal);
     return {
@@ -181,8 +183,9 @@ export function createObserve(options: ObserveOptions): Observe {
   ): Promise<Result<EngineView, Problem>> {
     const id = asMachineId(nameOf(row));
     const subject = `${id}'s engine`;
-    // A one-shot command always queries the engine. Otherwise it would report every new cluster as still starting.
-    const isWatching = hints.hasSubscribers();
+    // A one-shot command and a controller's first observation always query the engine. They have not watched it start,
+    // and would report a new but healthy cluster as unreachable.
+    const isWatching = hints.hasSubscribers() && observedClusters.has(ref.cluster);
     if (isWatching && !connections.isResponsive(id) && !readiness.shouldQuery(ref.cluster, row)) {
       return { ok: false, problem: { kind: 'unreachable', what: subject, detail: 'it is starting' } };
     }

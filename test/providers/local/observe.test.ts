@@ -49,7 +49,7 @@ async function look(
     ...{ setResponsive: () => {}, forget: () => {}, retainOnly: () => {}, close: () => {} },
   };
   const followed: unknown[] = [];
-  const view = await createObserve({
+  const observe = createObserve({
     ...{ host: host.engine, owner: 'me', clock: systemClock, connections },
     images: { resolve: async () => ({}) } as unknown as Images,
     forwarder: { ensure: () => Promise.reject(new Error('not asked')), targets: async () => null },
@@ -58,8 +58,9 @@ async function look(
     hints: { subscribe: () => {}, notify: () => {}, hasSubscribers: () => isHeard },
     swarmEvents: { follow: (_, machines) => void followed.push(...machines.map(({ id }) => id)) },
     managed: async () => false,
-  })(ref, signal);
-  return { view: must(view), asked, followed };
+  });
+  const again = async () => must(await observe(ref, signal));
+  return { view: await again(), again, asked, followed };
 }
 
 describe('observing a local cluster', () => {
@@ -71,10 +72,17 @@ describe('observing a local cluster', () => {
     expect(asked).toEqual([]);
   });
 
-  it('probes a newly started node only in a one-shot command', async () => {
-    const young = [aContainer(NODE, { Labels: LABELS })];
-    expect((await look(young)).view.machines).toMatchObject([{ engine: null, detail: 'it is starting' }]);
-    expect((await look(young, [], { isHeard: false })).view.machines).toMatchObject([{ engine: { swarm: 'active' } }]);
+  it('probes a newly started node in the first observation, which may follow a restart of the controller', async () => {
+    const { view } = await look([aContainer(NODE, { Labels: LABELS })]);
+    expect(view.machines).toMatchObject([{ engine: { swarm: 'active' } }]);
+  });
+
+  it.each([
+    ['waits for a newly started node in a controller', true, { engine: null, detail: 'it is starting' }],
+    ['probes a newly started node in a one-shot command', false, { engine: { swarm: 'active' } }],
+  ])('later %s', async (_, isHeard, machine) => {
+    const { again } = await look([aContainer(NODE, { Labels: LABELS })], [], { isHeard });
+    expect((await again()).machines).toMatchObject([machine]);
   });
 
   it('reflects manual changes in the swarm', async () => {
