@@ -67,11 +67,11 @@ END
 # load_dump SNAPSHOT PATH: streams the dump into the twin's client. Exits unless all of it was loaded.
 load_dump() {
   local is_loaded=true pid
-  # If the twin stops reading, the second cat takes over: a broken pipe would kill restic before it removes its lock.
+  # A broken pipe would kill restic before it removes its lock, so its reader outlives both the twin and SIGTERM.
   {
     restic_read dump "$1" "$2"
     echo $? >"$TMPDIR/download-code"
-  } 7>&- | { cat >$EXCHANGE/dump 2>/dev/null || cat >/dev/null; } 7>&- &
+  } 7>&- | { trap '' TERM; cat >$EXCHANGE/dump 2>/dev/null || cat >/dev/null; } 7>&- &
   pid=$!
   try_step load || is_loaded=false
   # A dump that ends early also causes SQL errors, so report the cause instead.
