@@ -46,6 +46,8 @@ const SHORT_ROUND_MS = 20_000;
 const SHRINK_FACTOR = 0.7;
 /** Consecutive failures before the move is canceled. While the service is stopped, skep retries until the downtime limit. */
 const MAX_FAILURES = 3;
+/** The minimum time between two attempts at the final copy. Work on a node that no longer exists fails immediately. */
+const RETRY_INTERVAL_MS = 1_000;
 /** After this long, the move ends with the report that the service is not running. */
 const START_TIMEOUT_MS = 120_000;
 
@@ -208,7 +210,10 @@ function planPhase(
         };
       if (phase === 'start') return { next: move, placement: { home: move.to, replicas: move.replicas } };
       if (result === null) return unchanged;
-      if (result.problem !== null) return transitionTo('last-copy', { version, trouble: result.problem });
+      if (result.problem !== null)
+        return now - move.since < RETRY_INTERVAL_MS
+          ? unchanged
+          : transitionTo('last-copy', { version, trouble: result.problem });
       if (phase === 'last-bring') return transitionTo('start', { version, isWhole: true });
       return transitionTo('last-bring', { version, ...(result.copied && { copied: result.copied }) });
     }

@@ -285,7 +285,7 @@ describe('a move whose volume fails the admission check', () => {
 });
 
 describe('a final copy that succeeds without reporting its snapshot', () => {
-  it('is repeated, because the previous copy lacks the latest rows', () => {
+  it('is repeated after a second, because the previous copy lacks the latest rows', () => {
     const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
     const copied = { id: 'while-it-ran', bytes: 1 };
     const move: Move = {
@@ -300,7 +300,8 @@ describe('a final copy that succeeds without reporting its snapshot', () => {
     };
     const service = { version: 2, home: 'w1', replicas: 0 };
     const sight = { now: 1, service, others: {}, tasks: [], result: { problem: null }, obstacle: null };
-    expect(planMove(move, sight).next).toMatchObject({ phase: 'last-copy', since: 1 });
+    expect(planMove(move, { ...sight, now: 999 }).next).toBe(move);
+    expect(planMove(move, { ...sight, now: 1_000 }).next).toMatchObject({ phase: 'last-copy', since: 1_000 });
   });
 });
 
