@@ -14,16 +14,20 @@ import type { BackupStores } from './backup-stores.ts';
 export interface BackupListings {
   /** Does nothing while a listing of this cluster's repository is running. */
   start(ref: ClusterRef, machine: MachineId, data: ServiceData, signal: AbortSignal): void;
-  /** Undefined if the repository that the spec currently names has not been listed. */
+  /** Undefined if the repository has not been listed since its address or the names of the stacks changed. */
   observe(ref: ClusterRef): ObservedListing | undefined;
 }
 
-export function createBackupListings(stores: BackupStores, clock: Clock): BackupListings {
-  const byCluster = new Map<string, { readonly repository: string | undefined; state: ObservedListing }>();
+/** A renamed stack needs the backups that were taken under its former name, even those of the last minute. */
+const scopeOf = ({ spec: { spec } }: ClusterRef): string =>
+  JSON.stringify([spec.backups?.to, spec.stacks?.map(({ name }) => name)]);
 
-  function observe({ cluster, spec }: ClusterRef): ObservedListing | undefined {
-    const entry = byCluster.get(cluster);
-    return entry?.repository === spec.spec.backups?.to ? entry?.state : undefined;
+export function createBackupListings(stores: BackupStores, clock: Clock): BackupListings {
+  const byCluster = new Map<string, { readonly scope: string; state: ObservedListing }>();
+
+  function observe(ref: ClusterRef): ObservedListing | undefined {
+    const entry = byCluster.get(ref.cluster);
+    return entry?.scope === scopeOf(ref) ? entry.state : undefined;
   }
 
   async function list(
@@ -47,7 +51,7 @@ export function createBackupListings(stores: BackupStores, clock: Clock): Backup
       const previous = observe(ref);
       if (previous?.isRunning) return;
       const entry = {
-        repository: ref.spec.spec.backups?.to,
+        scope: scopeOf(ref),
         state: { ...previous, isRunning: true } as ObservedListing,
       };
       byCluster.set(ref.cluster, entry);
