@@ -1,3 +1,4 @@
+import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromLabels } from '../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
@@ -208,14 +209,15 @@ export const S27: Invariant = (trace) =>
   changesOf(trace, 'deploy').flatMap((change) =>
     (change.before?.swarms ?? []).flatMap(({ services }) =>
       services.flatMap((previous) => {
-        const pinnedNode = previous.labels[LABEL.home];
+        // An operator who removes the constraint of a service that awaits its restore has started it, and leaves only the label.
+        const pinnedNode = isAwaitingRestore(previous) ? AWAITING_RESTORE : pinnedNodeFromLabels(previous.labels);
         const current = change.after?.swarms
           .flatMap((swarm) => swarm.services)
           .find(({ name }) => name === previous.name);
         const retainsPin =
           current?.constraints.includes(`node.hostname==${pinnedNode}`) || current?.labels[LABEL.data] !== 'home';
         if (
-          pinnedNode === undefined ||
+          pinnedNode === null ||
           !current ||
           current.version === previous.version ||
           retainsPin ||
