@@ -68,7 +68,12 @@ export function planMissingData(situation: Situation): MissingDataPlan {
 
 function planService(service: ServiceView, situation: LiveSituation): ServicePlan {
   const disk = situation.record.disks?.[service.name];
-  if (isGettingData(service, situation)) return {};
+  const destination = newDataNodeOf(service, situation);
+  if (destination !== null) {
+    // The server may be lost before the service is seen running there.
+    const node = situation.nodes.find((candidate) => hostnameOf(candidate) === destination);
+    return { disk: (node && diskOf(service, node)) ?? undefined };
+  }
   if (!disk?.missing && !isProtected(service, disk, situation)) return {};
   const isWaiting = isAwaitingRestore(service);
   const running = isWaiting ? null : nodeRunning(service, situation);
@@ -150,13 +155,13 @@ function emptyNodesFor(service: ServiceView, disk: DataDisk, { nodes, swarm }: L
   return hasEligibleNode || isDiskPresent ? [] : others.filter((node) => !isAdmitted(node));
 }
 
-/** A restore or a move has given the service its data on the node that an operator chose. */
-function isGettingData({ name, labels }: ServiceView, { record }: LiveSituation): boolean {
+/** The node on which a restore or a move has put the service's data, and is now starting it. Null if there is none. */
+function newDataNodeOf({ name, labels }: ServiceView, { record }: LiveSituation): string | null {
   const { operation, move } = record.backups ?? {};
   if (move && servicesInMove(move).includes(name) && isStoppedByMove(move) && pinnedNodeFromLabels(labels) === move.to)
-    return true;
-  if (operation?.kind !== 'restore' || operation.data !== 'new') return false;
-  return operation.service === name || operation.stopped[name]?.next === operation.node;
+    return move.to;
+  if (operation?.kind !== 'restore' || operation.data !== 'new' || operation.phase !== 'start') return null;
+  return operation.service === name || operation.stopped[name]?.next === operation.node ? operation.node : null;
 }
 
 /** The operation or move sets the pin itself when it ends. */

@@ -136,6 +136,18 @@ describe('a reinstalled server', () => {
     expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
   });
 
+  it('holds the service again if it is reinstalled before the restored service has started', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    world.settle();
+    join(NEW_DISK, {});
+    world.restore();
+    world.settle();
+    const engine = { ...world.engine(HOME), id: 'third', swarm: 'inactive', nodeId: null } as const;
+    world.change(HOME, { engine, things: [] }, null);
+    world.settle();
+    expect(isAwaitingRestore(world.service())).toBe(true);
+  });
+
   it('holds a service without backups until an operator confirms', () => {
     const { world, join } = afterLeaving(NEW_DISK, PINNED, null);
     world.settle();
