@@ -161,5 +161,16 @@ function isFault(entry: Entry): boolean {
     ({ broken, state }) => broken || (state === 'pending' && !isDrainedBySkep(swarm)),
   );
   const needsOperator = plan.holds.length > 0 || plan.stacks?.some(({ state }) => state === 'Held');
-  return declared.kind !== 'document' || needsOperator === true || cannotRun === true;
+  return declared.kind !== 'document' || needsOperator === true || cannotRun === true || hasRemovedService(entry);
+}
+
+/** With `drift: Report`, a declared service that an operator removes stays down. */
+function hasRemovedService({ observed, plan, worlds }: ReconcileEntry): boolean {
+  const live = swarmOf(worlds?.after ?? null)?.services.map(({ name }) => name) ?? [];
+  return (observed.stacks ?? []).some(
+    ({ name, desired }) =>
+      plan.stacks?.some((stack) => stack.name === name && stack.state === 'Drifted') &&
+      desired?.ok &&
+      desired.value.services.some((service) => !live.includes(service.name)),
+  );
 }
