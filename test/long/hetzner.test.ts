@@ -71,7 +71,10 @@ describe('the bundled plugins', { timeout: 900_000 }, () => {
     await writeFile(settings, JSON.stringify({ image: MACHINE_IMAGES[0], options: cloudEngine.options }));
     const args = ['provider', 'test', 'docker', '--settings', settings, '--yes-i-know', 'docker'];
     const tried = startProgram(launcher, workspace, args, { DOCKER_HOST: cloudEngine.engine.dockerHost }, []);
-    expect([await tried.ended, tried.log()]).toEqual([0, expect.stringContaining('The plugin passed all checks.')]);
+    // This plugin has no credentials to reject.
+    const verdict = 'No problem was found, but 1 check could not run.';
+    expect([await tried.ended, tried.log()]).toEqual([0, expect.stringContaining(verdict)]);
+    expect(tried.log()).toContain('! rejects bad credentials');
     expect(await cloudEngine.engine.docker('ps', '-aq')).toBe('');
   });
 

@@ -115,7 +115,9 @@ it('servers behind a bastion that is down do not count as lost, and another bast
   const isNew = ({ status }: StatusFile) => status.phase === 'Ready' && status.observedGeneration > before;
   await workspace.until('prod', 'reached through the bastion', isNew, LIMIT_MS);
   await engine.docker('kill', 'alpha');
-  const release = await heldWith(`alpha, bravo, charlie can be reached only through root@${hosts.addressOf('alpha')}`);
+  const release = await heldWith(
+    `alpha, bravo, charlie can be reached only through the bastion root@${hosts.addressOf('alpha')}`,
+  );
   expect(release).toContain('set ssh.jump to another server in the cluster spec');
   expect(release).not.toContain('--lost');
   await through('alpha', 'bravo');
