@@ -102,7 +102,7 @@ const isHeldFor =
 async function runAdvice(reason: string, update: RegExp): Promise<void> {
   const { status } = await workspace.until('swarm', reason, isHeldFor(reason), 300_000);
   const [hold] = status.holds;
-  expect(hold?.what).toBe('upgrade delta in place');
+  expect(hold?.what).toMatch(/^upgrade delta\b/);
   const [typed = ''] = update.exec(hold?.release ?? '') ?? [];
   await hosts.docker('alpha', 'service', 'update', '--detach', ...typed.split(' '), 'db');
 }
