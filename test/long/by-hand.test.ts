@@ -111,13 +111,19 @@ describe('after manual changes to a swarm', () => {
     const aManager = { subject: () => c.node('managers') };
     const aService = { subject: async () => 'api' };
     const theSwarm = { subject: async () => '' };
+    // `docker node promote` and `demote` return before the Raft membership has changed.
+    const untilManagerStatus = (status: string) =>
+      eventually(`the manager status is "${status}"`, 90_000, async () => {
+        const format = '{{with .ManagerStatus}}{{.Reachability}}{{end}}';
+        return (await c.swarm('node', 'inspect', '-f', format, worker)) === status;
+      });
     let key = '';
     const CASES: Readonly<Record<keyof typeof REMEDIATION_COMMANDS, Case>> = {
       activate: aWorker,
       removeHoldLabel: { ...aWorker, before: () => c.swarm('node', 'update', '--label-add', 'skep.hold=me', worker) },
       promote: aWorker,
       restartNode: aWorker,
-      demote: aWorker,
+      demote: { ...aWorker, before: () => untilManagerStatus('reachable') },
       rollBack: { ...aService, before: () => c.swarm('service', 'update', '--detach', '--env-add', 'A=1', 'api') },
       discardNodeData: aWorker,
       discardServiceData: aService,
@@ -154,7 +160,7 @@ describe('after manual changes to a swarm', () => {
       disableAutolock: theSwarm,
       removeDisk: { subject: async () => 'left', before: () => c.engine.docker('volume', 'create', 'left') },
       unpause: { ...aWorker, before: () => c.engine.docker('pause', worker) },
-      leave: aWorker,
+      leave: { ...aWorker, before: () => untilManagerStatus('') },
       removeMember: aWorker,
     };
 

@@ -17,8 +17,7 @@ import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 /**
- * The first lines of the README, typed one after the other by somebody who has a swarm of five servers and a laptop without Node. How long each takes
- * is printed.
+ * The README's commands for an existing swarm of five servers, typed on a laptop without Node. Prints their durations.
  */
 const run = promisify(execFile);
 const path = (relative: string): string => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
@@ -39,7 +38,7 @@ async function typed(line: string, extra = ''): Promise<string> {
 
 beforeAll(async () => {
   const readme = await readFile(path('README.md'), 'utf8');
-  const [, block = ''] = /```sh\n(skep [\s\S]*?)```/.exec(readme) ?? [];
+  const [, block = ''] = /```sh\n(skep doctor [\s\S]*?)```/.exec(readme) ?? [];
   lines = block
     .trim()
     .split('\n')
