@@ -29,24 +29,24 @@ it.each(ENTRY_FAULTS)(
   `skep finds and repairs each of ${FAULTS} entries that are %s, with one action`,
   { timeout: 1_800_000 },
   async (how) => {
-    /** For how many looks each fault was known. */
-    const known: number[] = [];
     for (let i = 0; i < FAULTS; i += 1) {
       const server = i % 2 === 0 ? 'w1' : 'm1';
       await world.spoil(server, how);
-      let [acts, looks] = [0, 0];
+      let acts = 0;
+      /** For each reconciliation that saw the fault, the number of probes that had detected it. */
+      const detections: number[] = [];
       await world.until('mended', ({ steps, lost, network }) => {
         expect(lost.length).toBeLessThanOrEqual(1);
-        if (network?.faults.length === 1) looks += 1;
+        detections.push(...(network?.faults.map(({ looks }) => looks) ?? []));
         acts += steps.filter((kind) => kind === 'mend-way').length;
         return acts > 0;
       });
-      known.push(looks);
+      // The third probe confirms the fault, and the repair follows at once. The reconciliations until then are no
+      // measure of time: a probe of a closed path waits 3 s, and skep's clock runs seven times as fast here.
+      expect(detections.join('')).toMatch(/^1+2+3$/);
       await world.until('well', ({ network }) => network?.faults.length === 0);
       expect([await world.leadsTo(server), acts]).toEqual(['w2', 1]);
     }
-    // Three, and one after 30 s. On a busy machine some last longer than this test waits for them, and show in the next.
-    expect(known.sort((a, b) => a - b)[Math.floor(FAULTS / 2)]).toBeLessThanOrEqual(8);
     expect(await world.tasksOfApi()).toBe(1);
   },
 );
