@@ -37,7 +37,7 @@ const JOB_MISSED = { ...WARNING, title: 'Missed job' } as const;
 /** Stacks, services, backups and jobs. Within a severity, earlier rows are reported first. */
 const WORKLOAD_ROWS = {
   StackFailed: { ...ERROR, title: 'A deployment failed' },
-  StackRolledBack: { ...ERROR, title: 'Docker rolled a deployment back' },
+  StackRolledBack: { ...ERROR, title: 'A deployment was rolled back' },
   AwaitingRestore: { ...ERROR, title: 'A service does not start until its data is restored' },
   ServiceDown: { ...ERROR, title: 'A service has no running task' },
   NotRestored: { ...ERROR, title: 'A service started without its backed-up data' },
