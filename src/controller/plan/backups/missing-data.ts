@@ -6,7 +6,7 @@ import { pendingRequests } from '../../../model/data/requests.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
@@ -156,10 +156,11 @@ function emptyNodesFor(service: ServiceView, disk: DataDisk, { nodes, swarm }: L
 }
 
 /** The node on which a restore or a move has put the service's data, and is now starting it. Null if there is none. */
-function newDataNodeOf({ name, labels }: ServiceView, { record }: LiveSituation): string | null {
+function newDataNodeOf(service: ServiceView, { record }: LiveSituation): string | null {
+  const { name } = service;
   const { operation, move } = record.backups ?? {};
-  if (move && servicesInMove(move).includes(name) && isStoppedByMove(move) && pinnedNodeFromLabels(labels) === move.to)
-    return move.to;
+  const isCopied = move?.isWhole && isStoppedByMove(move) && servicesInMove(move).includes(name);
+  if (isCopied && pinnedNodeFromConstraints(service) === move.to) return move.to;
   if (operation?.kind !== 'restore' || operation.data !== 'new' || operation.phase !== 'start') return null;
   return operation.service === name || operation.stopped[name]?.next === operation.node ? operation.node : null;
 }

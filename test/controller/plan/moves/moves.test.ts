@@ -79,6 +79,17 @@ describe('a move', () => {
     expect(await service()).toMatchObject(here);
   });
 
+  it('records the disk of the destination before the service is seen running there', async () => {
+    const { sim, w2, ask, until, service } = await aDatabase();
+    ask(w2);
+    await until('start');
+    // The clock stands still, so no task starts.
+    for (let i = 0; i < 4; i += 1) await sim.pass();
+    expect((await service())?.constraints).toEqual([`node.hostname==${w2}`]);
+    expect((await sim.world()).swarm?.tasks).toMatchObject([{ state: 'starting' }]);
+    expect((await recordOf(sim)).disks).toMatchObject({ db: { node: w2 } });
+  });
+
   it('catches up once more, and prepares the containers of the final copy, before it stops the service', async () => {
     const { sim, w1, w2, ask, until, service } = await aDatabase();
     const prepared: (readonly [string, string, number | null | undefined])[] = [];
