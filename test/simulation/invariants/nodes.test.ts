@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { AWAITING_RESTORE } from '../../../src/model/policy/pinned-node.ts';
 import type { World, WorldLocalResource } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import type { Change } from '../../../src/simulation/trace.ts';
@@ -327,14 +328,20 @@ describe('S26: deploying a new stack version away from its data', () => {
 it('S27 detects a new stack version that removes the constraint pinning a service to its data', () => {
   const labels = { 'com.docker.stack.namespace': 'shop', 'skep.data': 'home', 'skep.home': 'web-1' };
   const constraints = ['node.hostname==web-1'];
-  const judgedFor = (now: object) => {
+  const judgedFor = (now: object, before: object = {}) => {
     const world = aWorld(WEB);
     runTask(world, 'web-1', ['data']);
-    Object.assign(swarmIn(world).services[0] ?? {}, { labels, constraints });
+    Object.assign(swarmIn(world).services[0] ?? {}, { labels, constraints }, before);
     const deploy = (after: World) => void Object.assign(swarmIn(after).services[0] ?? {}, { version: 2, ...now });
     return judged('S27', anEffect('deploy', world, deploy));
   };
   expect(judgedFor({ constraints: [] })).toEqual(['demo: shop is no longer pinned to web-1']);
   expect(judgedFor({})).toEqual([]);
   expect(judgedFor({ constraints: [], labels: {} }), 'its files want no home any more').toEqual([]);
+  const held = {
+    labels: { ...labels, 'skep.home': AWAITING_RESTORE },
+    constraints: [`node.hostname==${AWAITING_RESTORE}`],
+  };
+  expect(judgedFor({ constraints: [] }, held)).toEqual([`demo: shop is no longer pinned to ${AWAITING_RESTORE}`]);
+  expect(judgedFor({}, { ...held, constraints: [] }), 'an operator had removed the constraint').toEqual([]);
 });
