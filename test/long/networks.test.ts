@@ -57,10 +57,11 @@ it(`skep detects each of ${FAULTS} closed ports, and their reopening`, { timeout
     const rule = (how: '-I' | '-D') =>
       world.hosts.on(server, 'iptables', how, 'INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP');
     await rule('-I');
-    await world.until('told', ({ lost }) =>
-      lost.some((what) => what.startsWith(`overlay network packets between ${server} and the other`)),
-    );
-    await rule('-D');
+    await world
+      .until('told', ({ lost }) =>
+        lost.some((what) => what.startsWith(`overlay network packets between ${server} and the other`)),
+      )
+      .finally(() => rule('-D'));
     await world.until('well', ({ network }) => network?.faults.length === 0);
   }
 });

@@ -32,6 +32,8 @@ type Server = (typeof SERVERS)[number];
 const APART_MS = 11_000;
 /** How long a look at the networks takes here, at most, when no way is closed. */
 const LOOK_MS = 1_500;
+/** A fault waits for the next probe, and needs three. A probe of a closed path lasts for several looks. */
+const MAX_LOOKS = 30;
 
 interface WatchedLook {
   readonly plan: Plan;
@@ -185,7 +187,7 @@ export async function watchNetworks(engine: RealEngine, care: object): Promise<W
   return {
     hosts,
     look,
-    async until(what, check, most = 15) {
+    async until(what, check, most = MAX_LOOKS) {
       let last: WatchedLook | null = null;
       for (let looks = 1; looks <= most; looks += 1) {
         last = await look();
