@@ -9,7 +9,7 @@ import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 const ROUNDS = Number(process.env.SKEP_TEST_TOFU_ROUNDS ?? 20);
 
 /**
- * Needs `tofu` in the PATH, and its provider kreuzwerker/docker: from the registry, or from where the file in
+ * Needs `tofu` in the PATH, and its provider kreuzwerker/docker 4.2: from the registry, or from where the file in
  * TF_CLI_CONFIG_FILE says.
  */
 describe('the tofu plugin with a real OpenTofu', { timeout: 600_000 }, () => {
