@@ -44,6 +44,8 @@ const serviceSchema = z.object({
   swappedAt: optional(z.number()),
   /** The backup of the data that was swapped in then. It takes the place of `good`: see `lastGoodOf`. */
   swappedIn: optional(recordedSnapshotSchema),
+  /** The node to which a move took the data. Omitted once a good backup has followed. */
+  movedTo: optional(z.string()),
   /** Why the last attempt failed, and how many failed in a row. */
   failed: optional(z.object({ at: z.number(), why: z.string(), count: z.int() })),
   /** The last successful restore test, with the row counts of the largest tables. */

@@ -66,7 +66,7 @@ export function afterBackup(
   };
   if (hasShrunk(made.bytes, expectedBytesOf(made) ?? baselineBytes))
     return { ...completed, shrunk: toRecordedSnapshot(made) };
-  const { swappedAt, swappedIn, notRestored, ...current } = completed;
+  const { swappedAt, swappedIn, movedTo, notRestored, ...current } = completed;
   // An operator accepts the new data by requesting a backup of it.
   const entry = { ...current, ...(notRestored !== undefined && !operation.request && { notRestored }) };
   const withGoodSnapshot = { ...entry, good: toRecordedSnapshot(made) };

@@ -1,4 +1,5 @@
 import type { BackupState, BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { servicesInMove } from '../../../model/data/move.ts';
 import {
   type Operation,
   type RequestRef,
@@ -61,11 +62,13 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
   const { services: recorded, results = [], ...otherFields } = record.backups ?? { services: {} };
   // An operation in progress still reports on the repository with which it started.
   const repository = otherFields.operation ? undefined : desired.spec.spec.backups?.to;
+  const { move } = otherFields;
   const services = swarm.services.flatMap((service) => {
     if (!backupMethodOf(service)) return [];
     const entry = entryForSwarm(recorded[service.name] ?? { since: now }, swarm.id);
     const current = repository === undefined ? entry : entryForRepository(entry, repository, now);
-    return [[service.name, withAwaitedData(service, current, situation)] as const];
+    const moved = move?.phase === 'aside' && servicesInMove(move).includes(service.name) && { movedTo: move.to };
+    return [[service.name, withAwaitedData(service, { ...current, ...moved }, situation)] as const];
   });
   const recent = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
   return { ...otherFields, services: Object.fromEntries(services), ...(recent.length > 0 && { results: recent }) };

@@ -61,12 +61,12 @@ export function runningNode(
  */
 export function backupLeftBehind(
   service: ServiceView,
-  { good, swappedAt }: ServiceBackupRecord,
+  { good, swappedAt, movedTo }: ServiceBackupRecord,
   { node }: DataNode,
   situation: LiveSituation,
 ): RecordedSnapshot | null {
   if (good?.node === undefined || reachableNode(good.node, situation) !== null) return null;
-  const isDeliberate = swappedAt !== undefined || pinnedNodeFromLabels(service.labels) === node;
+  const isDeliberate = swappedAt !== undefined || movedTo === node || pinnedNodeFromLabels(service.labels) === node;
   return isDeliberate || service.replicas !== 1 || localSourcesOf(service).length === 0 ? null : good;
 }
 

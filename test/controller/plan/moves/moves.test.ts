@@ -90,6 +90,27 @@ describe('a move', () => {
     expect((await recordOf(sim)).disks).toMatchObject({ db: { node: w2 } });
   });
 
+  it('is not mistaken for an empty start when the source node is lost before the next backup', async () => {
+    const { sim, w1, w2, ask, until } = await aDatabase();
+    const database = { name: 'db', replicas: 1, localData: ['pg'], constraints: [`node.hostname==${w1}`] };
+    await sim.acts.deployService(sim.cluster, { ...database, labels: { 'skep.backup': 'files' } });
+    async function untilBackedUpOn(node: string) {
+      for (let i = 0; i < 200; i += 1) {
+        await sim.pass();
+        const { operation, services } = (await recordOf(sim)).backups ?? {};
+        if (!operation && services?.db?.good?.node === node) return services.db;
+        await sim.clock.step(operation ? 1_000 : 1_800_000);
+      }
+      throw new Error(`no backup on ${node}`);
+    }
+    await untilBackedUpOn(w1);
+    ask(w2);
+    await until('over');
+    await sim.acts.removeMachine(sim.cluster, w1 as never);
+    const entry = await untilBackedUpOn(w2);
+    expect([entry.notRestored, entry.movedTo]).toEqual([undefined, undefined]);
+  });
+
   it('catches up once more, and prepares the containers of the final copy, before it stops the service', async () => {
     const { sim, w1, w2, ask, until, service } = await aDatabase();
     const prepared: (readonly [string, string, number | null | undefined])[] = [];
