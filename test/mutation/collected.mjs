@@ -13,14 +13,22 @@ export function describe(title, body) {
   within = outer;
 }
 
-export function it(title, body) {
+const cleanups = [];
+export const onTestFinished = (cleanup) => void cleanups.push(cleanup);
+
+export function it(title, ...optionsAndBody) {
+  const body = optionsAndBody.find((argument) => typeof argument === 'function');
   const { titles, before } = within;
   const id = `${TESTS.length} ${[...titles, title].join(' > ')}`;
   TESTS.push({
     id,
     async run() {
-      for (const prepare of before) await prepare();
-      await body();
+      try {
+        for (const prepare of before) await prepare();
+        await body();
+      } finally {
+        while (cleanups.length > 0) await cleanups.pop()();
+      }
     },
   });
 }

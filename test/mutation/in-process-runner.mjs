@@ -6,7 +6,7 @@ import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import { roundOf } from './rounds.mjs';
+import { isInRound, MAX_TEST_MS } from './rounds.mjs';
 
 /** What src/ remembers of a world under one mutant says nothing under the next. */
 let round = 0;
@@ -35,7 +35,7 @@ async function loadTests() {
   globalThis.__vitest_worker__ = { environment: { name: 'node' }, config: { expect: {} } };
   register('./collect-hooks.mjs', import.meta.url);
   const files = readdirSync('test', { recursive: true }).map((file) => path.join('test', file));
-  const isAsked = (file) => roundOf(file) === process.env.SKEP_TEST_MUTATION_ROUND;
+  const isAsked = (file) => isInRound(file, process.env.SKEP_TEST_MUTATION_ROUND);
   for (const file of files.filter(isAsked).sort()) await import(pathToFileURL(path.resolve(file)).href);
   const { FIRST, TESTS } = await import('./collected.mjs');
   for (const prepare of FIRST) await prepare();
@@ -63,13 +63,17 @@ class InProcessRunner {
       const began = performance.now();
       const failure = await failureOf(test);
       const result = { id: test.id, name: test.id, timeSpentMs: performance.now() - began };
+      if (failure === null && result.timeSpentMs > MAX_TEST_MS[process.env.SKEP_TEST_MUTATION_ROUND]) {
+        delete stryker.mutantCoverage?.perTest[test.id];
+        continue;
+      }
       // Stryker's numbers: 0 succeeded, 1 failed.
       tests.push(failure === null ? { ...result, status: 0 } : { ...result, status: 1, failureMessage: failure });
     }
     stryker.currentTestId = undefined;
     // The quickest first: most mutants are noticed before the slow ones are asked.
     const took = new Map(tests.map((t) => [t.id, t.timeSpentMs]));
-    this.#tests.sort((a, b) => took.get(a.id) - took.get(b.id));
+    this.#tests = this.#tests.filter(({ id }) => took.has(id)).sort((a, b) => took.get(a.id) - took.get(b.id));
     return { status: 'complete', tests, mutantCoverage: onlyInTests(stryker.mutantCoverage) };
   }
 

@@ -33,6 +33,7 @@ async function round(name, mutate) {
     coverageAnalysis: 'perTest',
     // What is evaluated once, when a file is loaded, would take a run of everything each.
     ignoreStatic: true,
+    dryRunTimeoutMinutes: 60,
     timeoutMS: name === 'examples' ? 5_000 : 20_000,
     reporters: ['progress-append-only', 'json'],
     jsonReporter: { fileName: `.test-results/mutation-${name}.json` },
