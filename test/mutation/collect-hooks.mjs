@@ -5,7 +5,7 @@ import { stripTypes } from '../support/ts-loader.mjs';
 const COLLECTED = new URL('./collected.mjs', import.meta.url).href;
 
 export function resolve(specifier, context, nextResolve) {
-  if (specifier === 'vitest' && context.parentURL?.endsWith('.test.ts')) return { url: COLLECTED, shortCircuit: true };
+  if (specifier === 'vitest' && context.parentURL?.endsWith('.ts')) return { url: COLLECTED, shortCircuit: true };
   return nextResolve(specifier, context);
 }
 
