@@ -82,6 +82,13 @@ volumes: {data: {}}
     ]);
   });
 
+  it('report an option that Swarm rejects', async () => {
+    writeFileSync(join(folder, 'limit.yaml'), 'services: {web: {image: web, mem_limit: 1g}}');
+    const [theirs, ours] = await both(folder, ['limit.yaml']);
+    expect(theirs).toContain('limit.yaml:1: service web uses mem_limit');
+    expect(ours).toBe(theirs);
+  });
+
   it('report a missing variable, and invalid YAML', async () => {
     writeFileSync(join(folder, 'c.yaml'), `services: {web: {image: "\${TAG:?say which}"}}`);
     const [theirs, ours] = await both(folder, ['c.yaml']);

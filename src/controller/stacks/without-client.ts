@@ -2,10 +2,11 @@ import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import type { RunProgram } from '../../base/run-program.ts';
+import { readCompose } from './compose-text.ts';
 
 /**
  * Emulates `docker stack config` for simulated clusters when the Docker CLI is not installed. Handles variables,
- * multiple files and short syntax. Does not validate, and does not read `env_file`.
+ * multiple files and short syntax. Rejects only what `readCompose` finds, and does not read `env_file`.
  */
 export const withoutClient =
   (run: RunProgram): RunProgram =>
@@ -46,6 +47,8 @@ function parseComposeFile(path: string, text: string, values: Values, directory:
     throw new Error(`${path}: ${(error as Error).message.split('\n')[0]}`);
   }
   if (!isFields(file)) throw new Error(`${path}: a compose file must be a mapping, with keys such as services`);
+  const { errors } = readCompose(text, path);
+  if (errors.length > 0) throw new Error(errors.join('; '));
   const { services, configs, secrets, ...rest } = interpolateDeep(file, values) as Fields;
   const withAbsolutePaths = (resources: unknown) =>
     mapFields(resources, (resource) =>
