@@ -123,7 +123,9 @@ it(`${LOOKS} network checks harm no engine while a service is updated repeatedly
       const question = probeRequestFor(id, swarm, asked);
       const found = parseFindings(await hosts.on(name, 'sh', '-c', networkScript(question)), question);
       expect([question.names.length, question.entries.length]).not.toContain(0);
-      expect(found.isEarly ?? found.unknown).toBeUndefined();
+      expect(found.isEarly).toBeUndefined();
+      // Docker removes the network's namespace with a server's last task. Only w2 has a task that is not being replaced.
+      expect((found.unknown ?? []).filter(({ reason }) => name === 'w2' || reason !== 'no-result')).toEqual([]);
       asked.findings.set(id, found);
     }
   });
