@@ -7,7 +7,8 @@ import {
   pinToNode,
 } from '../../../../src/model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
-import { aBackupWorld, BACKUPS, DB, HOME, MINUTE, waiting } from './support/backup-world.ts';
+import { aService } from '../../../support/planner/builders.ts';
+import { aBackupWorld, BACKUPS, DB, HOME, MINUTE, OTHER, waiting } from './support/backup-world.ts';
 
 const PINNED: ServiceView = { ...DB, ...pinToNode(HOME) };
 const IN_DIRECTORY: ServiceView = { ...PINNED, localData: ['/srv/pg'] };
@@ -16,7 +17,7 @@ const REJOINED = 'n-rejoined' as NodeId;
 const OLD_DISK = { id: 'old', things: [VOLUME] };
 const NEW_DISK = { id: 'new', things: [] };
 
-type Disk = { readonly id: string; readonly things: readonly (typeof VOLUME)[] };
+type Disk = { readonly id: string; readonly things: readonly { readonly kind: 'volume'; readonly name: string }[] };
 
 /** The service has run on its node, whose engine is now in no swarm and has this disk. */
 function afterLeaving(disk: Disk, service = PINNED, backups: object | null = BACKUPS) {
@@ -35,6 +36,27 @@ function afterLeaving(disk: Disk, service = PINNED, backups: object | null = BAC
   return { world, join };
 }
 
+describe('the record of disks', () => {
+  const cache = aService('cache', { ...pinToNode(OTHER), localData: ['cache'] });
+
+  it('names the node of each service', () => {
+    expect(aBackupWorld([PINNED, cache]).record().disks).toMatchObject({
+      shop_db: { node: HOME, volumes: ['shop_pg'] },
+      cache: { node: OTHER, volumes: ['cache'] },
+    });
+  });
+
+  it.each([
+    ['a volume on remote storage', { things: [{ ...VOLUME, kind: 'free' }] }, {}],
+    ['a node whose data is disposable', {}, { labels: { 'skep.data': 'discard' } }],
+  ] as const)('omits %s', (_, machine, member) => {
+    const world = aBackupWorld([PINNED, cache]);
+    world.change(HOME, machine, member);
+    world.reconcile();
+    expect(Object.keys(world.record().disks ?? {})).toEqual(['cache']);
+  });
+});
+
 describe('a reinstalled server', () => {
   it('joins at once, and is admitted only once the service is held', () => {
     const { world, join } = afterLeaving(NEW_DISK);
@@ -51,6 +73,7 @@ describe('a reinstalled server', () => {
 
   it.each<[string, Disk, ServiceView]>([
     ['has the engine ID of its server image', { id: 'old', things: [] }, PINNED],
+    ['has that engine ID, and only other volumes', { id: 'old', things: [{ ...VOLUME, name: 'logs' }] }, PINNED],
     ['has a new volume of the same name', { id: 'new', things: [VOLUME] }, PINNED],
     ['had the data in a directory', NEW_DISK, IN_DIRECTORY],
     [
@@ -67,6 +90,7 @@ describe('a reinstalled server', () => {
   it.each<[string, Disk, ServiceView, object]>([
     ['rejoins with its disk', OLD_DISK, PINNED, BACKUPS],
     ['rejoins with the disk that has the directory', { id: 'old', things: [] }, IN_DIRECTORY, BACKUPS],
+    ['has too many volumes to list', { id: 'old', things: [{ ...VOLUME, name: '(3 more)' }] }, PINNED, BACKUPS],
     ['had disposable data', NEW_DISK, { ...PINNED, labels: { ...PINNED.labels, 'skep.data': 'discard' } }, BACKUPS],
     ['is in a throwaway cluster', NEW_DISK, PINNED, { ...BACKUPS, restoreBeforeStart: false }],
   ])('holds nothing if it %s', (_, disk, service, backups) => {
@@ -75,6 +99,40 @@ describe('a reinstalled server', () => {
     join();
     expect(world.reconcile().batch.map(({ kind }) => kind)).toContain('set-node');
     expect(world.placed).toEqual([]);
+  });
+
+  it('is neither admitted nor taken for empty until it has listed its volumes', () => {
+    const { world, join } = afterLeaving(OLD_DISK);
+    join();
+    world.change(HOME, { things: null }, { id: REJOINED, availability: 'pause', labels: {} });
+    world.settle();
+    expect(world.reconcile().batch.map(({ kind }) => kind)).not.toContain('set-node');
+    expect(world.placed).toEqual([]);
+  });
+
+  it('does not hold a service that an operator has pinned to another node', () => {
+    const { world } = afterLeaving(NEW_DISK);
+    world.update('shop_db', { home: OTHER });
+    world.settle();
+    expect(world.placed).toEqual([]);
+  });
+
+  it('keeps the service waiting after --empty for another service', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    world.settle();
+    join(NEW_DISK, {});
+    world.request('restore', { empty: true, service: 'blog_db' });
+    world.settle();
+    expect(isAwaitingRestore(world.service())).toBe(true);
+  });
+
+  it('releases the service once the spec declares the data disposable', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    world.settle();
+    join(NEW_DISK, {});
+    world.declare({ ...BACKUPS, restoreBeforeStart: false });
+    world.settle();
+    expect(pinnedNodeFromConstraints(world.service())).toBe(HOME);
   });
 
   it('keeps the service waiting although the repository has no backup of it', () => {
