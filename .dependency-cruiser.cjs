@@ -76,6 +76,12 @@ module.exports = {
       'src/cli only parses arguments and prints',
     ),
     never(
+      'cli-decides-nothing',
+      '^src/cli',
+      '^src/(controller/(observe|execute|reconcile)[.]|controller/plan/(plan-cluster|pools/)|doctor/(swarm/)?check-|restore/(choose-snapshot|select-services)|docker/problems)',
+      'src/cli only parses arguments and prints: it calls the entry point of a subject, and does not combine its parts',
+    ),
+    never(
       'plan-is-pure',
       '^src/controller/(plan|status)/',
       '^src/(?!base/result|model|controller/(plan|status)/)',

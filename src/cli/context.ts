@@ -1,6 +1,6 @@
-import type { spawn } from 'node:child_process';
 import type { Random } from '../base/random.ts';
 import type { Disk } from '../controller/store/disk.ts';
+import type { DoctorDeps } from '../doctor/deps.ts';
 import type { OpenRegionOptions, Region } from '../local-aws/client/region.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
@@ -8,23 +8,20 @@ import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
 import type { RunOptions } from '../model/run-options.ts';
 import type { InstanceRole } from '../model/self-test.ts';
 import type { SimulatedCluster, SimulationRequest } from '../model/status/simulation-report.ts';
-import type { PreviewDeps } from '../preview/deps.ts';
 import type { AwsAccount } from '../providers/aws-account.ts';
-import type { HostPreflight } from '../providers/host-preflight.ts';
 import type { NodeConnector } from '../providers/provider.ts';
 import type { ClusterDocument } from '../providers/refs.ts';
 import type { Servers } from '../providers/servers.ts';
 import type { Output } from '../report/output.ts';
 
 /** The external dependencies of commands, provided by the composition root. */
-export interface CliContext extends PreviewDeps {
+export interface CliContext extends DoctorDeps {
   readonly stdout: Output;
   readonly stderr: Pick<Output, 'write' | 'isTTY' | 'columns'>;
   /** Whether stdin is a terminal. */
   readonly isStdinTTY: boolean;
   readonly random: Random;
   readonly pid: number;
-  readonly spawn: typeof spawn;
   /**
    * Prompts on stderr and returns the line that the operator types. Empty if the prompt was interrupted; null if stdin
    * is not a terminal.
@@ -45,11 +42,6 @@ export interface CliContext extends PreviewDeps {
   runAgent(options: AgentRunOptions, signal: AbortSignal): Promise<number>;
   /** Opens this owner's state in a DynamoDB table. The region defaults to the SDK's. The caller closes it. */
   sharedState(table: string, owner: string, region?: string): Promise<SharedState>;
-  /**
-   * Probes this host and the engine that the clusters of `paths` use or would use, for `skep doctor` and `npm start`.
-   * The caller closes it.
-   */
-  hostPreflight(paths: Paths): Promise<HostPreflight>;
   /** Prepares the conformance test of a cloud provider plugin. Null if the plugin does not exist. */
   pluginTest(request: PluginTestRequest): Promise<PluginTest | null>;
   /**

@@ -1,3 +1,4 @@
+import type { TimedCaller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
 import { badInput, CliError } from '../base/exit.ts';
 import { ok, type Result } from '../base/result.ts';
@@ -56,7 +57,7 @@ export async function listContainers(
   selector: TaskSelector,
   { name }: NodeStatus,
   { provider, file }: OpenCluster,
-  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  { clock, signal }: TimedCaller,
 ): Promise<Result<readonly TaskContainer[], Problem>> {
   const machine = name as MachineId;
   const engine = engineOf(provider, file.metadata.name as ClusterName, machine, clock);

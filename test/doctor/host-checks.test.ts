@@ -1,13 +1,13 @@
 import { exec } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { demoLocalCluster } from '../../src/cli/doctor/examine.ts';
 import { checkAddresses } from '../../src/doctor/check-addresses.ts';
 import { checkEngine } from '../../src/doctor/check-engine.ts';
 import { checkEnvironment } from '../../src/doctor/check-environment.ts';
 import { checkHost } from '../../src/doctor/check-host.ts';
 import { checkTestNode } from '../../src/doctor/check-node.ts';
 import { checkPublishedPorts } from '../../src/doctor/check-ports.ts';
+import { demoLocalCluster } from '../../src/doctor/diagnose-clusters.ts';
 import type { DirectoryFacts, EnvironmentFacts } from '../../src/doctor/environment-facts.ts';
 import type { LocalCluster } from '../../src/doctor/local-cluster.ts';
 import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';

@@ -1,4 +1,5 @@
 import { dirname, join, relative } from 'node:path';
+import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from '../../adoption/swarm-labels.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
@@ -27,7 +28,6 @@ import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { openProvider } from '../swarm/open-cluster.ts';
 import { adoptStacksOfManagedCluster } from './adopt-managed.ts';
-import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
 import { VERIFY_HOST_KEY_HINT } from './trust.ts';
 import {
   confirmTakeovers,

@@ -1,3 +1,5 @@
+import { changeRecord } from '../../adoption/change-record.ts';
+import { changeLabels, observeOrThrow, valueOrThrow } from '../../adoption/swarm-labels.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
@@ -11,8 +13,6 @@ import { print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import type { Uninstallation } from '../install/uninstall.ts';
-import { changeRecord } from './change-record.ts';
-import { changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
 
 /** Stops managing a swarm. Removes everything that skep added to it, and nothing else. */
 export async function release(

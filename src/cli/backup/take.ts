@@ -5,6 +5,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { describeProblem } from '../../model/problem.ts';
+import type { ChosenManager } from '../../swarm-backup/choose-manager.ts';
 import { openEncryptedBackup, writeEncryptedBackup } from '../../swarm-backup/encrypted-backup.ts';
 import { validateSwarmArchive } from '../../swarm-backup/swarm-archive.ts';
 import { printStderr } from '../command.ts';
@@ -12,7 +13,6 @@ import type { CliContext } from '../context.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
 import type { ClusterSession } from '../intents/with-cluster.ts';
 import { followIntent } from '../recover/follow.ts';
-import type { ChosenManager } from './choose-manager.ts';
 
 /** After this time the controller restarts the engine, even if this command was killed. A backup takes seconds. */
 const MAX_ENGINE_DOWNTIME_MS = 10 * 60_000;

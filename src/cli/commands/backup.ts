@@ -41,7 +41,7 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
       const [{ withCluster }, { chooseManager, assertCanStop }, { readKey }, { takeBackup }, { isoTime }] =
         await Promise.all([
           import('../intents/with-cluster.ts'),
-          import('../backup/choose-manager.ts'),
+          import('../../swarm-backup/choose-manager.ts'),
           import('../../swarm-backup/key.ts'),
           import('../backup/take.ts'),
           import('../../model/iso-time.ts'),

@@ -80,11 +80,11 @@ async function diagnoseSwarm(
   flags: Flags,
   context: CliContext,
 ): Promise<DoctorResult> {
-  const [{ examineSwarm }, { asFindings, swarmText }] = await Promise.all([
-    import('../doctor/examine-swarm.ts'),
+  const [{ diagnoseSwarm }, { asFindings, swarmText }] = await Promise.all([
+    import('../../doctor/diagnose-swarm.ts'),
     import('../render/swarm-text.ts'),
   ]);
-  const report = await examineSwarm(target, pathsOf(flags, context), context);
+  const report = await diagnoseSwarm(target, pathsOf(flags, context), context);
   const [surveyOptions, cluster] = 'spec' in target ? [null, target.spec.metadata.name] : [target, null];
   return {
     findings: asFindings(report.findings, cluster),
@@ -95,7 +95,7 @@ async function diagnoseSwarm(
 /** Checks the swarm, and then skep's assumptions about AWS, which may be why the swarm does not respond. */
 async function diagnoseAws(document: ClusterDocument, flags: Flags, context: CliContext): Promise<DoctorResult> {
   const [{ runSelfTest }, { doctorText }] = await Promise.all([
-    import('../doctor/self-test.ts'),
+    import('../../doctor/self-test.ts'),
     import('../render/doctor-text.ts'),
   ]);
   const cluster = document.spec.metadata.name;
@@ -120,11 +120,11 @@ async function diagnoseAws(document: ClusterDocument, flags: Flags, context: Cli
 
 /** Checks whether these servers could form a swarm. */
 async function diagnoseServers(servers: readonly string[], flags: Flags, context: CliContext): Promise<DoctorResult> {
-  const [{ examineServers }, { doctorText }] = await Promise.all([
-    import('../doctor/examine-servers.ts'),
+  const [{ diagnoseServers }, { doctorText }] = await Promise.all([
+    import('../../doctor/diagnose-servers.ts'),
     import('../render/doctor-text.ts'),
   ]);
-  const findings = await examineServers(servers, sshSettingsOf(flags, context.cwd), pathsOf(flags, context), context);
+  const findings = await diagnoseServers(servers, sshSettingsOf(flags, context.cwd), pathsOf(flags, context), context);
   return { findings, render: (width, paint) => doctorText(findings, width, paint) };
 }
 
@@ -163,11 +163,11 @@ async function diagnoseLocalClusters(
 ): Promise<DoctorResult> {
   const declared =
     files?.flatMap(({ path, documents }) => documents.flatMap(({ spec }) => (spec ? { spec, path } : []))) ?? null;
-  const [{ examineClusters }, { doctorText }] = await Promise.all([
-    import('../doctor/examine.ts'),
+  const [{ diagnoseClusters }, { doctorText }] = await Promise.all([
+    import('../../doctor/diagnose-clusters.ts'),
     import('../render/doctor-text.ts'),
   ]);
-  const findings = await examineClusters(declared, pathsOf(flags, context), context);
+  const findings = await diagnoseClusters(declared, pathsOf(flags, context), context);
   return { findings, render: (width, paint) => doctorText(findings, width, paint) };
 }
 

@@ -47,7 +47,7 @@ export const addExec: AddCommand = ({ program, context, action }) => {
         const selector = { task, node: flags.node };
         await logInEarly(selector, connection, context.signal);
         const [{ findTask }, { runDockerOnNode }] = await Promise.all([
-          import('../tasks/find-task.ts'),
+          import('../../tasks/find-task.ts'),
           import('../tasks/docker-on-node.ts'),
         ]);
         const { machine, container } = await findTask(selector, connection, context);

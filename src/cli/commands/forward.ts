@@ -19,7 +19,7 @@ export const addForward: AddCommand = ({ program, context, action }) => {
       const [{ openNodes }, { forwardPort, PortUnavailableError, parsePair }, { createTaskDial }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../../tasks/forward-ports.ts'),
-        import('../tasks/dial-task.ts'),
+        import('../../tasks/dial-task.ts'),
       ]);
       const pairs = ports.map(parsePair);
       const connection = await openNodes(name, pathsOf(flags, context), context);

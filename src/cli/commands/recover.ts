@@ -62,7 +62,8 @@ async function runRecovery(session: ClusterSession, flags: Flags, context: CliCo
   const [
     propose,
     { confirmLost },
-    { openBackup, recover, restore },
+    { recover, restore },
+    { openBackup },
     { isLocked, readUnlockKey, unlock },
     { readKey },
     { assertCanStop },
@@ -71,9 +72,10 @@ async function runRecovery(session: ClusterSession, flags: Flags, context: CliCo
     import('../../controller/plan/recovery/propose.ts'),
     import('../recover/confirm-lost.ts'),
     import('../recover/execute.ts'),
+    import('../../swarm-backup/open-backup.ts'),
     import('../recover/unlock.ts'),
     import('../../swarm-backup/key.ts'),
-    import('../backup/choose-manager.ts'),
+    import('../../swarm-backup/choose-manager.ts'),
     import('../../controller/plan/recovery/older-engine.ts'),
   ]);
   const { name, view } = session;

@@ -51,7 +51,7 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
       const documents = allLocatedSpecs(files);
       const results = await mapLimit(documents, MAX_CONCURRENCY, async (located) => {
         const root = roots.get(located.file) ?? specs;
-        const { checkBackupSettings } = await import('../backup/check-settings.ts');
+        const { checkBackupSettings } = await import('../../spec-files/check-backup-settings.ts');
         const { checkTrackedSecrets } = await import('../../spec-files/tracked-secrets.ts');
         return [
           await checkTemplateFile(located, root),

@@ -1,3 +1,5 @@
+import { changeRecord } from '../../adoption/change-record.ts';
+import { valueOrThrow } from '../../adoption/swarm-labels.ts';
 import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
@@ -6,8 +8,6 @@ import type { Paths } from '../../model/paths.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
-import { changeRecord } from '../adopt/change-record.ts';
-import { valueOrThrow } from '../adopt/swarm-labels.ts';
 import type { CliContext } from '../context.ts';
 import type { OpenServers } from './open-servers.ts';
 

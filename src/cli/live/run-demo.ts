@@ -16,7 +16,7 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
   const { stdout, env, clock, signal, cwd } = context;
   const { specs, status } = options.paths;
   const probe = async () => {
-    const { chooseDemoEnvironment } = await import('../doctor/choose-demo-environment.ts');
+    const { chooseDemoEnvironment } = await import('../../demo/choose-environment.ts');
     return chooseDemoEnvironment(options.paths, context);
   };
   const findExisting = () => findExistingClusters(options, context);

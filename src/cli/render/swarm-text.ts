@@ -1,3 +1,4 @@
+import type { SwarmDiagnosis } from '../../doctor/diagnose-swarm.ts';
 import type { SwarmFinding } from '../../doctor/swarm/finding.ts';
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { onManager, SKEP, withName } from '../../model/commands.ts';
@@ -7,7 +8,6 @@ import type { Paint } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
-import type { ExaminedSwarm } from '../doctor/examine-swarm.ts';
 import { LEVEL_STYLE, summarizeFindings } from './doctor-text.ts';
 
 export interface SwarmTextOptions {
@@ -24,7 +24,7 @@ export interface SwarmTextOptions {
 
 /** Renders the doctor report for a swarm: each problem, its impact, and the commands that fix it. */
 export function swarmText(
-  { inspection, findings, durationMs }: ExaminedSwarm,
+  { inspection, findings, durationMs }: SwarmDiagnosis,
   { survey, cluster, width, paint }: SwarmTextOptions,
 ): readonly string[] {
   const { members } = inspection.swarm;

@@ -1,12 +1,9 @@
-import type { SnapshotQuery } from '../../restore/choose-snapshot.ts';
+import type { RestoreQuery } from '../../restore/plan-restores.ts';
 import type { WaitFlags } from '../backup/wait-flags.ts';
 
-export interface RestoreFlags extends WaitFlags, SnapshotQuery {
-  readonly to?: string;
-  readonly lostNode?: string;
+export interface RestoreFlags extends WaitFlags, RestoreQuery {
   readonly dropDatabases?: true;
   readonly ignoreErrors?: true;
-  readonly exclude?: readonly string[];
   readonly empty?: true;
   readonly undo?: true;
   readonly yesIKnow?: string;

@@ -3,18 +3,11 @@ import { SKEP } from '../../model/commands.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { ServiceBackup } from '../../report/service-backup.ts';
 import { ago } from '../../report/time.ts';
-import type { SnapshotChoice } from '../../restore/choose-snapshot.ts';
 import type { RestoredMounts } from '../../restore/mounts.ts';
+import type { PlannedRestore } from '../../restore/plan-restores.ts';
 import type { RestoreFlags } from './flags.ts';
 
 /** The steps that `skep restore` shows before it asks for confirmation. Pure. */
-
-export interface PlannedRestore extends SnapshotChoice {
-  readonly backup: ServiceBackup;
-  readonly mounts: RestoredMounts;
-  /** The target node. */
-  readonly to: string;
-}
 
 const REPLICA_WARNING = 'Database replicas and standbys cannot follow this change: rebuild them afterwards';
 
@@ -84,7 +77,7 @@ function stepsOf(
 
 function describeMounts(
   { changed, excluded, system }: RestoredMounts,
-  method: SnapshotChoice['snapshot']['way'],
+  method: PlannedRestore['snapshot']['way'],
 ): string {
   const subject = method === 'files' ? 'the contents of' : 'the database files in';
   return [

@@ -1,21 +1,17 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
-import { fail } from '../../base/result.ts';
-import { SKEP } from '../../model/commands.ts';
 import type { Snapshot } from '../../model/data/snapshot.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
-import { activeRestoreOf, findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
-import { chooseSnapshot } from '../../restore/choose-snapshot.ts';
-import { anonymousVolumeReason, restoredMountsOf } from '../../restore/mounts.ts';
-import { covers, selectServices, targetNode, widestFirst } from '../../restore/select-services.ts';
+import { findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
+import { busyReason, planRestores } from '../../restore/plan-restores.ts';
 import { listSnapshots } from '../backup/list-snapshots.ts';
 import { type DataRequest, statusForRequest, submitRequests } from '../backup/requests.ts';
 import { printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import type { RestoreFlags } from './flags.ts';
-import { emptySteps, type PlannedRestore, restoreSteps, undoSteps } from './prompt.ts';
+import { emptySteps, restoreSteps, undoSteps } from './prompt.ts';
 
 interface Proposal {
   readonly steps: readonly string[];
@@ -78,23 +74,10 @@ async function proposeRestores(
   list: () => Promise<readonly Snapshot[]>,
   now: number,
 ): Promise<Proposal> {
-  const { metadata, status } = file;
-  const planned: PlannedRestore[] = [];
-  const isCovered = (backup: ServiceBackup) => planned.some((entry) => covers(entry.backup, backup, status));
-  const problems = new Map<ServiceBackup, string>();
-  for (const backup of widestFirst(selectServices(file, service, flags.lostNode), status)) {
-    if (isCovered(backup)) continue;
-    const refusal = busyReason(file, backup) ?? anonymousVolumeReason(backup, status);
-    const choice = refusal === null ? await chooseSnapshot(backup, flags, list) : fail(refusal);
-    if (!choice.ok) problems.set(backup, `Cannot restore ${backup.service}: ${choice.problem}`);
-    else {
-      const mounts = restoredMountsOf(backup.service, status, flags.exclude);
-      planned.push({ ...choice.value, backup, mounts, to: targetNode(backup, flags.to, status) });
-    }
-  }
+  const { planned, skipped } = await planRestores(file, service, flags, list);
   const { dropDatabases, ignoreErrors } = flags;
   return {
-    steps: restoreSteps(metadata.name, planned, flags, now),
+    steps: restoreSteps(file.metadata.name, planned, flags, now),
     requests: planned.map(({ backup, snapshot, mounts, to }) => ({
       kind: 'restore',
       service: backup.service,
@@ -104,13 +87,6 @@ async function proposeRestores(
       ...(dropDatabases && { dropDatabases }),
       ...(ignoreErrors && { ignoreErrors }),
     })),
-    skipped: [...problems].flatMap(([backup, problem]) => (isCovered(backup) ? [] : problem)),
+    skipped,
   };
-}
-
-/** A second restore would replace the result of the first, and `--undo` would then no longer reach the original data. */
-function busyReason({ metadata, status }: StatusFile, backup: ServiceBackup): string | null {
-  const active = activeRestoreOf(backup, status);
-  if (!active) return null;
-  return `a restore of ${active.service} is already ${active.state.toLowerCase()}. To follow it, run: ${SKEP.status(metadata.name)}`;
 }

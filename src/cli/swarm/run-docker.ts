@@ -5,8 +5,8 @@ import type { Result } from '../../base/result.ts';
 import { dockerEnvFor } from '../../docker/client-env.ts';
 import { openManagerSocket } from '../../docker/manager-socket.ts';
 import type { Problem } from '../../model/problem.ts';
+import { attachedExecOf, verifyExecExited } from '../../tasks/verify-exec.ts';
 import type { CliContext } from '../context.ts';
-import { attachedExecOf, verifyExecExited } from './verify-exec.ts';
 
 export interface DockerTarget {
   /** The node or cluster, for messages. */

@@ -1,12 +1,12 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { printable } from '../../report/printable.ts';
+import { findLogs, type LogsSelector } from '../../tasks/find-logs.ts';
 import type { OpenCluster } from '../../tasks/open-cluster.ts';
 import type { TaskContainer } from '../../tasks/task-containers.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { runDockerOnNode } from './docker-on-node.ts';
-import { findLogs, type LogsSelector } from './find-logs.ts';
 
 export interface LogsRequest extends LogsSelector {
   readonly follow: boolean;

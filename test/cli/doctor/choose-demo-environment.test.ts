@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { chooseDemoEnvironment } from '../../../src/cli/doctor/choose-demo-environment.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { chooseDemoEnvironment } from '../../../src/demo/choose-environment.ts';
 import type { NodeTestResult } from '../../../src/model/hosts/host-facts.ts';
 import { createCliBench } from '../support/cli-context.ts';
 import { aHost, anEngine, anExam, type RecordedExam } from '../support/host-exam.ts';

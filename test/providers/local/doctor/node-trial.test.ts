@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { RequestTimeoutError } from '../../../../src/base/limit.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
-import { demoLocalCluster } from '../../../../src/cli/doctor/examine.ts';
 import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
 import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { checkTestNode } from '../../../../src/doctor/check-node.ts';
+import { demoLocalCluster } from '../../../../src/doctor/diagnose-clusters.ts';
 import { tryNode } from '../../../../src/providers/local/doctor/node-trial.ts';
 import { createFakeClock } from '../../../support/fake-clock.ts';
 

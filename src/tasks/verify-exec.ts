@@ -1,10 +1,10 @@
 import type { Duplex } from 'node:stream';
-import { CliError } from '../../base/exit.ts';
-import type { Result } from '../../base/result.ts';
-import { createEngine } from '../../docker/engine.ts';
-import { tryEngineCall } from '../../docker/problems.ts';
-import { describeProblem, detailOf, type Problem } from '../../model/problem.ts';
-import type { CliContext } from '../context.ts';
+import type { TimedCaller } from '../base/caller.ts';
+import { CliError } from '../base/exit.ts';
+import type { Result } from '../base/result.ts';
+import { createEngine } from '../docker/engine.ts';
+import { tryEngineCall } from '../docker/problems.ts';
+import { describeProblem, detailOf, type Problem } from '../model/problem.ts';
 
 /** Time limit for one request, including a new ssh login. */
 const REQUEST_TIMEOUT_MS = 20_000;
@@ -22,7 +22,7 @@ export function attachedExecOf(head: Buffer): readonly string[] {
 export async function verifyExecExited(
   id: string,
   { name, dial }: { readonly name: string; readonly dial: (signal: AbortSignal) => Promise<Result<Duplex, Problem>> },
-  { clock, signal }: CliContext,
+  { clock, signal }: TimedCaller,
 ): Promise<void> {
   const engine = createEngine({
     clock,

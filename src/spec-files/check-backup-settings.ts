@@ -1,14 +1,14 @@
 import { dirname, join } from 'node:path';
-import { runProgram } from '../../base/run-program.ts';
-import { parseBackupEnv } from '../../controller/backup-env.ts';
-import { readBackupEnv } from '../../controller/backup-stores.ts';
-import { compose } from '../../model/cluster-spec/compose.ts';
-import { offsetAt } from '../../model/cluster-spec/document-path.ts';
-import { locate } from '../../model/cluster-spec/locate.ts';
-import { isSimulated } from '../../model/provider-traits.ts';
-import type { SpecValidationError } from '../../model/validation-error.ts';
-import { formatValidationErrors, type LocatedSpec } from '../../spec-files/spec-files.ts';
-import type { CliContext } from '../context.ts';
+import type { Caller } from '../base/caller.ts';
+import { runProgram } from '../base/run-program.ts';
+import { parseBackupEnv } from '../controller/backup-env.ts';
+import { readBackupEnv } from '../controller/backup-stores.ts';
+import { compose } from '../model/cluster-spec/compose.ts';
+import { offsetAt } from '../model/cluster-spec/document-path.ts';
+import { locate } from '../model/cluster-spec/locate.ts';
+import { isSimulated } from '../model/provider-traits.ts';
+import type { SpecValidationError } from '../model/validation-error.ts';
+import { formatValidationErrors, type LocatedSpec } from './spec-files.ts';
 
 /**
  * Checks the repository address and the credentials file for `skep validate`, without contacting the repository. These
@@ -18,7 +18,7 @@ import type { CliContext } from '../context.ts';
 export async function checkBackupSettings(
   located: LocatedSpec,
   root: string,
-  { env, signal }: CliContext,
+  { env, signal }: Caller,
 ): Promise<{ readonly errors: readonly string[]; readonly warnings: readonly string[] }> {
   const { backups, provider } = located.document.spec?.spec ?? {};
   if (!backups || !provider) return { errors: [], warnings: [] };

@@ -1,18 +1,18 @@
-import { CliError, EXIT } from '../../base/exit.ts';
-import { ownerOf } from '../../controller/store/owner.ts';
-import { checkFreeServers } from '../../doctor/check-free-servers.ts';
-import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
-import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
-import type { Finding } from '../../model/finding.ts';
-import type { Paths } from '../../model/paths.ts';
-import type { CliContext } from '../context.ts';
+import { CliError, EXIT } from '../base/exit.ts';
+import { ownerOf } from '../controller/store/owner.ts';
+import { DESTINATION } from '../model/cluster-spec/ssh-destination.ts';
+import type { SshSettings } from '../model/cluster-spec/ssh-schema.ts';
+import type { Finding } from '../model/finding.ts';
+import type { Paths } from '../model/paths.ts';
+import type { PreviewDeps } from '../preview/deps.ts';
+import { checkFreeServers } from './check-free-servers.ts';
 
 /** Checks whether these servers could form a swarm. Read-only. */
-export async function examineServers(
+export async function diagnoseServers(
   servers: readonly string[],
   ssh: SshSettings,
   paths: Paths,
-  context: CliContext,
+  context: PreviewDeps,
 ): Promise<readonly Finding[]> {
   const invalid = servers.find((server) => !DESTINATION.test(server) || /\.(ya?ml|json)$/i.test(server));
   if (invalid !== undefined)

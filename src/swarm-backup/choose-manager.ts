@@ -1,12 +1,12 @@
-import { CliError } from '../../base/exit.ts';
-import { nodesOf } from '../../controller/plan/nodes.ts';
-import type { MachineId } from '../../model/ids.ts';
-import type { ClusterView, Machine } from '../../model/observed.ts';
-import { describeProblem } from '../../model/problem.ts';
-import { majority } from '../../model/swarm/quorum.ts';
-import type { SwarmView } from '../../model/swarm/swarm-view.ts';
-import type { CliContext } from '../context.ts';
-import type { ClusterSession } from '../intents/with-cluster.ts';
+import { CliError } from '../base/exit.ts';
+import { nodesOf } from '../controller/plan/nodes.ts';
+import type { MachineId } from '../model/ids.ts';
+import type { ClusterView, Machine } from '../model/observed.ts';
+import { describeProblem } from '../model/problem.ts';
+import { majority } from '../model/swarm/quorum.ts';
+import type { SwarmView } from '../model/swarm/swarm-view.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { ClusterRef } from '../providers/refs.ts';
 
 export interface ChosenManager {
   readonly machine: Machine;
@@ -17,9 +17,9 @@ export interface ChosenManager {
 
 /** Fails early if skep cannot stop the machine. Otherwise the command would wait for the whole backup timeout. */
 export async function assertCanStop(
-  { provider, ref }: Pick<ClusterSession, 'provider' | 'ref'>,
+  { provider, ref }: { readonly provider: Provider; readonly ref: ClusterRef },
   machine: MachineId,
-  { signal }: CliContext,
+  { signal }: { readonly signal: AbortSignal },
 ): Promise<void> {
   const permission = await provider.infrastructure.mayStop?.(ref, machine, signal);
   if (permission && !permission.ok) throw new CliError(`${describeProblem(permission.problem)}. Nothing was changed.`);

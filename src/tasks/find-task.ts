@@ -1,9 +1,10 @@
-import { hedge } from '../../base/hedge.ts';
-import { fail, ok, type Result } from '../../base/result.ts';
-import type { Problem } from '../../model/problem.ts';
-import type { NodeStatus } from '../../model/status/node-status.ts';
-import { likelyNodes } from '../../tasks/likely-nodes.ts';
-import type { OpenCluster } from '../../tasks/open-cluster.ts';
+import type { TimedCaller } from '../base/caller.ts';
+import { hedge } from '../base/hedge.ts';
+import { fail, ok, type Result } from '../base/result.ts';
+import type { Problem } from '../model/problem.ts';
+import type { NodeStatus } from '../model/status/node-status.ts';
+import { likelyNodes } from './likely-nodes.ts';
+import type { OpenCluster } from './open-cluster.ts';
 import {
   listContainers,
   nodesFor,
@@ -11,8 +12,7 @@ import {
   type TaskContainer,
   type TaskSelector,
   taskNotFound,
-} from '../../tasks/task-containers.ts';
-import type { CliContext } from '../context.ts';
+} from './task-containers.ts';
 
 /** After this time, the next node with a task of the service is queried too. */
 const HEDGE_DELAY_MS = 2_000;
@@ -23,7 +23,7 @@ export type FoundTask = Pick<TaskContainer, 'machine' | 'container'>;
 export async function findTask(
   selector: TaskSelector,
   connection: OpenCluster,
-  { clock, signal }: CliContext,
+  { clock, signal }: TimedCaller,
 ): Promise<FoundTask> {
   const unreachable: Problem[] = [];
 

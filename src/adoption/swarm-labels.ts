@@ -1,13 +1,13 @@
-import { CliError } from '../../base/exit.ts';
-import { ok, type Result } from '../../base/result.ts';
-import type { SetNode } from '../../controller/plan/set-node.ts';
-import type { Desired } from '../../model/desired.ts';
-import type { Observed } from '../../model/observed.ts';
-import { describeProblem, type Problem } from '../../model/problem.ts';
-import type { ClusterRecord } from '../../model/record.ts';
-import type { Provider } from '../../providers/provider.ts';
-import type { ClusterRef } from '../../providers/refs.ts';
-import type { CliContext } from '../context.ts';
+import type { TimedCaller } from '../base/caller.ts';
+import { CliError } from '../base/exit.ts';
+import { ok, type Result } from '../base/result.ts';
+import type { SetNode } from '../controller/plan/set-node.ts';
+import type { Desired } from '../model/desired.ts';
+import type { Observed } from '../model/observed.ts';
+import { describeProblem, type Problem } from '../model/problem.ts';
+import type { ClusterRecord } from '../model/record.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { ClusterRef } from '../providers/refs.ts';
 
 /** A swarm that is being adopted or released. */
 export interface AdoptedSwarm {
@@ -23,7 +23,7 @@ export async function changeLabels(
   provider: Provider,
   adopted: AdoptedSwarm,
   stepsFor: (observed: Observed) => readonly SetNode[],
-  context: CliContext,
+  context: TimedCaller,
 ): Promise<void> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const observed = await observeOrThrow(provider, adopted.ref, null, context);
@@ -45,9 +45,9 @@ export async function observeOrThrow(
   provider: Provider,
   ref: ClusterRef,
   record: ClusterRecord | null,
-  { clock, signal }: CliContext,
+  { clock, signal }: TimedCaller,
 ): Promise<Observed> {
-  const { observe } = await import('../../controller/observe.ts');
+  const { observe } = await import('../controller/observe.ts');
   const observed = await observe(ref, ok(record), provider, clock, signal);
   valueOrThrow(observed.infrastructure);
   valueOrThrow(observed.swarm);

@@ -1,35 +1,35 @@
-import { CliError } from '../../base/exit.ts';
-import { ok, type Result } from '../../base/result.ts';
-import { ownerOf } from '../../controller/store/owner.ts';
-import { checkRebuild } from '../../doctor/swarm/check-rebuild.ts';
-import { checkSwarm } from '../../doctor/swarm/check-swarm.ts';
-import { withCommandTargets } from '../../doctor/swarm/command-targets.ts';
-import type { SwarmFinding } from '../../doctor/swarm/finding.ts';
-import { readRebuildInputs } from '../../doctor/swarm/rebuild-inputs.ts';
-import { SKEP } from '../../model/commands.ts';
-import { withDisplacements } from '../../model/data/volume-locations.ts';
-import type { SurveyOptions } from '../../model/hosts/survey.ts';
-import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
-import type { ClusterName, NodeId } from '../../model/ids.ts';
-import type { Paths } from '../../model/paths.ts';
-import { describeProblem, type Problem, refused } from '../../model/problem.ts';
-import type { Provider } from '../../providers/provider.ts';
-import type { ClusterDocument } from '../../providers/refs.ts';
-import { readStatus } from '../../report/status-files.ts';
-import type { CliContext } from '../context.ts';
+import { CliError } from '../base/exit.ts';
+import { ok, type Result } from '../base/result.ts';
+import { ownerOf } from '../controller/store/owner.ts';
+import { SKEP } from '../model/commands.ts';
+import { withDisplacements } from '../model/data/volume-locations.ts';
+import type { SurveyOptions } from '../model/hosts/survey.ts';
+import type { CheckedServer, SwarmInspection } from '../model/hosts/swarm-inspection.ts';
+import type { ClusterName, NodeId } from '../model/ids.ts';
+import type { Paths } from '../model/paths.ts';
+import { describeProblem, type Problem, refused } from '../model/problem.ts';
+import type { PreviewDeps } from '../preview/deps.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { ClusterDocument } from '../providers/refs.ts';
+import { readStatus } from '../report/status-files.ts';
+import { checkRebuild } from './swarm/check-rebuild.ts';
+import { checkSwarm } from './swarm/check-swarm.ts';
+import { withCommandTargets } from './swarm/command-targets.ts';
+import type { SwarmFinding } from './swarm/finding.ts';
+import { readRebuildInputs } from './swarm/rebuild-inputs.ts';
 
-export interface ExaminedSwarm {
+export interface SwarmDiagnosis {
   readonly inspection: SwarmInspection;
   readonly findings: readonly SwarmFinding[];
   readonly durationMs: number;
 }
 
 /** Checks a swarm, managed or not, given one of its managers or its cluster spec. Read-only. */
-export async function examineSwarm(
+export async function diagnoseSwarm(
   target: SurveyOptions | ClusterDocument,
   paths: Paths,
-  context: CliContext,
-): Promise<ExaminedSwarm> {
+  context: PreviewDeps,
+): Promise<SwarmDiagnosis> {
   const { clock } = context;
   const startedAt = clock.monotonic();
   const kind = 'spec' in target ? target.spec.spec.provider : 'hosts';
@@ -58,11 +58,11 @@ export async function examineSwarm(
 async function collectSwarmInspection(
   target: SurveyOptions | ClusterDocument,
   provider: Provider,
-  { clock, signal }: CliContext,
+  { clock, signal }: PreviewDeps,
 ): Promise<Result<SwarmInspection, Problem>> {
   if (provider.inspectSwarm) return provider.inspectSwarm(target, signal);
   if (!('spec' in target)) throw new Error('this provider cannot connect to a server');
-  const { observe } = await import('../../controller/observe.ts');
+  const { observe } = await import('../controller/observe.ts');
   provider.registerSpec?.(target);
   const cluster = target.spec.metadata.name as ClusterName;
   const record = await provider.records.read(cluster, signal);

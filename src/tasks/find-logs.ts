@@ -1,6 +1,7 @@
-import type { Problem } from '../../model/problem.ts';
-import type { NodeStatus } from '../../model/status/node-status.ts';
-import type { OpenCluster } from '../../tasks/open-cluster.ts';
+import type { TimedCaller } from '../base/caller.ts';
+import type { Problem } from '../model/problem.ts';
+import type { NodeStatus } from '../model/status/node-status.ts';
+import type { OpenCluster } from './open-cluster.ts';
 import {
   listContainers,
   nodesFor,
@@ -8,8 +9,7 @@ import {
   type TaskContainer,
   type TaskSelector,
   taskNotFound,
-} from '../../tasks/task-containers.ts';
-import type { CliContext } from '../context.ts';
+} from './task-containers.ts';
 
 export interface LogsSelector extends TaskSelector {
   /** Only tasks that have exited. */
@@ -27,7 +27,7 @@ export interface FoundLogs {
 export async function findLogs(
   selector: LogsSelector,
   connection: OpenCluster,
-  context: CliContext,
+  context: TimedCaller,
 ): Promise<FoundLogs> {
   const service = serviceOf(selector);
   const isService = selector.task === service;

@@ -1,13 +1,13 @@
 import type { Duplex } from 'node:stream';
-import type { Engine } from '../../docker/engine.ts';
-import type { ClusterName } from '../../model/ids.ts';
-import { detailOf } from '../../model/problem.ts';
-import { dialInside } from '../../tasks/dial-inside.ts';
-import type { OpenCluster } from '../../tasks/open-cluster.ts';
-import { addressOf, INSIDE } from '../../tasks/task-address.ts';
-import { engineOf, type TaskSelector } from '../../tasks/task-containers.ts';
-import type { CliContext } from '../context.ts';
+import type { TimedCaller } from '../base/caller.ts';
+import type { Engine } from '../docker/engine.ts';
+import type { ClusterName } from '../model/ids.ts';
+import { detailOf } from '../model/problem.ts';
+import { dialInside } from './dial-inside.ts';
 import { type FoundTask, findTask } from './find-task.ts';
+import type { OpenCluster } from './open-cluster.ts';
+import { addressOf, INSIDE } from './task-address.ts';
+import { engineOf, type TaskSelector } from './task-containers.ts';
 
 export interface TaskDial {
   /** The task's current location. */
@@ -22,7 +22,7 @@ export function createTaskDial(
   cluster: ClusterName,
   selector: TaskSelector,
   connection: OpenCluster,
-  context: CliContext,
+  context: TimedCaller,
 ): TaskDial {
   const { provider } = connection;
   const { clock, signal } = context;

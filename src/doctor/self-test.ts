@@ -1,12 +1,12 @@
-import { ownerOf } from '../../controller/store/owner.ts';
-import type { Finding } from '../../model/finding.ts';
-import type { ClusterName } from '../../model/ids.ts';
-import type { Paths } from '../../model/paths.ts';
-import { describeProblem } from '../../model/problem.ts';
-import { ASSUMPTIONS, type CheckResult } from '../../model/self-test.ts';
-import type { ClusterDocument } from '../../providers/refs.ts';
-import { readStatus } from '../../report/status-files.ts';
-import type { CliContext } from '../context.ts';
+import { ownerOf } from '../controller/store/owner.ts';
+import type { Finding } from '../model/finding.ts';
+import type { ClusterName } from '../model/ids.ts';
+import type { Paths } from '../model/paths.ts';
+import { describeProblem } from '../model/problem.ts';
+import { ASSUMPTIONS, type CheckResult } from '../model/self-test.ts';
+import type { PreviewDeps } from '../preview/deps.ts';
+import type { ClusterDocument } from '../providers/refs.ts';
+import { readStatus } from '../report/status-files.ts';
 
 const LEVEL = { passed: 'ok', failed: 'trouble', 'not-checked': 'warning' } as const;
 
@@ -21,7 +21,7 @@ function describe({ id, outcome, detail }: CheckResult): string {
 export async function runSelfTest(
   document: ClusterDocument,
   paths: Paths,
-  context: CliContext,
+  context: PreviewDeps,
 ): Promise<readonly Finding[]> {
   const cluster = document.spec.metadata.name as ClusterName;
   const provider = await context.provider(

@@ -1,27 +1,27 @@
-import { ownerOf } from '../../controller/store/owner.ts';
-import { checkAddresses } from '../../doctor/check-addresses.ts';
-import { checkEngine } from '../../doctor/check-engine.ts';
-import { checkEnvironment } from '../../doctor/check-environment.ts';
-import { checkHost } from '../../doctor/check-host.ts';
-import { checkTestNode } from '../../doctor/check-node.ts';
-import { checkPublishedPorts } from '../../doctor/check-ports.ts';
-import { readEnvironmentFacts } from '../../doctor/environment-facts.ts';
-import { type LocalCluster, localClusterOf, ok } from '../../doctor/local-cluster.ts';
-import type { Finding } from '../../model/finding.ts';
-import type { Paths } from '../../model/paths.ts';
-import { traitsOf } from '../../model/provider-traits.ts';
-import type { HostPreflight } from '../../providers/host-preflight.ts';
-import type { ClusterDocument } from '../../providers/refs.ts';
-import type { CliContext } from '../context.ts';
+import { ownerOf } from '../controller/store/owner.ts';
+import type { Finding } from '../model/finding.ts';
+import type { Paths } from '../model/paths.ts';
+import { traitsOf } from '../model/provider-traits.ts';
+import type { HostPreflight } from '../providers/host-preflight.ts';
+import type { ClusterDocument } from '../providers/refs.ts';
+import { checkAddresses } from './check-addresses.ts';
+import { checkEngine } from './check-engine.ts';
+import { checkEnvironment } from './check-environment.ts';
+import { checkHost } from './check-host.ts';
+import { checkTestNode } from './check-node.ts';
+import { checkPublishedPorts } from './check-ports.ts';
+import type { DoctorDeps } from './deps.ts';
+import { readEnvironmentFacts } from './environment-facts.ts';
+import { type LocalCluster, localClusterOf, ok } from './local-cluster.ts';
 
 /**
  * Checks whether this host can run these clusters. If `documents` is null, checks for the demo that `npm start`
  * creates.
  */
-export async function examineClusters(
+export async function diagnoseClusters(
   documents: readonly ClusterDocument[] | null,
   paths: Paths,
-  context: CliContext,
+  context: DoctorDeps,
 ): Promise<readonly Finding[]> {
   const specs = documents?.map(({ spec }) => spec) ?? null;
   const hasStacks = (specs ?? []).some(({ spec: { stacks = [] } }) => stacks.length > 0);
@@ -30,13 +30,13 @@ export async function examineClusters(
     specs === null
       ? [await demoLocalCluster()]
       : specs.filter((spec) => traitsOf(spec).usesLocalEngine).map((spec) => localClusterOf(spec));
-  const providerFindings = await examineByProvider(documents ?? [], paths, context);
+  const providerFindings = await runProviderChecks(documents ?? [], paths, context);
   if (clusters.length === 0 && providerFindings.length > 0) return [...providerFindings, ...environmentFindings];
   if (clusters.length === 0) return [ok('engine', 'no cluster here needs a Docker engine'), ...environmentFindings];
   const preflight = await context.hostPreflight(paths);
   try {
     return [
-      ...(await examineHost(preflight, clusters, specs !== null, context.signal)),
+      ...(await diagnoseHost(preflight, clusters, specs !== null, context.signal)),
       ...providerFindings,
       ...environmentFindings,
     ];
@@ -46,10 +46,10 @@ export async function examineClusters(
 }
 
 /** Runs the providers' own checks, which cover existing servers and cloud provider plugins. */
-async function examineByProvider(
+async function runProviderChecks(
   documents: readonly ClusterDocument[],
   paths: Paths,
-  context: CliContext,
+  context: DoctorDeps,
 ): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const document of documents.filter(({ spec }) => traitsOf(spec).hasPreflightChecks)) {
@@ -72,7 +72,7 @@ async function examineByProvider(
 }
 
 /** Checks Docker and its host. Starts one test node for each distinct node configuration. */
-async function examineHost(
+async function diagnoseHost(
   preflight: HostPreflight,
   clusters: readonly LocalCluster[],
   isDeclared: boolean,
@@ -104,7 +104,7 @@ function distinctNodeConfigs(clusters: readonly LocalCluster[]): readonly LocalC
 
 /** The demo cluster that `npm start` declares if there are no specs. */
 export async function demoLocalCluster(): Promise<LocalCluster> {
-  const { clusterSpecSchema } = await import('../../model/cluster-spec/schema.ts');
+  const { clusterSpecSchema } = await import('../model/cluster-spec/schema.ts');
   const minimalSpec = {
     apiVersion: 'skep/v1alpha1',
     kind: 'ClusterSpec',

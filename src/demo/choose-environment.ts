@@ -1,12 +1,12 @@
-import type { DemoEnvironment } from '../../demo/demo.ts';
-import { checkEngine, describeMembership } from '../../doctor/check-engine.ts';
-import { checkHost } from '../../doctor/check-host.ts';
-import { checkTestNode } from '../../doctor/check-node.ts';
-import { SKEP } from '../../model/commands.ts';
-import type { Finding } from '../../model/finding.ts';
-import type { Paths } from '../../model/paths.ts';
-import type { CliContext } from '../context.ts';
-import { demoLocalCluster } from './examine.ts';
+import { checkEngine, describeMembership } from '../doctor/check-engine.ts';
+import { checkHost } from '../doctor/check-host.ts';
+import { checkTestNode } from '../doctor/check-node.ts';
+import type { DoctorDeps } from '../doctor/deps.ts';
+import { demoLocalCluster } from '../doctor/diagnose-clusters.ts';
+import { SKEP } from '../model/commands.ts';
+import type { Finding } from '../model/finding.ts';
+import type { Paths } from '../model/paths.ts';
+import type { DemoEnvironment } from './demo.ts';
 
 /** Measured: 1.6–2.3 GB for 40 idle nodes. A node's disk usage is that of its images and tasks. */
 const COST = 'each node needs about 60 MB of memory when idle, 1–4 s to start, and the disk of its images and tasks';
@@ -14,7 +14,7 @@ const COST = 'each node needs about 60 MB of memory when idle, 1–4 s to start,
 /**
  * Chooses the provider for `npm start`: local, unless a `skep doctor` check fails or the engine is already in a swarm.
  */
-export async function chooseDemoEnvironment(paths: Paths, context: CliContext): Promise<DemoEnvironment> {
+export async function chooseDemoEnvironment(paths: Paths, context: DoctorDeps): Promise<DemoEnvironment> {
   const { signal } = context;
   const cluster = await demoLocalCluster();
   const preflight = await context.hostPreflight(paths);

@@ -1,7 +1,6 @@
-import type { ClusterName } from '../../model/ids.ts';
-import type { ClusterRecord } from '../../model/record.ts';
-import type { Provider } from '../../providers/provider.ts';
-import type { CliContext } from '../context.ts';
+import type { ClusterName } from '../model/ids.ts';
+import type { ClusterRecord } from '../model/record.ts';
+import type { Provider } from '../providers/provider.ts';
 import { valueOrThrow } from './swarm-labels.ts';
 
 /** Attempts after a write conflict. A controller writes the record at most every few seconds. */
@@ -14,7 +13,7 @@ const MAX_ATTEMPTS = 5;
 export async function changeRecord(
   { records }: Provider,
   cluster: ClusterName,
-  { signal }: CliContext,
+  { signal }: { readonly signal: AbortSignal },
   change: (record: ClusterRecord) => ClusterRecord | null,
 ): Promise<void> {
   for (let round = 1; ; round++) {
