@@ -46,9 +46,11 @@ export function afterBackup(
   const good = previous.good ?? (inRepository && toRecordedSnapshot(inRepository));
   const lost = lastGoodOf(previous) ? undefined : defaultSnapshot(comparable);
   const isLeftBehind = lost && !isFromThisSwarm(lost, previous) && !continues(made, result.volumesCreatedAt, lost);
+  // The recorded one may be in the repository of an earlier address.
+  const hasRecordedLoss = snapshots.some(({ id }) => id === previous.notRestored?.id);
   const listed = {
-    ...(isLeftBehind && { notRestored: toRecordedSnapshot(lost) }),
     ...withoutWarnings(previous),
+    ...(isLeftBehind && !hasRecordedLoss && { notRestored: toRecordedSnapshot(lost) }),
     ...warningFieldsOf(result, earlier, previous, now),
     kept: listOf(snapshots),
     ...(good && { good }),

@@ -1,4 +1,4 @@
-import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
@@ -150,13 +150,10 @@ function afterSwap(
   now: number,
 ): ServiceBackupRecord {
   const { failed, shrunk, halfSwappedOn, notRestored, rowsLost, swappedIn, ...entry } = previous;
-  const { mark, from, node, stage: staged } = operation;
+  const { mark, from, node } = operation;
   const location = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
   const replacedBackup = lastGoodOf(previous);
-  const incoming =
-    staged?.kind === 'stage'
-      ? { good: { id: staged.backup, at: from, bytes: staged.bytes, way: staged.way }, notRestored: undefined }
-      : previous.aside;
+  const incoming = incomingBackupsOf(previous, operation);
   return {
     ...entry,
     // Older data may well have fewer rows, so the next restore test starts a new comparison.
@@ -173,7 +170,19 @@ function afterSwap(
     swappedAt: now,
     ...(incoming?.good && { swappedIn: { ...incoming.good, node } }),
     ...(incoming?.notRestored && { notRestored: incoming.notRestored }),
+    ...(incoming?.shrunk && { shrunk: incoming.shrunk }),
   };
+}
+
+/** What the record knows about the backups of the data that a restore, an undo or an upgrade swaps in. */
+function incomingBackupsOf(
+  previous: ServiceBackupRecord,
+  { stage, from, upgrade }: RestoreOperation,
+): Partial<Record<'good' | 'notRestored' | 'shrunk', RecordedSnapshot | undefined>> | undefined {
+  if (stage?.kind !== 'stage') return previous.aside;
+  // An upgrade converts the current data. Confirming it does not accept a loss.
+  if (upgrade?.dump) return { good: lastGoodOf(previous), notRestored: previous.notRestored, shrunk: previous.shrunk };
+  return { good: { id: stage.backup, at: from, bytes: stage.bytes, way: stage.way } };
 }
 
 function start(operation: RestoreOperation, input: PhaseInput): Transition {

@@ -25,13 +25,15 @@ export function entryForSwarm(entry: ServiceBackupRecord, swarm: string): Servic
   };
 }
 
-/** The record entry of a service, for the declared repository. State that belongs to another repository is dropped. */
+/**
+ * The record entry of a service, for the declared repository. State that belongs to another repository is dropped.
+ * `notRestored` stays: the address may be mistyped, and changing it does not accept the new data.
+ */
 export function entryForRepository(entry: ServiceBackupRecord, address: string, now: number): ServiceBackupRecord {
   const repository = digestOf(address);
   if ((entry.repository ?? repository) === repository) return { ...entry, repository };
-  const { good, kept, shrunk, expired, failed, proof, unproved, triedAt, scheduledAt, notRestored, ...rest } = entry;
-  const { swappedIn, ...current } = rest;
-  return { ...current, repository, since: now };
+  const { good, kept, shrunk, expired, failed, proof, unproved, triedAt, scheduledAt, swappedIn, ...rest } = entry;
+  return { ...rest, repository, since: now };
 }
 
 /**

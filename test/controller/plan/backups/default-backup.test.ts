@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defaultSnapshot } from '../../../../src/model/data/snapshot.ts';
 import { START } from '../../../support/planner/builders.ts';
-import { aBackedUpWorld, aBackupWorld, aSnapshot, DAY, DB, FILES, MINUTE, waiting } from './support/backup-world.ts';
+import { aBackedUpWorld, aBackupWorld, aSnapshot, BACKUPS, DAY, DB, FILES, MINUTE, waiting } from './support/backup-world.ts';
 
 type World = ReturnType<typeof aBackupWorld>;
 
@@ -52,6 +52,24 @@ describe('after --empty, the default backup', () => {
     world.settle();
     world.repeat(1, backupOf(640_000), MINUTE);
     expect(defaults(world)).toEqual(['lost', 'lost']);
+  });
+});
+
+describe("after a start without this swarm's own data", () => {
+  it('the lost data remains the default through a mistyped and corrected repository', () => {
+    const world = aBackedUpWorld();
+    const { services } = world.record().backups ?? {};
+    const lost = services?.shop_db?.good;
+    world.note({ services: { shop_db: { ...services?.shop_db, notRestored: lost } } });
+    const { repository } = world;
+    world.declare({ ...BACKUPS, to: 'rest:http://store.example.com/prd/' });
+    world.repository = [];
+    world.repeat(2, backupOf(640_000), 3 * MINUTE);
+    world.declare(BACKUPS);
+    world.repository = repository;
+    world.repeat(3, backupOf(640_000));
+    expect(defaults(world)).toEqual([lost?.id, lost?.id]);
+    expect(world.state()?.warnings).toMatchObject([{ reason: 'NotRestored' }]);
   });
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
+import { defaultSnapshot } from '../../../../src/model/data/snapshot.ts';
 import { AWAITING_RESTORE, isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
 import type { PulledImages } from '../../../../src/model/stack.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
@@ -212,6 +213,30 @@ describe('a confirmed upgrade of PostgreSQL', () => {
     expect(world.begun.at(-1)).toMatchObject({ kind: 'swap', undoes: expect.any(String) });
     expect(world.service().database).toEqual({ image: 'postgres:17@sha256:a', targets: OLD_MOUNT });
     expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining('did not keep running') });
+  });
+
+  it('does not accept the data of a service that started without its own', () => {
+    const { world, run } = confirmed();
+    const { services } = world.record().backups ?? {};
+    const lost = services?.shop_db?.good;
+    world.note({ services: { shop_db: { ...services?.shop_db, notRestored: lost } } });
+    run();
+    expect(world.kinds()).toContain('swap');
+    world.repeat(2, {}, MINUTE);
+    expect(world.state()).toMatchObject({ notRestored: { id: lost?.id }, warnings: [{ reason: 'NotRestored' }] });
+    expect(defaultSnapshot(world.repository)?.id).toBe(lost?.id);
+  });
+
+  it('does not accept a dump that is much smaller than the last good backup', () => {
+    const { world, run } = confirmed();
+    const [good] = world.stored();
+    const shrunken = { ...SAME_ROWS, backup: { ...ROWS, bytes: 2_000 } };
+    run(shrunken);
+    expect(world.kinds()).toContain('swap');
+    expect(world.state()).toMatchObject({ state: 'Shrank', snapshot: { id: good } });
+    world.repeat(2, shrunken, MINUTE);
+    expect(world.state()).toMatchObject({ state: 'Shrank', snapshot: { id: good } });
+    expect(defaultSnapshot(world.repository)?.id).toBe(good);
   });
 
   it('can be undone, and is then held again', () => {

@@ -66,6 +66,17 @@ describe('a change of spec.backups.to', () => {
     world.repeat(1, EMPTY, 3 * MINUTE);
     expect(world.state()).toMatchObject({ notRestored: { id: 'real' }, warnings: [{ reason: 'NotRestored' }] });
   });
+
+  it("replaces the lost backup of another repository with this repository's", () => {
+    const world = aBackupWorld();
+    world.repository = [aSnapshot('foreign', START - MINUTE, { marks: ['swarm=other'] })];
+    world.settle(EMPTY);
+    expect(world.state()?.notRestored?.id).toBe('foreign');
+    world.repository = [aSnapshot('real', START - MINUTE, { marks: ['swarm=lost'] })];
+    world.declare({ ...BACKUPS, to: 'rest:http://correct.example.com/' });
+    world.repeat(2, EMPTY, 3 * MINUTE);
+    expect(world.state()?.notRestored?.id).toBe('real');
+  });
 });
 
 describe('a service that no longer mounts the volume on which it last ran', () => {
