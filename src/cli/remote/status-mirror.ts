@@ -1,8 +1,9 @@
-import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { writeAtomic } from '../../base/write-atomic.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
@@ -169,7 +170,6 @@ function createWriter(directory: string): (file: string, text: string) => Promis
   return async (file, text) => {
     if (written.get(file) === text) return;
     written.set(file, text);
-    await writeFile(join(directory, `.${file}`), text);
-    await rename(join(directory, `.${file}`), join(directory, file));
+    await writeAtomic(join(directory, file), text);
   };
 }

@@ -1,5 +1,6 @@
 import { mkdir, open, readdir, readFile, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { writeAtomic } from '../../base/write-atomic.ts';
 import {
   type FileSet,
   type FileSetHead,
@@ -28,7 +29,6 @@ const CURRENT = 'current';
 export async function openFileSets(directory: string): Promise<FileSetStore> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const pathOf = (name: string): string => join(directory, name);
-  let writes = 0;
 
   async function get(id: string): Promise<FileSet | null> {
     try {
@@ -50,8 +50,10 @@ export async function openFileSets(directory: string): Promise<FileSetStore> {
 
   /** Retains the previous set, which a reconciliation may still be reading, and newer ones, which may become current. */
   async function removeOld({ sequence }: FileSetHead): Promise<void> {
+    // The temporary file of a killed writer has a dot before the set's name.
     for (const name of await readdir(directory))
-      if (Number.parseInt(name, 10) < sequence - 1) await rm(pathOf(name), { recursive: true, force: true });
+      if (Number.parseInt(name.replace(/^\./, ''), 10) < sequence - 1)
+        await rm(pathOf(name), { recursive: true, force: true });
   }
 
   return {
@@ -59,14 +61,7 @@ export async function openFileSets(directory: string): Promise<FileSetStore> {
     get,
     async put(set) {
       assertUnpackable(Object.keys(filesOf(set)));
-      const path = pathOf(`${fileSetId(set)}.json`);
-      const temporary = `${path}.${writes++}.tmp`;
-      try {
-        await writeDurably(temporary, JSON.stringify(set));
-        await rename(temporary, path);
-      } finally {
-        await rm(temporary, { force: true });
-      }
+      await writeAtomic(pathOf(`${fileSetId(set)}.json`), JSON.stringify(set), 0o600);
       await syncDirectory(directory);
     },
     async activate(set) {
