@@ -42,34 +42,52 @@ export function volumeLocations(situation: Situation): VolumeLocations {
 export const acceptanceOf = ({ name, displaced }: ServiceView, situation: Situation): ReturnType<typeof confirmation> =>
   confirmation(situation, `keep ${name} on ${displaced?.to.join(' ')} and leave ${displaced?.from.join(' ')}`);
 
+/**
+ * The nodes that have the data of a service:
+ * - For new data, or once an operator accepts a displacement, the nodes on which it has settled.
+ * - If it has left a node that may have its data, that node stays, and the nodes of its new tasks are not added: their
+ *   volumes started empty.
+ * - Otherwise, also after a scale-down, the nodes on which it still runs or has settled.
+ */
 function locationOf(service: ServiceView, previous: Location | undefined, situation: LiveSituation): Location | null {
   const volumes = service.localData.filter((source) => !source.startsWith('/'));
   if (volumes.length === 0 || !hasProtectedData(service) || isJob(service) || isRelocating(service, situation))
     return null;
   const running = nodesRunning(service, situation.swarm);
-  const usingNodes = hasSettled(service, situation)
+  const settledNodes = hasSettled(service, situation)
     ? running.filter((node) => protectsVolumes(nodeByHostname(node, situation), volumes))
     : [];
   const isSameData = previous?.volumes.some((volume) => volumes.includes(volume));
   if (!previous || !isSameData || (service.displaced && acceptanceOf(service, situation).isConfirmed))
-    return { volumes, nodes: usingNodes };
-  // A lost node is worth a report only if it had the only copy.
-  const vacatedNodes = previous.nodes
-    .filter((node) => !running.includes(node))
-    .filter((node) =>
-      nodeByHostname(node, situation)
-        ? mayHaveVolumes(nodeByHostname(node, situation), volumes)
-        : previous.nodes.length === 1,
-    )
-    .filter((node) => running.length === 0 || mayReturnTo(node, service, situation));
+    return { volumes, nodes: settledNodes };
+  const vacatedNodes = vacatedNodesOf(service, previous, volumes, situation);
   const retainedNodes = previous.nodes.filter(
     (node) => running.includes(node) && protectsVolumes(nodeByHostname(node, situation), volumes),
   );
   const isScaledDown =
     retainedNodes.length > 0 && retainedNodes.length === running.length && !isUnderReplicated(service, situation.swarm);
   const nodes =
-    vacatedNodes.length === 0 || isScaledDown ? [...retainedNodes, ...usingNodes] : [...retainedNodes, ...vacatedNodes];
+    vacatedNodes.length === 0 || isScaledDown
+      ? [...retainedNodes, ...settledNodes]
+      : [...retainedNodes, ...vacatedNodes];
   return { volumes, nodes: [...new Set(nodes)].sort() };
+}
+
+/** The recorded nodes that no longer run the service, may have its data, and were not left on purpose. */
+function vacatedNodesOf(
+  service: ServiceView,
+  previous: Location,
+  volumes: readonly string[],
+  situation: LiveSituation,
+): readonly string[] {
+  const running = nodesRunning(service, situation.swarm);
+  return previous.nodes.filter((hostname) => {
+    if (running.includes(hostname)) return false;
+    const node = nodeByHostname(hostname, situation);
+    // A lost node is worth a report only if it had the only copy.
+    const mayHaveData = node ? mayHaveVolumes(node, volumes) : previous.nodes.length === 1;
+    return mayHaveData && (running.length === 0 || mayReturnTo(hostname, service, situation));
+  });
 }
 
 const locationOfRemovedService = (previous: Location | undefined, situation: LiveSituation): Location | undefined =>
