@@ -148,16 +148,16 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       return createHostPreflight({ find, clock: systemClock, random: systemRandom, onProgress });
     },
     async pluginTest(request) {
-      const { createTrial } = await import('./providers/cloud/plugin-test/plugin-test.ts');
-      return createTrial(request, { cwd: process.cwd(), env, clock: systemClock });
+      const { createPluginTest } = await import('./providers/cloud/plugin-test/plugin-test.ts');
+      return createPluginTest(request, { cwd: process.cwd(), env, clock: systemClock });
     },
     async openRegion(options) {
       const { findRegion } = await import('./main/find-region.ts');
       return findRegion(options, deps, stop.signal);
     },
-    async simulate(rehearsal, onDone, signal) {
-      const { rehearse } = await import('./simulation/fault-tolerance/simulate-cluster.ts');
-      return rehearse(rehearsal, onDone, signal);
+    async simulate(request, onDone, signal) {
+      const { simulateCluster } = await import('./simulation/fault-tolerance/simulate-cluster.ts');
+      return simulateCluster(request, onDone, signal);
     },
   };
   const run =

@@ -13,7 +13,7 @@ import { hasResources } from '../local-aws/services/cloudformation/records.ts';
 import { INSTANCE_IMAGE } from '../local-aws/services/ec2/images.ts';
 import { openStore, persistentIdOf, type Store } from '../local-aws/store.ts';
 import { clientEngine } from '../providers/local/client-engine.ts';
-import { MINIMAL_PRIVILEGES } from '../providers/local/doctor/node-trial.ts';
+import { MINIMAL_PRIVILEGES } from '../providers/local/doctor/test-node.ts';
 import { createHostEngine, DEFAULT_HOST } from '../providers/local/host.ts';
 import { dindHostConfig } from '../providers/local/machine-options.ts';
 

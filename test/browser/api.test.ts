@@ -4,7 +4,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { openWeb } from '../../src/web/open-web.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { where } from '../support/aws/stand-ins.ts';
-import { createWebBench, TOKENS } from '../web/support/web-bench.ts';
+import { createWebHarness, TOKENS } from '../web/support/web-harness.ts';
 
 /** `npm run test:long -- api` sends 10,000. */
 const REQUESTS = Number(process.env.SKEP_TEST_REQUESTS ?? 200);
@@ -14,9 +14,9 @@ const OPERATIONS = 5;
 it(
   `the API conforms to its OpenAPI document for ${REQUESTS} generated requests`,
   async () => {
-    const bench = await createWebBench({ clock: systemClock });
-    await bench.show(aStatus('demo'));
-    const web = await openWeb({ host: '127.0.0.1', port: 0 }, bench.needs, 'ada');
+    const harness = await createWebHarness({ clock: systemClock });
+    await harness.show(aStatus('demo'));
+    const web = await openWeb({ host: '127.0.0.1', port: 0 }, harness.needs, 'ada');
     if (web === null) throw new Error('no port');
     const each = Math.ceil(REQUESTS / OPERATIONS);
     const told = await new Promise<string>((resolve) => {
@@ -31,7 +31,7 @@ it(
             `Authorization: Bearer ${TOKENS.ada}`,
           ];
           const options = ['--phases', 'examples,coverage,fuzzing', '-n', String(each), '--seed', '1', '--no-color'];
-          execFile(program, [...args, ...options], { cwd: bench.dir, maxBuffer: 1 << 26 }, (_, out, err) =>
+          execFile(program, [...args, ...options], { cwd: harness.dir, maxBuffer: 1 << 26 }, (_, out, err) =>
             resolve(out + err),
           );
         },
@@ -43,7 +43,7 @@ it(
     expect(good, told).toBeDefined();
     expect(good, told).toBe(sent);
     expect(Number(sent)).toBeGreaterThanOrEqual(REQUESTS);
-    expect(bench.told).not.toContain('SKP504');
+    expect(harness.told).not.toContain('SKP504');
   },
   REQUESTS * 1_000,
 );

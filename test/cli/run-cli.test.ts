@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CliContext } from '../../src/cli/context.ts';
 import { buildProgram, runCli } from '../../src/cli/run-cli.ts';
-import { createCliBench } from './support/cli-context.ts';
+import { createCliHarness } from './support/cli-context.ts';
 import { aStatus, putController, putStatus } from './support/status-builder.ts';
 
 const COMMANDS = [
@@ -38,30 +38,32 @@ describe('the command line', () => {
   it.each(['--help', 'help'])(
     'shows the common commands and the exit codes on one screen for skep %s',
     async (flag) => {
-      const bench = await createCliBench();
-      expect(await bench.run(flag)).toBe(0);
-      const lines = bench.stdout.text().trimEnd().split('\n');
+      const harness = await createCliHarness();
+      expect(await harness.run(flag)).toBe(0);
+      const lines = harness.stdout.text().trimEnd().split('\n');
       expect(lines.length).toBeLessThanOrEqual(36);
       expect(lines.filter((line) => line.length > 80)).toEqual([]);
-      expect(commandsIn(bench.stdout.text())).toEqual(expect.arrayContaining(['create', 'push', 'status', 'restore']));
-      expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input.');
-      expect(bench.stderr.text()).toBe('');
+      expect(commandsIn(harness.stdout.text())).toEqual(
+        expect.arrayContaining(['create', 'push', 'status', 'restore']),
+      );
+      expect(harness.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input.');
+      expect(harness.stderr.text()).toBe('');
     },
   );
 
   it('lists every command exactly once in skep help --all', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('help', '--all')).toBe(0);
-    const registered = buildProgram(bench.context, () => async () => {}).commands.map((command) => command.name());
-    expect(commandsIn(bench.stdout.text()).sort()).toEqual(registered.sort());
+    const harness = await createCliHarness();
+    expect(await harness.run('help', '--all')).toBe(0);
+    const registered = buildProgram(harness.context, () => async () => {}).commands.map((command) => command.name());
+    expect(commandsIn(harness.stdout.text()).sort()).toEqual(registered.sort());
   });
 
   it.each(COMMANDS)('%s has a description in its own --help', async (command) => {
-    const bench = await createCliBench();
-    expect(await bench.run(command, '--help')).toBe(0);
-    expect(bench.stdout.text()).toContain(`Usage: skep ${command}`);
-    expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input');
-    expect(bench.stdout.text().includes('3 changes pending')).toBe(command === 'plan');
+    const harness = await createCliHarness();
+    expect(await harness.run(command, '--help')).toBe(0);
+    expect(harness.stdout.text()).toContain(`Usage: skep ${command}`);
+    expect(harness.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input');
+    expect(harness.stdout.text().includes('3 changes pending')).toBe(command === 'plan');
   });
 
   it.each([
@@ -75,37 +77,37 @@ describe('the command line', () => {
     [['wait']],
     [[]],
   ])('exits 2 on invalid input, with the reason on stderr: %j', async (argv) => {
-    const bench = await createCliBench();
-    expect(await bench.run(...argv)).toBe(2);
-    expect(bench.stdout.text()).toBe('');
-    expect(bench.stderr.text()).not.toBe('');
+    const harness = await createCliHarness();
+    expect(await harness.run(...argv)).toBe(2);
+    expect(harness.stdout.text()).toBe('');
+    expect(harness.stderr.text()).not.toBe('');
   });
 
   it('prints its version', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('--version')).toBe(0);
-    expect(bench.stdout.text()).toBe('0.1.0\n');
+    const harness = await createCliHarness();
+    expect(await harness.run('--version')).toBe(0);
+    expect(harness.stdout.text()).toBe('0.1.0\n');
   });
 
   it('escapes the arguments that it echoes', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('explain', '\u001b[2Jx')).toBe(2);
-    expect(bench.stderr.text()).not.toContain('\u001b');
+    const harness = await createCliHarness();
+    expect(await harness.run('explain', '\u001b[2Jx')).toBe(2);
+    expect(harness.stderr.text()).not.toContain('\u001b');
   });
 });
 
 describe('skep run', () => {
   it('prefers flags to environment variables, and those to defaults', async () => {
     const seen: unknown[] = [];
-    const bench = await createCliBench({
+    const harness = await createCliHarness({
       env: { SKEP_STATUS: 'st', SKEP_RESYNC: '5s', SKEP_MAX_DELETIONS: '4', SKEP_NOTIFY_FILE: 'tell' },
       runController: async (options) => Number(seen.push(options)) - 1,
     });
-    expect(await bench.run('run', '--once', '--resync', '1m30s', '--state', '/s')).toBe(0);
+    expect(await harness.run('run', '--once', '--resync', '1m30s', '--state', '/s')).toBe(0);
     expect(seen).toEqual([
       {
-        paths: { specs: `${bench.dir}/clusters`, status: `${bench.dir}/st`, state: '/s' },
-        notifyFile: `${bench.dir}/tell`,
+        paths: { specs: `${harness.dir}/clusters`, status: `${harness.dir}/st`, state: '/s' },
+        notifyFile: `${harness.dir}/tell`,
         owner: 'owner',
         once: true,
         resyncMs: 90_000,
@@ -123,11 +125,11 @@ describe('skep run', () => {
   it('remembers the given owner, but not in a copy of the directory', async () => {
     const owners: string[] = [];
     const runController: CliContext['runController'] = async ({ owner }) => owners.push(owner) * 0;
-    const bench = await createCliBench({ runController });
-    for (const argv of [[], ['--owner', '4b0f'], [], ['--owner', 'owner'], []]) await bench.run('run', ...argv);
+    const harness = await createCliHarness({ runController });
+    for (const argv of [[], ['--owner', '4b0f'], [], ['--owner', 'owner'], []]) await harness.run('run', ...argv);
     expect(owners).toEqual(['owner', '4b0f', '4b0f', 'owner', 'owner']);
-    await bench.run('run', '--owner', '4b0f');
-    await runCli(['run'], { ...bench.context, defaultOwner: () => 'copy' });
+    await harness.run('run', '--owner', '4b0f');
+    await runCli(['run'], { ...harness.context, defaultOwner: () => 'copy' });
     expect(owners.at(-1)).toBe('copy');
   });
 
@@ -136,16 +138,16 @@ describe('skep run', () => {
     ['the variable', { SKEP_WEB: 'off' }, []],
   ])('does not serve the web UI when %s is off', async (_, env, argv) => {
     const seen: unknown[] = [];
-    const bench = await createCliBench({ env, runController: async ({ web }) => Number(seen.push(web)) - 1 });
-    expect(await bench.run('run', ...argv)).toBe(0);
+    const harness = await createCliHarness({ env, runController: async ({ web }) => Number(seen.push(web)) - 1 });
+    expect(await harness.run('run', ...argv)).toBe(0);
     expect(seen).toEqual([null]);
   });
 
   it('passes on the fleet name, and its URL with a trailing slash', async () => {
     const seen: unknown[] = [];
     const env = { SKEP_NAME: 'staging', SKEP_URL: 'https://ops.example.com/skep' };
-    const bench = await createCliBench({ env, runController: async ({ fleet }) => Number(seen.push(fleet)) - 1 });
-    expect(await bench.run('run', '--name', 'production')).toBe(0);
+    const harness = await createCliHarness({ env, runController: async ({ fleet }) => Number(seen.push(fleet)) - 1 });
+    expect(await harness.run('run', '--name', 'production')).toBe(0);
     expect(seen).toEqual([{ name: 'production', url: 'https://ops.example.com/skep/' }]);
   });
 
@@ -160,40 +162,40 @@ describe('skep run', () => {
     ['SKEP_RESYNC=0s', 'Allowed: a duration longer than 0s, such as 30s, 15m, 1h30m.'],
   ])('refuses an invalid environment variable: %s', async (variable, allowed) => {
     const [name = '', value] = variable.split('=', 2);
-    const bench = await createCliBench({ env: { [name]: value } });
-    expect(await bench.run('run')).toBe(2);
-    expect(bench.stderr.text()).toBe(`${variable.replace('ada:secret', '…')}: ${allowed}\n`);
+    const harness = await createCliHarness({ env: { [name]: value } });
+    expect(await harness.run('run')).toBe(2);
+    expect(harness.stderr.text()).toBe(`${variable.replace('ada:secret', '…')}: ${allowed}\n`);
   });
 });
 
 describe('skep status', () => {
   it('prints the status file with -o json, without terminal control characters', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const file = aStatus('demo', { because: 'a\u009b31m\u001b[2J' });
-    await putStatus(bench.dir, file);
-    await putController(bench.dir);
-    expect(await bench.run('status', 'demo', '-o', 'json')).toBe(0);
-    expect(JSON.parse(bench.stdout.text())).toEqual(file);
+    await putStatus(harness.dir, file);
+    await putController(harness.dir);
+    expect(await harness.run('status', 'demo', '-o', 'json')).toBe(0);
+    expect(JSON.parse(harness.stdout.text())).toEqual(file);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must not be there
-    expect(bench.stdout.text().replaceAll('\n', '')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
+    expect(harness.stdout.text().replaceAll('\n', '')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
   });
 
   it('prints the same data as YAML', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const file = aStatus('demo', { because: 'a\u009b31m: "b"\u001b[2J\nsecond' });
-    await putStatus(bench.dir, file);
-    expect(await bench.run('status', 'demo', '-o', 'yaml')).toBe(0);
+    await putStatus(harness.dir, file);
+    expect(await harness.run('status', 'demo', '-o', 'yaml')).toBe(0);
     const { parse } = await import('yaml');
-    expect(parse(bench.stdout.text())).toEqual(file);
+    expect(parse(harness.stdout.text())).toEqual(file);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must not be there
-    expect(bench.stdout.text().replaceAll('\n', '')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
+    expect(harness.stdout.text().replaceAll('\n', '')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
   });
 
   it('prints tables with -o wide', async () => {
-    const bench = await createCliBench();
-    await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
-    expect(await bench.run('status', '-o', 'wide')).toBe(0);
-    expect(bench.stdout.text()).toMatchInlineSnapshot(`
+    const harness = await createCliHarness();
+    await putStatus(harness.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
+    expect(await harness.run('status', '-o', 'wide')).toBe(0);
+    expect(harness.stdout.text()).toMatchInlineSnapshot(`
       "demo  Ready  3 of 3 nodes ready  (simulated)
       everything is as declared.
       NODE                POOL      ZONE  ROLE     STATE        ADDRESS     ENGINE  TASKS  MESSAGE
@@ -205,34 +207,34 @@ describe('skep status', () => {
   });
 
   it('lists the known clusters when given an unknown one', async () => {
-    const bench = await createCliBench();
-    await putStatus(bench.dir, aStatus());
-    expect(await bench.run('status', 'dmeo')).toBe(2);
-    expect(bench.stderr.text()).toBe(`no status for dmeo in ${bench.dir}/status (found: demo)\n`);
+    const harness = await createCliHarness();
+    await putStatus(harness.dir, aStatus());
+    expect(await harness.run('status', 'dmeo')).toBe(2);
+    expect(harness.stderr.text()).toBe(`no status for dmeo in ${harness.dir}/status (found: demo)\n`);
   });
 
   it('uses no color without a terminal', async () => {
-    const bench = await createCliBench();
-    await putStatus(bench.dir, aStatus('demo', { phase: 'Degraded' }));
-    await bench.run('status');
-    expect(bench.stdout.text()).not.toContain('\u001b');
-    expect(bench.stdout.text()).toContain('! no controller is running  never seen here');
+    const harness = await createCliHarness();
+    await putStatus(harness.dir, aStatus('demo', { phase: 'Degraded' }));
+    await harness.run('status');
+    expect(harness.stdout.text()).not.toContain('\u001b');
+    expect(harness.stdout.text()).toContain('! no controller is running  never seen here');
   });
 });
 
 describe('skep explain', () => {
   it('lists notices with their remediations', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const notices = [{ kind: 'DiskLow' as const, what: 'little is left', cure: 'make room' }];
-    await putStatus(bench.dir, aStatus('demo', { notices }));
-    await putController(bench.dir);
-    expect(await bench.run('explain', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('Problems:\n  * little is left\n');
-    expect(bench.stdout.text()).toContain('What you can do:\n  * make room\n');
+    await putStatus(harness.dir, aStatus('demo', { notices }));
+    await putController(harness.dir);
+    expect(await harness.run('explain', 'demo')).toBe(0);
+    expect(harness.stdout.text()).toContain('Problems:\n  * little is left\n');
+    expect(harness.stdout.text()).toContain('What you can do:\n  * make room\n');
   });
 
   it('shows the state, its cause and the available actions', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const hold = {
       reason: 'LocalDataHeld',
       what: 'remove a',
@@ -241,12 +243,12 @@ describe('skep explain', () => {
       release: 'scale up',
     } as const;
     await putStatus(
-      bench.dir,
+      harness.dir,
       aStatus('demo', { phase: 'Held', because: 'held: remove a.', holds: [hold], provider: 'simulated' }),
     );
-    await putController(bench.dir);
-    expect(await bench.run('explain', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toMatchInlineSnapshot(`
+    await putController(harness.dir);
+    expect(await harness.run('explain', 'demo')).toBe(0);
+    expect(harness.stdout.text()).toMatchInlineSnapshot(`
       "demo (simulated) is Held, 3 of 3 nodes ready.
       held: remove a.
 

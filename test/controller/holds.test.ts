@@ -11,7 +11,7 @@ import { AWAITING_RESTORE, pinToNode } from '../../src/model/policy/pinned-node.
 import type { ClusterRecord } from '../../src/model/record.ts';
 import { fromStoredInfrastructure, type StoredInfrastructure } from '../../src/model/status/stored-infrastructure.ts';
 import type { Member, SwarmView } from '../../src/model/swarm/swarm-view.ts';
-import { IN_NONE, worldOf } from '../support/hosts/hosts-told.ts';
+import { IN_NONE, worldOf } from '../support/hosts/hosts-status.ts';
 import { aService, aSpec, aTask, SOURCE, type SpecOptions } from '../support/planner/builders.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 

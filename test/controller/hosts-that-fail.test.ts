@@ -3,7 +3,7 @@ import { ok } from '../../src/base/result.ts';
 import { makeForecast } from '../../src/controller/plan/forecast/forecast.ts';
 import { planCluster } from '../../src/controller/plan/plan-cluster.ts';
 import type { EngineView } from '../../src/model/observed.ts';
-import { IN_NONE, toldOf, worldOf } from '../support/hosts/hosts-told.ts';
+import { IN_NONE, toldOf, worldOf } from '../support/hosts/hosts-status.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';
 import { START } from '../support/planner/builders.ts';
 
@@ -157,8 +157,8 @@ describe('a host that returns after its node was removed from the swarm', () => 
   });
 
   it('stays excluded if it was removed as unhealthy, and the status shows how to reuse it', () => {
-    const bench = { w1: { engine: IN_NONE, benchedAt: 1 } };
-    expect(toldOf({ spec: ALONE, hosts: bench, members: { w1: null } }).holds).toEqual([
+    const harness = { w1: { engine: IN_NONE, benchedAt: 1 } };
+    expect(toldOf({ spec: ALONE, hosts: harness, members: { w1: null } }).holds).toEqual([
       '2 declared, 1 present; w1: previously taken out of service as unhealthy -> skep retry demo makes the host eligible again; or add an entry with pool: web to spec.hosts.machines',
     ]);
     const spare = { s1: { engine: IN_NONE, benchedAt: 1 } };

@@ -11,7 +11,7 @@ import type { FileSet } from '../../src/model/installed/file-set.ts';
 import { isoTime } from '../../src/model/iso-time.ts';
 import { findClusterSpec } from '../../src/spec-files/find-spec.ts';
 import { evaluateWait } from '../../src/wait/evaluate-wait.ts';
-import { createCliBench } from '../cli/support/cli-context.ts';
+import { createCliHarness } from '../cli/support/cli-context.ts';
 import { RUNS_ON, specOf } from '../cli/support/fake-managers.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
 import { createOrigin, gitIn } from './support/git-origin.ts';
@@ -21,7 +21,7 @@ const compose = (version: string): string => `# ${version}\nsecrets: {key: {file
 
 /** Ada has pushed the first commit and the secret. Bob has a clone without the secret. */
 async function team() {
-  const { dir } = await createCliBench();
+  const { dir } = await createCliHarness();
   const caller = {
     env: { PATH: process.env.PATH, HOME: dir },
     signal: new AbortController().signal,

@@ -12,7 +12,7 @@ import { fileSetTarget } from '../../src/delivery/git/file-set-target.ts';
 import { createGitFollower, type GitTarget } from '../../src/delivery/git/follow.ts';
 import { trackRewinds } from '../../src/delivery/git/rewinds.ts';
 import { type FileSet, filesOf } from '../../src/model/installed/file-set.ts';
-import { createCliBench } from '../cli/support/cli-context.ts';
+import { createCliHarness } from '../cli/support/cli-context.ts';
 import { specOf } from '../cli/support/fake-managers.ts';
 import { put } from '../cli/support/status-builder.ts';
 import { createOrigin, gitIn } from './support/git-origin.ts';
@@ -23,7 +23,7 @@ const { signal } = new AbortController();
 const clock = systemClock;
 
 async function setUp() {
-  const { dir } = await createCliBench();
+  const { dir } = await createCliHarness();
   const origin = await createOrigin(join(dir, 'origin'));
   const files = { 'prod.yaml': SPEC, 'shop.yaml': COMPOSE, 'pw.txt': 'one', 'staging.yaml': specOf('staging') };
   const first = await origin.commit({ ...files, '.gitignore': '*.secret' });

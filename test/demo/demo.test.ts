@@ -8,7 +8,7 @@ import { parseFile } from '../../src/model/cluster-spec/parse.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { Records } from '../../src/providers/records.ts';
-import { createCliBench } from '../cli/support/cli-context.ts';
+import { createCliHarness } from '../cli/support/cli-context.ts';
 import { anExam } from '../cli/support/host-exam.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
 import { aRecord } from '../support/planner/builders.ts';
@@ -29,7 +29,7 @@ const keeping = (list: Awaited<ReturnType<Records['list']>>) => async (kind: str
   ({ records: { list: async () => (kind === 'local' ? list : ok([])) }, close: async () => {} }) as unknown as Provider;
 
 async function demoIn(world: DemoEnvironment) {
-  const { dir } = await createCliBench();
+  const { dir } = await createCliHarness();
   const lines = await writeDemo({
     specsDir: join(dir, 'clusters'),
     displayPath: 'clusters',
@@ -107,7 +107,7 @@ describe('the demo', () => {
   });
 
   it('writes nothing and runs no checks when a spec already exists', async () => {
-    const { dir } = await createCliBench();
+    const { dir } = await createCliHarness();
     await put(dir, 'clusters/a.yaml', 'metadata: {name: a}');
     const probe = () => Promise.reject(new Error('not to be asked'));
     expect(
@@ -116,16 +116,16 @@ describe('the demo', () => {
   });
 
   it('is not written when the directory has lost the specs of running clusters', async () => {
-    const bench = await createCliBench({
+    const harness = await createCliHarness({
       hostPreflight: async () => anExam(),
       runController: async () => 0,
     });
-    await put(bench.dir, 'status/a.json', JSON.stringify(aStatus('a')));
-    expect(await bench.run('run', '--demo')).toBe(0);
-    expect(bench.stdout.text()).toContain(
+    await put(harness.dir, 'status/a.json', JSON.stringify(aStatus('a')));
+    expect(await harness.run('run', '--demo')).toBe(0);
+    expect(harness.stdout.text()).toContain(
       'declares a cluster, but these clusters exist: a. To retain them, restore their spec files. No demo was written.',
     );
-    await expect(readFile(join(bench.dir, 'clusters/demo.yaml'))).rejects.toThrow('ENOENT');
+    await expect(readFile(join(harness.dir, 'clusters/demo.yaml'))).rejects.toThrow('ENOENT');
   });
 
   describe('when both specs and statuses are missing', () => {
@@ -154,25 +154,25 @@ describe('the demo', () => {
         'Wrote clusters/demo.yaml',
       ],
     ])('%s', async (_, provider, note, said) => {
-      const bench = await createCliBench({
+      const harness = await createCliHarness({
         hostPreflight: async () => anExam(),
         runController: async () => 0,
         provider,
       });
-      if (note) await put(bench.dir, `.skep/${note}`, 'unix:///run/docker.sock');
-      expect(await bench.run('run', '--demo')).toBe(0);
-      expect(bench.stdout.text()).toContain(said);
-      expect(existsSync(join(bench.dir, 'clusters'))).toBe(said.startsWith('Wrote'));
+      if (note) await put(harness.dir, `.skep/${note}`, 'unix:///run/docker.sock');
+      expect(await harness.run('run', '--demo')).toBe(0);
+      expect(harness.stdout.text()).toContain(said);
+      expect(existsSync(join(harness.dir, 'clusters'))).toBe(said.startsWith('Wrote'));
     });
   });
 
   it("shows the environment and then the controller's progress with run --demo", async () => {
-    const bench = await createCliBench({
+    const harness = await createCliHarness({
       hostPreflight: async () => anExam(),
       runController: async (options) => (options.logToFile ? 0 : 1),
       provider: keeping(ok([])),
     });
-    expect(await bench.run('run', '--demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('Provider: local.');
+    expect(await harness.run('run', '--demo')).toBe(0);
+    expect(harness.stdout.text()).toContain('Provider: local.');
   });
 });

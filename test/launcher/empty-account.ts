@@ -19,7 +19,7 @@ import { parseFile } from '../../src/model/cluster-spec/parse.ts';
 import { filesOf } from '../../src/model/installed/file-set.ts';
 import { openAwsAccount } from '../../src/providers/aws/launcher/open-account.ts';
 import type { AwsAccount } from '../../src/providers/aws-account.ts';
-import { createCliBench, createOutput } from '../cli/support/cli-context.ts';
+import { createCliHarness, createOutput } from '../cli/support/cli-context.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { startRegion } from '../support/aws/region.ts';
 
@@ -40,7 +40,7 @@ interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock'>> 
  * plays the controller; test/real/aws-demo.test.ts runs the real one.
  */
 export async function openEmptyAccount() {
-  const [region, bench] = await Promise.all([startRegion(), createCliBench()]);
+  const [region, harness] = await Promise.all([startRegion(), createCliHarness()]);
   const env = { AWS_ENDPOINT_URL: region.url, AWS_REGION: 'eu-west-3', AWS_EC2_METADATA_DISABLED: 'true' };
   for (const [name, value] of Object.entries({ ...env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }))
     vi.stubEnv(name, value);
@@ -65,7 +65,7 @@ export async function openEmptyAccount() {
 
   /** An archive with nothing but a version. */
   function release(version = '0.7.0'): string {
-    const directory = join(bench.dir, `release-${version}`);
+    const directory = join(harness.dir, `release-${version}`);
     const archive = `${directory}-linux-x64-linux-arm64.tgz`;
     if (!mkdirSync(join(directory, 'skep'), { recursive: true })) return archive;
     writeFileSync(join(directory, 'skep/package.json'), JSON.stringify({ version }));
@@ -82,13 +82,13 @@ export async function openEmptyAccount() {
     };
     const sharedState: CliContext['sharedState'] = async (table, owner) =>
       openTableState(table, owner, { clock: systemClock, random: systemRandom, version: '0.7.0' });
-    const context = { ...bench.context, clock, awsAccount, sharedState, stdout: output, stderr: output, ...more };
+    const context = { ...harness.context, clock, awsAccount, sharedState, stdout: output, stderr: output, ...more };
     const code = await runCli(line.replace(/^skep /, '').split(' '), context);
     return { code, text: output.text() };
   }
 
   return {
-    dir: bench.dir,
+    dir: harness.dir,
     account,
     close,
     instances,

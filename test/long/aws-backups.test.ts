@@ -7,7 +7,7 @@ import { type Account, openAccount } from '../support/aws/account.ts';
 import { groupOf } from '../support/aws/asked.ts';
 import { awsSpec } from '../support/aws/document.ts';
 import { offerSsh } from '../support/aws/ssh.ts';
-import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import {

@@ -9,7 +9,7 @@ import type { JsonMap } from '../../src/local-aws/template/json.ts';
 import { expectedValues, type StackResource } from '../../src/local-aws/template/stack.ts';
 import { sha256 } from '../../src/model/hash.ts';
 import { createHostEngine } from '../../src/providers/local/host.ts';
-import { made } from '../support/engine/made.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 
 const context = { stack: 'shop', stackId: 'arn:shop', region: 'eu-west-1', account: '123456789012' };
@@ -18,7 +18,7 @@ const PORT = 18_280;
 describe('a load balancer on a real engine', () => {
   let engine: RealEngine;
   beforeAll(async () => {
-    const images = await made('instance-image');
+    const images = await buildOnce('instance-image');
     engine = await startEngine('elb', []);
     await engine.docker('import', join(images, 'engine.tar'), 'instance:engine');
     // As skep makes them: only there can containers choose their addresses.

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ON_CONTROLLER_HOST, SKEP } from '../../src/model/commands.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
-import { made } from '../support/engine/made.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
 import { openTerminal, type Terminal } from '../support/real-cluster/terminal.ts';
@@ -38,7 +38,7 @@ let engine: RealEngine;
 let workspace: Workspace;
 let type: Terminal;
 beforeAll(async () => {
-  const images = made('instance-image');
+  const images = buildOnce('instance-image');
   [engine, workspace] = await Promise.all([startEngine('cfnadv', []), createWorkspace()]);
   const tar = join(await images, 'engine.tar');
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', tar, 'instance:engine');

@@ -2,7 +2,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { made } from '../support/engine/made.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { createWorkspace, startProgram, type Workspace } from '../support/real-cluster/controller-process.ts';
 
@@ -12,7 +12,7 @@ let engine: RealEngine;
 let workspace: Workspace;
 
 beforeAll(async () => {
-  const images = made('instance-image');
+  const images = buildOnce('instance-image');
   [engine, workspace] = await Promise.all([startEngine('cfnchg', []), createWorkspace()]);
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(await images, 'engine.tar'), 'instance:engine');
 });

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FUNCTION_IMAGE } from '../../src/local-aws/services/ec2/images.ts';
 import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
-import { made } from '../support/engine/made.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import {
   type ControllerProcess,
@@ -44,7 +44,7 @@ describe('skep cloudformation', () => {
   let workspace: Workspace;
 
   beforeAll(async () => {
-    const images = made('instance-image');
+    const images = buildOnce('instance-image');
     [engine, workspace] = await Promise.all([startEngine('cfncmd', []), createWorkspace()]);
     const tar = join(await images, 'engine.tar');
     await engine.docker('import', '--change', 'CMD ["/sbin/init"]', tar, 'instance:engine');

@@ -10,7 +10,7 @@ import {
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FUNCTION_IMAGE } from '../../src/local-aws/services/ec2/images.ts';
 import { type RealRegion, realRegion } from '../support/aws/real-region.ts';
-import { made } from '../support/engine/made.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 
 /** The shape of public templates for swarms: one manager that begins, and a group that joins it. */
 const TEMPLATE = `
@@ -209,7 +209,7 @@ describe('a template deployed locally', () => {
 
   it('runs its functions, in the image that skep builds for them', { timeout: 1_200_000 }, async () => {
     const { engine } = here;
-    await engine.docker('import', join(await made('function-image'), 'function.tar'), FUNCTION_IMAGE);
+    await engine.docker('import', join(await buildOnce('function-image'), 'function.tar'), FUNCTION_IMAGE);
     const { StackId } = await client.send(new CreateStackCommand({ StackName: 'lambda', TemplateBody: FUNCTIONS }));
     await reach('lambda', 'CREATE_COMPLETE');
     const { Stacks } = await client.send(new DescribeStacksCommand({ StackName: 'lambda' }));

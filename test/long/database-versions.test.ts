@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createDatabase, sqlFile } from '../support/databases/database.ts';
-import { type DatabaseBench, databaseBench } from '../support/databases/database-bench.ts';
+import { type DatabaseHarness, startDatabaseHarness } from '../support/databases/database-harness.ts';
 import { releasedProvider } from '../support/databases/released-provider.ts';
 import { importServer, isMariadb, isPostgres, type Server, volumeOf } from '../support/databases/servers.ts';
 
 /** Older servers, damaged dumps and major upgrades, on the provider of one node. */
 
-let bench: DatabaseBench;
+let harness: DatabaseHarness;
 let released: Awaited<ReturnType<typeof releasedProvider>>;
 const imported = new Set<Server>();
 const ORDERS = 'CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1), (2), (3);';
@@ -15,13 +15,13 @@ const GRANTED_BY_MANAGER = `CREATE ROLE manager CREATEROLE; CREATE ROLE auditors
   SET ROLE manager; GRANT auditors TO alice; RESET ROLE;`;
 
 async function use(server: Server): Promise<void> {
-  if (!imported.has(server)) await importServer(bench, server);
+  if (!imported.has(server)) await importServer(harness, server);
   imported.add(server);
 }
 
 async function start(server: Server, service: string, sql = '') {
   await use(server);
-  const db = await createDatabase(bench, server, service, { hasDefaultAddress: true });
+  const db = await createDatabase(harness, server, service, { hasDefaultAddress: true });
   await db.ready();
   await db.sql(ORDERS + sql);
   return db;
@@ -29,10 +29,10 @@ async function start(server: Server, service: string, sql = '') {
 
 beforeAll(async () => {
   released = await releasedProvider();
-  bench = await databaseBench('db-versions', []);
+  harness = await startDatabaseHarness('db-versions', []);
 });
 afterAll(async () => {
-  await bench?.down();
+  await harness?.down();
   released?.remove();
 });
 
@@ -44,19 +44,19 @@ describe('an older server', () => {
       const routine = 'CREATE PROCEDURE total() SELECT COUNT(*) FROM orders;';
       const db = await start(server, service, isPostgres(server) ? GRANTED_BY_MANAGER : routine);
       const original = await db.dump();
-      bench.replaceProvider(released);
-      const old = await bench.backup(db).finally(() => bench.replaceProvider());
+      harness.replaceProvider(released);
+      const old = await harness.backup(db).finally(() => harness.replaceProvider());
       if (!isPostgres(server) && !isMariadb(server)) await db.sql(sqlFile('mysql-only.sql'));
-      const { made, ...backup } = await bench.work(service, { kind: 'backup', way: db.way, countRows: true });
+      const { made, ...backup } = await harness.work(service, { kind: 'backup', way: db.way, countRows: true });
       expect.soft(backup.problem).toBeNull();
-      const test = await bench.work(service, { kind: 'prove', way: db.way, backup: (made ?? old).id });
+      const test = await harness.work(service, { kind: 'prove', way: db.way, backup: (made ?? old).id });
       expect(test).toEqual({ problem: null, proof: backup.proof });
       expect(Object.values(test.proof?.tables ?? {})).toContain(3);
 
       await db.sql('DELETE FROM orders');
-      await bench.restore(db, old);
+      await harness.restore(db, old);
       expect(await db.dump()).toBe(original);
-      await bench.docker('service', 'rm', service);
+      await harness.docker('service', 'rm', service);
     },
   );
 });
@@ -67,47 +67,47 @@ describe('a dump with an SQL error', () => {
 
   it('is refused, and loaded on request with its errors listed: PostgreSQL', async () => {
     const db = await start('postgres-17', 'orphan', ORPHAN);
-    const snapshot = await bench.backup(db);
+    const snapshot = await harness.backup(db);
     const loadErrors = { count: 1, lines: [expect.stringMatching(/^line \d+: ERROR: .* violates foreign key/)] };
-    expect(await bench.stage(db, snapshot)).toEqual({ problem: expect.stringMatching('could not load'), loadErrors });
+    expect(await harness.stage(db, snapshot)).toEqual({ problem: expect.stringMatching('could not load'), loadErrors });
     await db.sql('DELETE FROM items');
-    expect(await bench.restore(db, snapshot, { ignoreErrors: true })).toMatchObject({ loadErrors });
+    expect(await harness.restore(db, snapshot, { ignoreErrors: true })).toMatchObject({ loadErrors });
     expect(await db.sql('SELECT COUNT(*) FROM items')).toBe('2');
-    const truncated = await bench.store('orphan', "echo 'SELECT nothing;'");
-    expect(await bench.stage(db, truncated, { ignoreErrors: true })).toEqual({
+    const truncated = await harness.store('orphan', "echo 'SELECT nothing;'");
+    expect(await harness.stage(db, truncated, { ignoreErrors: true })).toEqual({
       problem: expect.stringMatching('truncated'),
     });
-    await bench.docker('service', 'rm', 'orphan');
+    await harness.docker('service', 'rm', 'orphan');
   });
 
   it.each(['mariadb-11', 'mysql-8.4'] as const)('is loaded on request with its errors listed: %s', async (server) => {
     const db = await start(server, `damaged${server.replace(/\W/g, '')}`);
-    const { id } = await bench.backup(db);
+    const { id } = await harness.backup(db);
     const damage = `sed 's/^CREATE TABLE .orders. /INSERT INTO missing VALUES (1); &/'`;
-    const damaged = await bench.store(db.service, `restic --no-cache dump ${id} /${db.service}.sql | ${damage}`);
-    expect(await bench.stage(db, damaged, { ignoreErrors: true })).toMatchObject({
+    const damaged = await harness.store(db.service, `restic --no-cache dump ${id} /${db.service}.sql | ${damage}`);
+    expect(await harness.stage(db, damaged, { ignoreErrors: true })).toMatchObject({
       problem: null,
       loadErrors: { count: 1, lines: [expect.stringContaining('missing')] },
       proof: { tables: { 'shop.orders': 3 } },
     });
-    await bench.docker('service', 'rm', db.service);
+    await harness.docker('service', 'rm', db.service);
   });
 });
 
 describe('a data directory on an anonymous volume', () => {
   it('is reported by the backup, and refused by a restore and its test', async () => {
     await use('postgres-17');
-    const db = await createDatabase(bench, 'postgres-17', 'anonymous', { volumePath: '/var/lib/postgresql' });
+    const db = await createDatabase(harness, 'postgres-17', 'anonymous', { volumePath: '/var/lib/postgresql' });
     await db.ready();
     await db.sql(ORDERS);
-    const { made, volatileDirectory } = await bench.work('anonymous', { kind: 'backup', way: 'postgres' });
+    const { made, volatileDirectory } = await harness.work('anonymous', { kind: 'backup', way: 'postgres' });
     if (!made) throw new Error('the backup failed');
     const problem = expect.stringContaining('Mount a named volume at /var/lib/postgresql/data');
     expect.soft(volatileDirectory).toBe('/var/lib/postgresql/data');
     expect
-      .soft(await bench.work('anonymous', { kind: 'prove', way: 'postgres', backup: made.id }))
+      .soft(await harness.work('anonymous', { kind: 'prove', way: 'postgres', backup: made.id }))
       .toEqual({ problem });
-    expect(await bench.stage(db, made)).toEqual({ problem });
+    expect(await harness.stage(db, made)).toEqual({ problem });
 
     // What the warning advises.
     const mounts = [
@@ -115,11 +115,11 @@ describe('a data directory on an anonymous volume', () => {
       '--mount-add=source=anonymous_new,target=/var/lib/postgresql/data',
     ];
     await db.scale(0);
-    await bench.docker('service', 'update', '-d', ...mounts, 'anonymous');
+    await harness.docker('service', 'update', '-d', ...mounts, 'anonymous');
     await db.scale(1);
-    await bench.restore({ ...db, sources: ['anonymous_new'] }, made);
+    await harness.restore({ ...db, sources: ['anonymous_new'] }, made);
     expect(await db.sql('SELECT COUNT(*) FROM orders')).toBe('3');
-    await bench.docker('service', 'rm', 'anonymous');
+    await harness.docker('service', 'rm', 'anonymous');
   });
 });
 
@@ -127,9 +127,9 @@ describe('an entrypoint that waits forever', () => {
   it('fails the restore test within minutes, with its last message', async () => {
     await use('postgres-17');
     const args = ['sh', '-c', 'echo waiting for the server; exec sleep 9999'];
-    await createDatabase(bench, 'postgres-17', 'stuck', { replicas: 0, args });
-    const { id } = await bench.store('stuck', "echo 'SELECT 1;'");
-    const { problem } = await bench.work('stuck', { kind: 'prove', way: 'postgres', backup: id });
+    await createDatabase(harness, 'postgres-17', 'stuck', { replicas: 0, args });
+    const { id } = await harness.store('stuck', "echo 'SELECT 1;'");
+    const { problem } = await harness.work('stuck', { kind: 'prove', way: 'postgres', backup: id });
     expect(problem).toMatch(/made no progress .*: waiting for the server/);
   });
 });
@@ -141,21 +141,21 @@ describe('a major upgrade', () => {
     const [from, to] = [volumeOf('postgres-15'), volumeOf('postgres-18')];
     const deploy = async (image: string, removed: string, added: string) => {
       const mounts = ['--mount-rm', removed, '--mount-add', `source=upgraded_data,target=${added}`];
-      await bench.docker('service', 'update', '-d', '--no-resolve-image', '--image', image, ...mounts, 'upgraded');
+      await harness.docker('service', 'update', '-d', '--no-resolve-image', '--image', image, ...mounts, 'upgraded');
       await db.scale(1);
     };
     const state = `SELECT current_setting('server_version_num')::int / 10000, COUNT(*), current_setting('work_mem'),
       pg_has_role('alice', 'auditors', 'member') FROM orders`;
     const upgrade = { image: 'postgres:18', targets: { upgraded_data: to } };
-    expect((await bench.stage(db, await bench.backup(db), { upgrade, mark: '_before_1' })).problem).toBeNull();
+    expect((await harness.stage(db, await harness.backup(db), { upgrade, mark: '_before_1' })).problem).toBeNull();
     await db.scale(0);
     const swap = { kind: 'swap', sources: db.sources, mark: '_before_1' } as const;
-    expect((await bench.work('upgraded', swap)).replaced).toHaveLength(1);
+    expect((await harness.work('upgraded', swap)).replaced).toHaveLength(1);
     await deploy('postgres:18', from, to);
     expect([await db.sql(state), await db.sh(`ls -A ${to}`)]).toEqual(['18|3|7MB|t', '18']);
 
     await db.scale(0);
-    expect((await bench.work('upgraded', { ...swap, mark: '_before_2', undoes: '_before_1' })).problem).toBeNull();
+    expect((await harness.work('upgraded', { ...swap, mark: '_before_2', undoes: '_before_1' })).problem).toBeNull();
     await deploy('postgres:15', to, from);
     expect(await db.sql(state)).toBe('15|3|7MB|t');
   });

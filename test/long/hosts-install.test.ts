@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ON_SERVER } from '../../src/model/commands.ts';
 import { createReach, type Reach } from '../support/aws/reach.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { membersOf } from '../support/engine/docker-oracle.ts';
-import { made } from '../support/engine/made.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import {
@@ -30,9 +30,9 @@ const sh = (name: string, script: string) => hosts.on(name, 'sh', '-c', script);
 beforeAll(async () => {
   workspace = await createWorkspace();
   engine = await startEngine('hosts-new', []);
-  instances = await made('instance-image');
+  instances = await buildOnce('instance-image');
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(instances, 'bare.tar'), 'bare');
-  const packages = await made('host-packages');
+  const packages = await buildOnce('host-packages');
   hosts = await startHosts(engine, NAMES, { image: 'bare', subnet: 1, packages, isBare: true });
   controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
 }, 600_000);

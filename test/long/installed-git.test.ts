@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { made } from '../support/engine/made.ts';
 import { leaderAmong, shopEnvOn, typeOnLaptop, writeShop } from '../support/hosts/installed.ts';
 import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 import { makeKey } from '../support/hosts/sshd.ts';
@@ -86,7 +86,7 @@ describe('skep on the managers, following a git repository', () => {
     site = await startManagersSite('inst-git', [...MANAGERS, 'w1']);
     const { engine, hosts } = site;
     const store = engine.subnet(1).replace(/\.0\/\d+$/, '.200');
-    const tar = await made('data-image', 'restic');
+    const tar = await buildOnce('data-image', 'restic');
     await engine.docker('import', '--change', 'ENTRYPOINT ["/entry"]', tar, RESTIC);
     const serve = ['rclone', 'serve', 'restic', '--addr', ':8000', '/data'];
     await engine.docker('run', '-d', '--name', 'store', '--network', 'hosts-1', '--ip', store, RESTIC, ...serve);

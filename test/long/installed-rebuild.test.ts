@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseDocument, stringify } from 'yaml';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { importServer } from '../support/databases/servers.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { made } from '../support/engine/made.ts';
 import { leaderAmong, typeOnLaptop } from '../support/hosts/installed.ts';
 import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 import { SHOP_IMAGES } from '../support/hosts/shop-site.ts';
@@ -36,7 +36,7 @@ describe('the loss of all managers on which skep is installed', () => {
     await hosts.docker('n1', 'swarm', 'leave');
     await hosts.docker('m1', 'node', 'rm', '--force', 'n1');
     const store = engine.subnet(1).replace(/\.0\/\d+$/, '.200');
-    const restic = await made('data-image', 'restic');
+    const restic = await buildOnce('data-image', 'restic');
     await engine.docker('import', '--change', 'ENTRYPOINT ["/entry"]', restic, SHOP_IMAGES.restic);
     const serve = ['rclone', 'serve', 'restic', '--addr', ':8000', '/data'];
     await engine.docker(

@@ -16,7 +16,7 @@ import { signalAddressOf } from '../../src/local-aws/services/ec2/signals.ts';
 import { openStore } from '../../src/local-aws/store.ts';
 import { createHostEngine } from '../../src/providers/local/host.ts';
 import { dindHostConfig } from '../../src/providers/local/machine-options.ts';
-import { made } from '../support/engine/made.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { NODE_FLAGS, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
@@ -52,7 +52,7 @@ const said: string[] = [];
 const asked: string[] = [];
 
 beforeAll(async () => {
-  const images = made('instance-image');
+  const images = buildOnce('instance-image');
   [engine, directory] = await Promise.all([startEngine('inst', []), mkdtemp(join(tmpdir(), 'skep-inst-'))]);
   const tar = join(await images, 'engine.tar');
   // What the Dockerfile builds on. It has an engine already, so that nothing is fetched.

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { DataResult } from '../../src/model/data/data-work.ts';
-import { type BackupBench, backupBench, RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { type BackupHarness, RESTIC_IMAGE, startBackupHarness } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 
 /** Counts in a memory-mapped file until its input ends, and prints the last number. Only a write to a clean page changes the mtime. */
@@ -19,12 +19,12 @@ print('%08d' % count, end='')`;
 
 /** One engine is both nodes: the copy arrives in the volume that it came from, and replaces the original. */
 describe('the copies of a move', () => {
-  let bench: BackupBench;
+  let harness: BackupHarness;
   beforeAll(async () => {
-    bench = await backupBench('copies');
-    Object.assign(bench.port.ref, { swarm: 'one' });
+    harness = await startBackupHarness('copies');
+    Object.assign(harness.port.ref, { swarm: 'one' });
   });
-  afterAll(() => bench?.down());
+  afterAll(() => harness?.down());
 
   const sources = ['db'];
   const copy = (round: 'first' | 'again' | 'last') => ({ kind: 'copy', sources, round }) as const;
@@ -38,56 +38,58 @@ describe('the copies of a move', () => {
       mark: '_before_1',
       isOfMove: true,
     }) as const;
-  const idOf = (name: string) => bench.docker('inspect', '-f', '{{.Id}}', name).catch(() => '');
+  const idOf = (name: string) => harness.docker('inspect', '-f', '{{.Id}}', name).catch(() => '');
   const snapshotTags = async (): Promise<readonly string[]> =>
-    JSON.parse(await bench.restic('snapshots', '--json', '--no-lock')).map(({ tags }: { tags: string[] }) =>
+    JSON.parse(await harness.restic('snapshots', '--json', '--no-lock')).map(({ tags }: { tags: string[] }) =>
       tags.join(),
     );
 
   it('include writes through mmap that change no timestamp, when standby containers make the final copy', async () => {
-    await bench.docker('volume', 'create', 'db');
-    const file = join(await bench.volumeDirectory('db'), 'counter');
+    await harness.docker('volume', 'create', 'db');
+    const file = join(await harness.volumeDirectory('db'), 'counter');
     await writeFile(file, '00000000');
     const writer = spawn('python3', ['-c', MMAP_WRITER, file]);
     onTestFinished(() => void writer.kill());
-    const copied = await bench.work('db', copy('first'));
+    const copied = await harness.work('db', copy('first'));
     // As part of a move, this download would first take the original out of the volume.
     const { isOfMove: _, ...download } = receive(copied);
-    expect(await bench.work('db', { ...download, isAhead: true })).toEqual({ problem: null });
+    expect(await harness.work('db', { ...download, isAhead: true })).toEqual({ problem: null });
 
-    bench.prepare('db', copy('last'));
-    await eventually('restic is waiting with its lock', 60_000, () => bench.restic('list', 'locks', '--no-lock', '-q'));
+    harness.prepare('db', copy('last'));
+    await eventually('restic is waiting with its lock', 60_000, () =>
+      harness.restic('list', 'locks', '--no-lock', '-q'),
+    );
     const standby = await idOf('skep-data-standby');
     writer.stdin.end();
     const [lastCount] = await once(writer.stdout, 'data');
-    const final = await bench.work('db', copy('last'));
+    const final = await harness.work('db', copy('last'));
     expect(await idOf('skep-data')).toBe(standby);
 
     // The standby container does not know the final snapshot yet.
-    bench.prepare('db', receive(copied));
-    expect(await bench.work('db', receive(final))).toEqual({ problem: null });
+    harness.prepare('db', receive(copied));
+    expect(await harness.work('db', receive(final))).toEqual({ problem: null });
     expect(await readFile(file, 'utf8')).toBe(String(lastCount));
   });
 
   it('do not include a final one while a container uses the volume, although its standby container was ready', async () => {
-    bench.prepare('db', copy('last'));
+    harness.prepare('db', copy('last'));
     await eventually('the standby container exists', 60_000, () => idOf('skep-data-standby'));
-    await bench.task('late', '-v', 'db:/data', RESTIC_IMAGE, 'sleep', '600');
-    expect(await bench.work('db', copy('last'))).toMatchObject({ isInUse: true });
-    await bench.docker('rm', '-f', 'late');
+    await harness.task('late', '-v', 'db:/data', RESTIC_IMAGE, 'sleep', '600');
+    expect(await harness.work('db', copy('last'))).toMatchObject({ isInUse: true });
+    await harness.docker('rm', '-f', 'late');
   });
 
   it("are removed at the end, except those of another swarm, and the old data leaves the application's directory", async () => {
     expect(await snapshotTags()).toEqual(Array(2).fill('cluster=prod,moving,swarm=one'));
-    await bench.restic('backup', '--host', 'db', '--tag', 'cluster=prod,moving,swarm=two', '/entry');
+    await harness.restic('backup', '--host', 'db', '--tag', 'cluster=prod,moving,swarm=two', '/entry');
     const volume = 'skep-replaced-db_moved_1-0';
-    expect(await bench.work('db', { kind: 'aside', sources, mark: '_moved_1' })).toEqual({
+    expect(await harness.work('db', { kind: 'aside', sources, mark: '_moved_1' })).toEqual({
       problem: null,
       replaced: [volume],
     });
     expect(await snapshotTags()).toEqual(['cluster=prod,moving,swarm=two']);
     const list = (name: string) =>
-      bench.docker('run', '--rm', '-v', `${name}:/data`, RESTIC_IMAGE, 'ls', '-A', '/data');
+      harness.docker('run', '--rm', '-v', `${name}:/data`, RESTIC_IMAGE, 'ls', '-A', '/data');
     expect([await list('db'), await list(volume)]).toEqual(['', '.skep_before_1\ncounter']);
   });
 });

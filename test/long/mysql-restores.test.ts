@@ -1,32 +1,32 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Snapshot } from '../../src/model/data/snapshot.ts';
 import { createDatabase, type Database } from '../support/databases/database.ts';
-import { type DatabaseBench, databaseBench } from '../support/databases/database-bench.ts';
+import { type DatabaseHarness, startDatabaseHarness } from '../support/databases/database-harness.ts';
 
 const ORDERS = 'CREATE TABLE orders (id INT); INSERT INTO orders VALUES (1), (2), (3);';
 
 describe.each(['mariadb-11', 'mysql-8.4'] as const)('restoring %s', (server) => {
-  let bench: DatabaseBench;
+  let harness: DatabaseHarness;
   let db: Database;
   let snapshot: Snapshot;
 
   beforeAll(async () => {
-    bench = await databaseBench('my-restores', [server]);
-    db = await createDatabase(bench, server, 'db', { args: ['--event-scheduler=ON'] });
+    harness = await startDatabaseHarness('my-restores', [server]);
+    db = await createDatabase(harness, server, 'db', { args: ['--event-scheduler=ON'] });
     await db.ready();
     await db.sql(`${ORDERS} SET GLOBAL event_scheduler = OFF; ALTER USER shop IDENTIFIED BY 'production';
       CREATE EVENT tidy ON SCHEDULE EVERY 1 SECOND DO DELETE FROM orders;
       ${server === 'mariadb-11' ? '' : 'SET PERSIST_ONLY event_scheduler = ON'}`);
-    snapshot = await bench.legacyBackup(db);
+    snapshot = await harness.legacyBackup(db);
   });
-  afterEach(() => bench.end());
-  afterAll(() => bench?.down());
+  afterEach(() => harness.end());
+  afterAll(() => harness?.down());
 
   it('runs no events, and refuses to lose a database that the backup lacks', async () => {
     await db.sql('CREATE DATABASE newer; CREATE DATABASE skep_before_20260101_000001');
-    const { proof } = await bench.work('db', { kind: 'prove', way: 'mysql', backup: snapshot.id });
+    const { proof } = await harness.work('db', { kind: 'prove', way: 'mysql', backup: snapshot.id });
     expect(proof).toEqual({ of: 'rows', count: 3, tables: { 'shop.orders': 3 } });
-    expect((await bench.stage(db, snapshot)).problem).toMatch(/these databases: newer\. Add --drop-databases/);
+    expect((await harness.stage(db, snapshot)).problem).toMatch(/these databases: newer\. Add --drop-databases/);
   });
 
   it.runIf(server === 'mariadb-11')('rejects a truncated dump and a damaged one', async () => {
@@ -35,32 +35,32 @@ describe.each(['mariadb-11', 'mysql-8.4'] as const)('restoring %s', (server) => 
       [`sed 's/^INSERT INTO .orders./INSERT INTO missing/'`, 'could not load the dump: ERROR'],
     ] as const;
     for (const [damage, problem] of cases) {
-      const damaged = await bench.store('db', `restic --no-cache dump ${snapshot.id} /db.sql | ${damage}`);
-      expect((await bench.stage(db, damaged, { dropDatabases: true })).problem).toContain(problem);
+      const damaged = await harness.store('db', `restic --no-cache dump ${snapshot.id} /db.sql | ${damage}`);
+      expect((await harness.stage(db, damaged, { dropDatabases: true })).problem).toContain(problem);
     }
   });
 
   it("gives a rebuilt service the passwords of its environment, whether the backup is its own or another's", async () => {
     await db.scale(0);
-    await bench.docker('service', 'rm', 'db');
-    await bench.docker('secret', 'rm', 'db');
+    await harness.docker('service', 'rm', 'db');
+    await harness.docker('secret', 'rm', 'db');
     for (const service of ['db', 'staging']) {
       const mounts = { '/var/lib/mysql': `new_${service}` };
-      const target = await createDatabase(bench, server, service, {
+      const target = await createDatabase(harness, server, service, {
         password: 'new-password',
         replicas: 0,
         mounts,
         args: ['--event-scheduler=OFF'],
       });
-      await bench.restore(target, snapshot);
+      await harness.restore(target, snapshot);
       expect(await target.sql('SELECT COUNT(*) FROM orders')).toBe('3');
       const logins = [target.accepts('root', 'new-password'), target.accepts('shop', 'shop-password')];
       expect(await Promise.all(logins)).toEqual([true, true]);
       // The official MariaDB image checks its health with a generated password.
       await target.sh(`cd /var/lib/mysql
         [ ! -e .my-healthcheck.cnf ] || mariadb --defaults-extra-file=.my-healthcheck.cnf --socket=/run/mysqld/other.sock -e 'SELECT 1'`);
-      await bench.backup(target);
-      await bench.docker('service', 'rm', service);
+      await harness.backup(target);
+      await harness.docker('service', 'rm', service);
     }
   });
 
@@ -69,17 +69,17 @@ describe.each(['mariadb-11', 'mysql-8.4'] as const)('restoring %s', (server) => 
   const rootSetting = server === 'mariadb-11' && isOfficial ? hash : 'MYSQL_RANDOM_ROOT_PASSWORD=1';
 
   it(`backs up as MYSQL_USER with ${rootSetting.split('=')[0]}, and restores only with consent`, async () => {
-    const blog = await createDatabase(bench, server, 'blog', { rootSetting });
+    const blog = await createDatabase(harness, server, 'blog', { rootSetting });
     await blog.ready();
     await blog.sql(ORDERS);
-    const { made, caveat, problem } = await bench.work('blog', { kind: 'backup', way: 'mysql' });
+    const { made, caveat, problem } = await harness.work('blog', { kind: 'backup', way: 'mysql' });
     expect({ problem, caveat }).toEqual({ problem: null, caveat: expect.stringContaining('that shop can read') });
     await blog.sql('DELETE FROM orders');
-    expect((await bench.stage(blog, made as Snapshot)).problem).toMatch(/without root's password.*--drop-databases/);
-    await bench.restore(blog, made as Snapshot, { dropDatabases: true });
+    expect((await harness.stage(blog, made as Snapshot)).problem).toMatch(/without root's password.*--drop-databases/);
+    await harness.restore(blog, made as Snapshot, { dropDatabases: true });
     expect(await blog.sql('SELECT COUNT(*) FROM orders')).toBe('3');
     await blog.sql(server === 'mariadb-11' ? "SET PASSWORD = PASSWORD('changed')" : "SET PASSWORD = 'changed'");
-    expect((await bench.work('blog', { kind: 'backup', way: 'mysql' })).problem).toMatch(
+    expect((await harness.work('blog', { kind: 'backup', way: 'mysql' })).problem).toMatch(
       'the database denied access to shop. Set MYSQL_ROOT_PASSWORD',
     );
   });

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { imageOf, importServer } from '../support/databases/servers.ts';
-import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';

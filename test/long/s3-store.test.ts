@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
-import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { startSkep } from '../support/real-cluster/controller-process.ts';
 import { type MovingCluster, movingCluster } from '../support/real-cluster/moving-cluster.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { buildProgram } from '../../src/cli/run-cli.ts';
 import { REMEDIATION_COMMANDS, SKEP, withName } from '../../src/model/commands.ts';
-import { createCliBench } from '../cli/support/cli-context.ts';
+import { createCliHarness } from '../cli/support/cli-context.ts';
 import { sourceStrings } from '../support/docs/source-strings.ts';
 
 it('a remediation command includes the cluster name', () => {
@@ -87,7 +87,7 @@ describe('a command that skep prints is accepted by the CLI', () => {
       .slice(1, -1);
 
   it.each(Object.values(PRINTED).flat())('%s', async (line) => {
-    const { context, stderr } = await createCliBench();
+    const { context, stderr } = await createCliHarness();
     let wasUnderstood = false;
     const program = buildProgram(context, () => async () => {
       wasUnderstood = true;
@@ -137,7 +137,7 @@ const NOT_ADVICE =
   /^(simulation|local-aws\/services\/ec2\/(boot-script|cloud-config)|model\/(commands|status\/legacy-text)|providers\/(aws\/shipped\/legacy-pools|cloud\/renew-key|swarm\/network\/data-plane-script|remote\/(maintenance|engine|ssh\/ssh-args))|web\/sentence)\b/;
 
 it('commands for users are defined only in model/commands.ts', async () => {
-  const { context } = await createCliBench();
+  const { context } = await createCliHarness();
   const ours = buildProgram(context, () => async () => {}).commands.map((command) => command.name());
   const commands = [
     `\\bskep (${ours.join('|')})\\b`,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { indexFileSchema, sourceFileSchema } from '../../src/model/status/fleet-status.ts';
 import { statusFileSchema } from '../../src/model/status/status.ts';
 import { STATUS_FILE_KINDS, schemaFileOf, statusJsonSchema } from '../../src/model/status/status-schema.ts';
-import { createCliBench } from '../cli/support/cli-context.ts';
+import { createCliHarness } from '../cli/support/cli-context.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 
 interface Schema {
@@ -40,9 +40,9 @@ describe('the JSON Schema of a status file', () => {
   });
 
   it.each(STATUS_FILE_KINDS)('is what `skep schema` prints: %s', async (file) => {
-    const bench = await createCliBench();
-    expect(await bench.run('schema', file)).toBe(0);
-    expect(JSON.parse(bench.stdout.text())).toEqual(statusJsonSchema(file));
+    const harness = await createCliHarness();
+    expect(await harness.run('schema', file)).toBe(0);
+    expect(JSON.parse(harness.stdout.text())).toEqual(statusJsonSchema(file));
   });
 
   it("accepts every file written during a cluster's lifecycle, as read back from disk", async () => {

@@ -19,7 +19,7 @@ import { withTakeovers } from '../../src/preview/takeovers.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { ApiService } from '../../src/providers/swarm/api.ts';
 import { parseService } from '../../src/providers/swarm/service-view.ts';
-import { createCliBench } from '../cli/support/cli-context.ts';
+import { createCliHarness } from '../cli/support/cli-context.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
 import { aRef } from '../support/planner/builders.ts';
 import { removeFolder } from '../support/remove-folder.ts';
@@ -308,8 +308,8 @@ describe('skep adopt --stacks', () => {
       dial: dialFakeManager(({ kind }) => [200, all[kind as keyof LiveSwarm] ?? {}]),
       close: async () => {},
     } as unknown as Provider;
-    const bench = await createCliBench({ provider: async () => provider, env: process.env });
-    await put(bench.dir, 'status/demo.json', aStatus('demo'));
+    const harness = await createCliHarness({ provider: async () => provider, env: process.env });
+    await put(harness.dir, 'status/demo.json', aStatus('demo'));
     const document = `apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata: {name: demo}
@@ -317,22 +317,22 @@ spec:
   provider: local # ours
   managers: {count: 1}
 `;
-    await put(bench.dir, 'clusters/demo.yaml', document);
-    const read = (path: string) => readFileSync(join(bench.dir, 'clusters', path), 'utf8');
-    return { bench, document, read, at: (path: string) => join(bench.dir, 'clusters', path) };
+    await put(harness.dir, 'clusters/demo.yaml', document);
+    const read = (path: string) => readFileSync(join(harness.dir, 'clusters', path), 'utf8');
+    return { harness, document, read, at: (path: string) => join(harness.dir, 'clusters', path) };
   }
   const ADOPT = ['adopt', 'demo', '--stacks'];
 
   it('writes the stacks of a managed cluster, and writes nothing without confirmation', async () => {
-    const { bench, document, read, at } = await kept();
-    expect(await bench.run(...ADOPT)).toBe(1);
-    expect(await bench.run(...ADOPT, '--show')).toBe(0);
+    const { harness, document, read, at } = await kept();
+    expect(await harness.run(...ADOPT)).toBe(1);
+    expect(await harness.run(...ADOPT, '--show')).toBe(0);
     expect([read('demo.yaml'), existsSync(at('stacks'))]).toEqual([document, false]);
-    expect(bench.stdout.text()).toMatch(/PASSWORD: \$\{PASSWORD:\?\}/);
-    expect(bench.stdout.text()).not.toContain('word\n');
-    const inbox = join(bench.dir, '.skep/intents');
+    expect(harness.stdout.text()).toMatch(/PASSWORD: \$\{PASSWORD:\?\}/);
+    expect(harness.stdout.text()).not.toContain('word\n');
+    const inbox = join(harness.dir, '.skep/intents');
     expect(existsSync(inbox)).toBe(false);
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect(readdirSync(inbox).map((name) => JSON.parse(readFileSync(join(inbox, name), 'utf8')).intent)).toMatchObject([
       { kind: 'confirm-change', reason: 'take over shop', takeovers: [expect.any(String)] },
     ]);
@@ -345,27 +345,27 @@ spec:
     ]);
     expect(read('stacks/.gitignore')).toBe('secrets.env\n');
     expect(read('stacks/alone/compose.yaml')).toContain('To have skep manage it, remove the service');
-    expect(await bench.run('validate', 'clusters')).toBe(0);
-    expect(await bench.run(...ADOPT)).toBe(0);
-    expect(bench.stdout.text()).toContain('Nothing runs in demo that is missing from its spec.');
+    expect(await harness.run('validate', 'clusters')).toBe(0);
+    expect(await harness.run(...ADOPT)).toBe(0);
+    expect(harness.stdout.text()).toContain('Nothing runs in demo that is missing from its spec.');
   });
 
   it('never overwrites a file, and resumes after an interruption', async () => {
-    const { bench, read, at } = await kept();
+    const { harness, read, at } = await kept();
     mkdirSync(at('stacks/shop'), { recursive: true });
     writeFileSync(at('stacks/shop/compose.yaml'), 'mine');
     writeFileSync(at('stacks/.gitignore'), '*.bak');
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect([read('stacks/shop/compose.yaml'), read('stacks/.gitignore')]).toEqual(['mine', '*.bak\nsecrets.env\n']);
     expect(read('demo.yaml')).toContain('stacks/demo/shop/compose.yaml');
     writeFileSync(at('demo.yaml'), read('demo.yaml').replace(/ {2}stacks:[\s\S]*/, ''));
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect(read('demo.yaml')).toContain('stacks/demo/shop/compose.yaml');
   });
 });
 
 it('the plan for a takeover reports which services restart and why, without showing values', async () => {
-  const { dir, context } = await createCliBench({ env: process.env });
+  const { dir, context } = await createCliHarness({ env: process.env });
   const file = (word: string, more: object = {}) => ({
     services: {
       same: { image: 'web', environment: { KEY: 'hunter1' }, deploy: { labels: { word } } },

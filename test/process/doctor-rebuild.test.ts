@@ -5,7 +5,7 @@ import type { Finding } from '../../src/model/finding.ts';
 import type { ServiceView } from '../../src/model/swarm/swarm-view.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import { aBackup } from '../cli/support/backup-cli.ts';
-import { createCliBench } from '../cli/support/cli-context.ts';
+import { createCliHarness } from '../cli/support/cli-context.ts';
 import { aStatus, put, putStatus } from '../cli/support/status-builder.ts';
 import { aSwarmInspection } from '../support/network/swarm-inspections.ts';
 import { aService } from '../support/planner/builders.ts';
@@ -35,7 +35,7 @@ const SPEC = {
 async function doctor(services: readonly ServiceView[], compose: string, ignored: string | null) {
   const seen = aSwarmInspection({ swarm: { ...aSwarmInspection().swarm, services, tasks: [] } });
   const provider = { inspectSwarm: async () => ok(seen), close: async () => {} } as unknown as Provider;
-  const { dir, run, stdout } = await createCliBench({
+  const { dir, run, stdout } = await createCliHarness({
     provider: async () => provider,
     env: { PATH: process.env.PATH },
   });

@@ -90,7 +90,7 @@ const FIELDS: { readonly [Kind in ProviderKind]: Fields<Kind> } = {
   simulated: {
     pool: POOL,
     engine: { version: NOT, config: NOT },
-    // Nothing makes a machine from `machines`. A rehearsal shows that they are replaced.
+    // Nothing makes a machine from `machines`. A simulation shows that they are replaced.
     simulated: { bootTime: NOT, zones: NOT, machines: NOT },
   },
 };

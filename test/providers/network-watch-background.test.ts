@@ -148,13 +148,13 @@ describe('the network watch between reconciliations', () => {
     ['the provider closes', 0, ({ closing }: ReturnType<typeof aWatch>) => closing.abort()],
     ['the cluster is no longer reconciled', 90, () => {}],
   ])('sends no more probes once %s', async (_, graceSeconds, stop) => {
-    const bench = aWatch();
-    await bench.run(65);
-    bench.world.isObserved = false;
-    stop(bench);
-    await bench.run(graceSeconds);
-    const before = { ...bench.probes };
-    await bench.run(300);
-    expect(bench.probes).toEqual(before);
+    const harness = aWatch();
+    await harness.run(65);
+    harness.world.isObserved = false;
+    stop(harness);
+    await harness.run(graceSeconds);
+    const before = { ...harness.probes };
+    await harness.run(300);
+    expect(harness.probes).toEqual(before);
   });
 });

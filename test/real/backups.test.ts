@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type BackupBench, backupBench, RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { type BackupHarness, RESTIC_IMAGE, startBackupHarness } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { NODE_IMAGES } from '../support/engine/real-engine.ts';
 
@@ -12,29 +12,29 @@ const PROGRAMS = {
 
 /** Backups on one real engine. Scripts stand for PostgreSQL's programs: `databases.test.ts` has the real ones. */
 describe('a backup on a real engine', () => {
-  let bench: BackupBench;
-  let docker: BackupBench['docker'];
+  let harness: BackupHarness;
+  let docker: BackupHarness['docker'];
   /** `dump`: the shell script that stands for `pg_dumpall`. */
   async function database(service: string, dump: string, ...args: readonly string[]): Promise<void> {
-    await bench.task(service, '-e', `DUMP=${dump}`, ...args, DATABASE);
+    await harness.task(service, '-e', `DUMP=${dump}`, ...args, DATABASE);
     await docker('exec', service, 'sh', '-c', 'until [ -s /password ]; do sleep 0.1; done');
   }
 
   beforeAll(async () => {
     // Docker adds these defaults to the log options of the data container.
     const logging = ['max-size=10m', 'max-file=3', 'compress=true', 'mode=non-blocking'];
-    bench = await backupBench('backups', { dockerd: logging.map((option) => `--log-opt=${option}`) });
-    docker = bench.docker;
+    harness = await startBackupHarness('backups', { dockerd: logging.map((option) => `--log-opt=${option}`) });
+    docker = harness.docker;
     const write = Object.entries(PROGRAMS).map(
       ([name, text]) => `printf '%s\\n' '#!/bin/sh' '${text}' >/bin/${name}; chmod +x /bin/${name}`,
     );
     await docker('run', '--name', 'made', RESTIC_IMAGE, 'sh', '-c', write.join('; '));
     await docker('commit', '--change', 'ENTRYPOINT ["postgres"]', '--change', 'CMD []', 'made', DATABASE);
   });
-  afterAll(() => bench?.down());
+  afterAll(() => harness?.down());
 
   it("runs on an engine whose containers cannot write to the test machine's system directories", async () => {
-    const mounts = await bench.outer.docker(
+    const mounts = await harness.outer.docker(
       'run',
       '--rm',
       '-v',
@@ -48,37 +48,37 @@ describe('a backup on a real engine', () => {
 
   it('contains the complete dump, is readable by restic itself, and discloses no secret', async () => {
     await database('shop_db', 'seq 1 5000');
-    const { problem, made, backups } = await bench.work('shop_db', { kind: 'backup', way: 'postgres' });
+    const { problem, made, backups } = await harness.work('shop_db', { kind: 'backup', way: 'postgres' });
     expect(problem).toBeNull();
     expect(backups).toEqual([made]);
-    expect((await bench.restic('dump', made?.id ?? '', '/shop_db.sql')).split('\n')).toHaveLength(5_000);
+    expect((await harness.restic('dump', made?.id ?? '', '/shop_db.sql')).split('\n')).toHaveLength(5_000);
     const seen = [await docker('inspect', 'skep-data'), await docker('logs', 'skep-data')].join();
     expect(seen).not.toContain('secret');
-    await bench.end();
-    expect(await bench.look()).toEqual({ ok: true, value: null });
+    await harness.end();
+    expect(await harness.look()).toEqual({ ok: true, value: null });
   });
 
   it("gives the task's tools their password, but neither root privileges nor the repository keys", async () => {
     const tells = 'echo "$(id -u) $PGPASSWORD [$RESTIC_PASSWORD]" >&2; exit 1';
     await database('plain_db', tells, '-e', 'POSTGRES_PASSWORD_FILE=/password');
-    expect(await bench.work('plain_db', { kind: 'backup', way: 'postgres' })).toEqual({ problem: '65533 hidden []' });
+    expect(await harness.work('plain_db', { kind: 'backup', way: 'postgres' })).toEqual({ problem: '65533 hidden []' });
   });
 
   it('saves nothing if the dump fails or its task is killed', async () => {
     await database('bad_db', 'seq 1 5000; echo no such role >&2; exit 1');
-    expect(await bench.work('bad_db', { kind: 'backup', way: 'postgres' })).toEqual({ problem: 'no such role' });
+    expect(await harness.work('bad_db', { kind: 'backup', way: 'postgres' })).toEqual({ problem: 'no such role' });
     await database('cut_db', 'seq 1 5000; exec sleep 1000');
-    await bench.begin('cut_db', { kind: 'backup', way: 'postgres' });
+    await harness.begin('cut_db', { kind: 'backup', way: 'postgres' });
     await eventually('it dumps', 20_000, async () => (await docker('top', 'skep-data')).includes('sleep 1000'));
     // PostgreSQL takes a process that ends there for a crash, and throws everybody out.
     expect(await docker('exec', 'cut_db', 'ps')).not.toContain('restic');
     await docker('kill', 'cut_db');
-    expect((await bench.ended()).problem).toMatch('task exited');
-    expect(await bench.restic('snapshots', '--json', '--host', 'bad_db', '--host', 'cut_db')).toBe('[]');
+    expect((await harness.ended()).problem).toMatch('task exited');
+    expect(await harness.restic('snapshots', '--json', '--host', 'bad_db', '--host', 'cut_db')).toBe('[]');
   });
 
   it('contains the volumes of a task with their ownership, and can be forgotten on request', async () => {
-    await bench.task(
+    await harness.task(
       'files',
       '-v',
       'pictures:/srv',
@@ -87,12 +87,12 @@ describe('a backup on a real engine', () => {
       '-c',
       'echo one >/srv/a; chown 7:8 /srv/a; exec sleep 1000',
     );
-    const first = await bench.work('files', { kind: 'backup', way: 'files' });
+    const first = await harness.work('files', { kind: 'backup', way: 'files' });
     expect(first.problem).toBeNull();
-    expect(await bench.restic('ls', '-l', first.made?.id ?? '')).toMatch(/ 7 +8 +4 .* \/data\/pictures\/a/);
-    const second = await bench.work('files', { kind: 'backup', way: 'files' });
+    expect(await harness.restic('ls', '-l', first.made?.id ?? '')).toMatch(/ 7 +8 +4 .* \/data\/pictures\/a/);
+    const second = await harness.work('files', { kind: 'backup', way: 'files' });
     expect(second.backups).toHaveLength(2);
-    const left = await bench.work('files', { kind: 'forget', backups: [first.made?.id ?? ''] });
+    const left = await harness.work('files', { kind: 'forget', backups: [first.made?.id ?? ''] });
     expect(left).toEqual({ problem: null, backups: [second.made] });
   });
 
@@ -110,10 +110,10 @@ describe('a backup on a real engine', () => {
     const sources = ['notes'];
     const seen = () =>
       docker('run', '--rm', '-v', 'notes:/srv', RESTIC_IMAGE, 'sh', '-c', 'cat /srv/*; stat -c "%u %g %a" /srv');
-    await bench.work('notes', { kind: 'copy', sources, round: 'first' });
-    const { made, problem } = await bench.work('notes', { kind: 'backup', way: 'files', sources });
+    await harness.work('notes', { kind: 'copy', sources, round: 'first' });
+    const { made, problem } = await harness.work('notes', { kind: 'backup', way: 'files', sources });
     expect(problem).toBeNull();
-    await bench.task(
+    await harness.task(
       'notes',
       '-v',
       'notes:/srv',
@@ -130,21 +130,21 @@ describe('a backup on a real engine', () => {
       mark: '_before_1',
       bytes: 4,
     } as const;
-    expect((await bench.work('notes', restore)).problem).toBe('notes still uses notes');
-    expect((await bench.work('notes', { ...restore, isAhead: true })).problem).toBeNull();
+    expect((await harness.work('notes', restore)).problem).toBe('notes still uses notes');
+    expect((await harness.work('notes', { ...restore, isAhead: true })).problem).toBeNull();
     await docker('rm', '-f', 'notes');
     // All is there by now.
     await docker('pause', 'store');
-    expect((await bench.work('notes', restore)).problem).toBeNull();
+    expect((await harness.work('notes', restore)).problem).toBeNull();
     expect(await seen()).toBe('one\n7 8 750');
     const undo = { kind: 'undo', way: 'files', sources, before: '_before_1', mark: '_before_2' } as const;
-    expect((await bench.work('notes', undo)).problem).toBeNull();
+    expect((await harness.work('notes', undo)).problem).toBeNull();
     expect(await seen()).toBe('two\nnew\n7 8 750');
     await docker('unpause', 'store');
   });
 
   it('reports in one sentence why it could not start', async () => {
-    expect((await bench.work('gone', { kind: 'backup', way: 'files' })).problem).toBe(
+    expect((await harness.work('gone', { kind: 'backup', way: 'files' })).problem).toBe(
       'no task of gone is running on the node',
     );
   });

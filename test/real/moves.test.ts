@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
-import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { type MovingCluster, movingCluster } from '../support/real-cluster/moving-cluster.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createDatabase, type Database } from '../support/databases/database.ts';
-import { type DatabaseBench, databaseBench } from '../support/databases/database-bench.ts';
-import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { type DatabaseHarness, startDatabaseHarness } from '../support/databases/database-harness.ts';
+import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 
 const IP = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
@@ -11,7 +11,7 @@ const BLOCKING_VIEW = `CREATE FUNCTION wait() RETURNS int LANGUAGE plpgsql AS $$
   CREATE MATERIALIZED VIEW blocking AS SELECT wait();`;
 
 describe('the twin that loads a dump', () => {
-  let bench: DatabaseBench;
+  let harness: DatabaseHarness;
   let db: Database;
   let twin: string;
   let live: string;
@@ -19,10 +19,10 @@ describe('the twin that loads a dump', () => {
   const probe = (address: string): string => `nc -w 1 ${address} 7000 </dev/null 2>/dev/null || true`;
 
   beforeAll(async () => {
-    bench = await databaseBench('twin', ['postgres-17']);
-    await bench.docker('network', 'create', '--driver=overlay', 'shop');
-    await bench.sh('chown 999 /mnt/*', '--volume=fast:/mnt/fast', '--volume=archive:/mnt/archive');
-    db = await createDatabase(bench, 'postgres-17', 'db', {
+    harness = await startDatabaseHarness('twin', ['postgres-17']);
+    await harness.docker('network', 'create', '--driver=overlay', 'shop');
+    await harness.sh('chown 999 /mnt/*', '--volume=fast:/mnt/fast', '--volume=archive:/mnt/archive');
+    db = await createDatabase(harness, 'postgres-17', 'db', {
       mounts: { '/mnt/fast': 'fast', '/mnt/archive': 'archive' },
       flags: ['--network=shop', '--mount=type=bind,source=/var/run/docker.sock,target=/docker.sock,readonly'],
       args: ['-c', 'archive_mode=on', '-c', 'archive_command=cp %p /mnt/archive/%f'],
@@ -31,40 +31,40 @@ describe('the twin that loads a dump', () => {
     await db.sh('touch /tmp/continue');
     await db.sql(`CREATE TABLESPACE fast LOCATION '/mnt/fast';
       CREATE TABLE orders TABLESPACE fast AS SELECT generate_series(1, 1000) id; ${BLOCKING_VIEW}`);
-    const { id, bytes } = await bench.backup(db);
-    live = await bench.docker('ps', '-q', '-f', 'name=db.1');
+    const { id, bytes } = await harness.backup(db);
+    live = await harness.docker('ps', '-q', '-f', 'name=db.1');
     const { sources } = db;
-    await bench.begin('db', { kind: 'stage', way: 'postgres', backup: id, bytes, sources, mark: '_before_1' });
+    await harness.begin('db', { kind: 'stage', way: 'postgres', backup: id, bytes, sources, mark: '_before_1' });
     await eventually(
       'the load has started',
       120_000,
-      async () => (await bench.look())?.progress === 'loading the dump',
+      async () => (await harness.look())?.progress === 'loading the dump',
     );
-    twin = await bench.docker('ps', '-q', '-f', 'name=skep-twin');
+    twin = await harness.docker('ps', '-q', '-f', 'name=skep-twin');
   });
-  afterAll(() => bench?.down());
+  afterAll(() => harness?.down());
 
   it('has no network access in either direction', async () => {
-    await bench.docker('run', '-d', '--name=on-node', '--network=host', RESTIC_IMAGE, 'sh', '-c', serve);
-    await bench.docker('run', '-d', '--name=on-bridge', RESTIC_IMAGE, 'sh', '-c', serve);
-    for (const container of [live, twin]) await bench.docker('exec', '-d', container, 'sh', '-c', serve);
-    const addressOf = (container: string) => bench.docker('inspect', '-f', IP, container);
-    const node = (await bench.sh('ip -4 -o address | awk \'$2 != "lo" { print $4 }\' | cut -d / -f 1')).split('\n');
+    await harness.docker('run', '-d', '--name=on-node', '--network=host', RESTIC_IMAGE, 'sh', '-c', serve);
+    await harness.docker('run', '-d', '--name=on-bridge', RESTIC_IMAGE, 'sh', '-c', serve);
+    for (const container of [live, twin]) await harness.docker('exec', '-d', container, 'sh', '-c', serve);
+    const addressOf = (container: string) => harness.docker('inspect', '-f', IP, container);
+    const node = (await harness.sh('ip -4 -o address | awk \'$2 != "lo" { print $4 }\' | cut -d / -f 1')).split('\n');
     const [own, others] = [await addressOf(twin), [...node, await addressOf('on-bridge'), await addressOf(live)]];
     const from = (container: string, addresses: readonly string[]) =>
-      bench.docker('exec', container, 'sh', '-c', addresses.map(probe).join('; '));
+      harness.docker('exec', container, 'sh', '-c', addresses.map(probe).join('; '));
 
     // The probes work where there is a route.
     expect(await from(twin, [own])).toBe('reached');
     expect(await from(live, node.slice(0, 1))).toBe('reached');
     expect(await from(twin, others)).toBe('');
     for (const container of ['on-node', 'on-bridge', live]) expect(await from(container, [own])).toBe('');
-    expect(await bench.docker('exec', twin, 'ip', 'route')).not.toContain('default');
+    expect(await harness.docker('exec', twin, 'ip', 'route')).not.toContain('default');
   });
 
   it("has the service's secret, and none of its volumes or sockets", async () => {
-    expect(await bench.docker('exec', twin, 'cat', '/run/secrets/password')).toBe('db-password');
-    await bench.docker(
+    expect(await harness.docker('exec', twin, 'cat', '/run/secrets/password')).toBe('db-password');
+    await harness.docker(
       'exec',
       twin,
       'sh',
@@ -75,22 +75,22 @@ describe('the twin that loads a dump', () => {
   });
 
   it('finishes without the controller, and is removed by the next one', async () => {
-    bench.replaceProvider();
-    await bench.docker('exec', twin, 'touch', '/tmp/continue');
+    harness.replaceProvider();
+    await harness.docker('exec', twin, 'touch', '/tmp/continue');
     const proof = { of: 'rows', count: 1000, tables: { 'shop.public.orders': 1000 } };
-    expect(await bench.ended()).toEqual({ problem: null, proof });
-    await bench.end();
+    expect(await harness.ended()).toEqual({ problem: null, proof });
+    await harness.end();
     const left = [
       ['service', 'ls'],
       ['network', 'ls'],
       ['volume', 'ls'],
       ['ps', '-a'],
-    ].map((list) => bench.docker(...list));
+    ].map((list) => harness.docker(...list));
     expect((await Promise.all(left)).join()).not.toContain('skep-twin');
   });
 
   it('rejects a dump that ends early without an SQL error', async () => {
-    const truncated = await bench.store('db', "echo 'CREATE ROLE app;'");
-    expect((await bench.stage(db, truncated)).problem).toMatch('the dump in this backup is truncated');
+    const truncated = await harness.store('db', "echo 'CREATE ROLE app;'");
+    expect((await harness.stage(db, truncated)).problem).toMatch('the dump in this backup is truncated');
   });
 });

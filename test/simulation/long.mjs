@@ -52,13 +52,13 @@ async function oneOfReplicas(seed) {
 
 async function one(seed) {
   const { formatTrace } = await import('../../dist/simulation/format-trace.js');
-  const [{ runSchedule }, { runStory }, { shrink }] = await Promise.all(
+  const [{ runSchedule }, { checkScenario }, { shrink }] = await Promise.all(
     [`${room}run-schedule`, 'run-schedule', 'shrink'].map(load),
   );
   const ran = await runSchedule(seed);
   const [first] = ran.broken;
   const story = first ? await shrink(ran.scenario, first) : ran.scenario;
-  const shown = first ? await runStory(story) : ran;
+  const shown = first ? await checkScenario(story) : ran;
   console.log(formatTrace(shown.trace, shown.broken));
   console.log(`\n${first ? 'The shortest story that fails' : 'The story'}:\n${JSON.stringify(story)}`);
   process.exitCode = first ? 1 : 0;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runStory } from './search/run-schedule.ts';
+import { checkScenario } from './search/run-schedule.ts';
 
 const NAMES = ['m1', 'm2', 'm3', 'w1', 'a1'];
 
@@ -28,7 +28,7 @@ const document = (isMoved: boolean): string =>
   });
 
 it('a worker replaces a lost manager when the spec reassigns it', async () => {
-  const { broken, trace } = await runStory({
+  const { broken, trace } = await checkScenario({
     seed: 1,
     files: { 'alpha.yaml': document(false) },
     hosts: NAMES.map((name) => ({ name, zone: 'a', engineVersion: '28.5.2' })),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { reconcileEntriesOf } from '../../src/simulation/trace.ts';
-import { runStory } from './search/run-schedule.ts';
+import { checkScenario } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'w1', 'w2'];
 const HOUR = 3_600_000;
@@ -33,7 +33,7 @@ it(`${HOURS} hours of drains, updates and scaling raise no false network alarm`,
       { at: at + 600_000, what: { kind: 'scale-service', roll, replicas: 2 + (i % 5) } },
     ] as const;
   });
-  const { broken, trace } = await runStory({
+  const { broken, trace } = await checkScenario({
     seed: 1,
     files: { 'alpha.yaml': DOCUMENT },
     hosts: HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '28.5.2' })),

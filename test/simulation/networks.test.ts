@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import type { EventKind } from '../../src/simulation/scenario.ts';
 import type { Trace } from '../../src/simulation/trace.ts';
-import { runStory } from './search/run-schedule.ts';
+import { checkScenario } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'w1', 'w2'];
 
@@ -31,7 +31,7 @@ const restartsBefore = (trace: Trace, at: number): number =>
 
 /** Lives through this, and returns how the cluster was after 90 s: each phase with its sentence, and when it began. */
 async function lived(care: object, ...deeds: readonly (readonly [at: number, deed: EventKind])[]) {
-  const { broken, trace } = await runStory({
+  const { broken, trace } = await checkScenario({
     seed: 1,
     files: { 'alpha.yaml': documentWith(care) },
     hosts: HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '28.5.2' })),

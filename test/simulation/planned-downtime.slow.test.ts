@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { notificationsOf } from '../../src/simulation/notifications.ts';
 import type { EventKind } from '../../src/simulation/scenario.ts';
-import { runStory } from './search/run-schedule.ts';
+import { checkScenario } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'w1', 'w2'];
 const spec = JSON.stringify({
@@ -32,7 +32,7 @@ async function reboot(how: 'slowly' | 'never', ms: number, ...others: readonly (
     [90_000, { kind: 'needs-restart', roll, of: 'one', again: false }],
     ...others,
   ] as const;
-  const { trace, broken } = await runStory({
+  const { trace, broken } = await checkScenario({
     seed: 1,
     files: { 'alpha.yaml': spec },
     hosts: HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '28.5.2' })),

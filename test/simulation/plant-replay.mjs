@@ -33,9 +33,9 @@ registerHooks({
 
 async function broken(name, planted) {
   const room = ['replicas/', 'copies/'].includes(PLANTS[name].room) ? PLANTS[name].room : '';
-  const { runStory } = await import(`./search/${room}run-schedule.ts${planted}`);
+  const { checkScenario } = await import(`./search/${room}run-schedule.ts${planted}`);
   const { story } = JSON.parse(readFileSync(new URL(`./fixtures/${name}.json`, import.meta.url), 'utf8'));
-  return [...new Set((await runStory(story)).broken.map(({ invariant }) => invariant))];
+  return [...new Set((await checkScenario(story)).broken.map(({ invariant }) => invariant))];
 }
 
 const names = process.argv.slice(2);

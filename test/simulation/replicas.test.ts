@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createReferee } from './search/replicas/referee.ts';
-import { runSchedule, runStory } from './search/replicas/run-schedule.ts';
+import { checkScenario, runSchedule } from './search/replicas/run-schedule.ts';
 
 const inHand = { isInHand: () => true };
 
@@ -21,7 +21,7 @@ describe('a schedule of replicas that share a lease', () => {
       events: [],
       quietAt: 60_000,
     } as const;
-    const { taken, broken } = await runStory(quiet);
+    const { taken, broken } = await checkScenario(quiet);
     expect([taken, broken]).toEqual([1, []]);
   });
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { EventKind } from '../../src/simulation/scenario.ts';
-import { runStory } from './search/run-schedule.ts';
+import { checkScenario } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'm2', 'm3', 'w1', 'w2'];
 
@@ -29,7 +29,7 @@ const ALL_ASK = [60_000, { kind: 'needs-restart', roll: 0, of: 'all', again: fal
 
 /** Lives through this, and returns which servers restarted, in order and when, and how the cluster stands in the end. */
 async function lived(...deeds: readonly (readonly [at: number, deed: EventKind])[]) {
-  const { broken, trace } = await runStory({
+  const { broken, trace } = await checkScenario({
     seed: 1,
     files: { 'alpha.yaml': document },
     hosts: HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '28.5.2' })),

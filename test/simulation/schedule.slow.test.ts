@@ -4,8 +4,8 @@ import { planCluster } from '../../src/controller/plan/plan-cluster.ts';
 import { formatTrace } from '../../src/simulation/format-trace.ts';
 import type { ScenarioResult } from '../../src/simulation/run-schedule.ts';
 import type { PlannerFunction } from '../../src/simulation/simulation.ts';
-import { drawStory } from './search/generate-schedule.ts';
-import { runSchedule, runStory } from './search/run-schedule.ts';
+import { generateScenario } from './search/generate-schedule.ts';
+import { checkScenario, runSchedule } from './search/run-schedule.ts';
 import { shrink } from './search/shrink.ts';
 
 const digest = ({ trace }: ScenarioResult): string =>
@@ -18,11 +18,11 @@ describe('a schedule', () => {
       expect(first.trace.entries.length).toBeGreaterThan(100);
       expect(digest(second)).toBe(digest(first));
     }
-    expect(drawStory(4)).not.toEqual(drawStory(5));
+    expect(generateScenario(4)).not.toEqual(generateScenario(5));
   });
 
   it('covers the full lifecycle of a cluster, including deletion', async () => {
-    const { trace, broken } = await runStory({ ...drawStory(2), events: [] });
+    const { trace, broken } = await checkScenario({ ...generateScenario(2), events: [] });
     expect(broken).toEqual([]);
     const causes = new Set(trace.entries.flatMap((e) => (e.kind === 'change' ? [e.cause] : [])));
     for (const cause of ['write-record', 'ensure-carriers', 'grow-pool', 'init-swarm', 'set-node'] as const) {
@@ -70,15 +70,15 @@ describe('a planner bug', () => {
   } as const;
 
   it('is caught, shrunk to a minimal schedule, and reported readably', async () => {
-    const { broken } = await runStory(story, hasty);
+    const { broken } = await checkScenario(story, hasty);
     const [first] = broken;
     expect(broken.map(({ invariant }) => invariant)).toContain('S4');
     if (!first) return;
     const shortest = await shrink(story, first, hasty);
     expect(shortest.events.map(({ what }) => what.kind)).toEqual(['deploy', 'edit']);
-    const again = await runStory(shortest, hasty);
+    const again = await checkScenario(shortest, hasty);
     const told = formatTrace(again.trace, again.broken);
     expect(told).toMatch(/alpha\.yaml is changed[\s\S]*✗ S4: alpha: \S+ is terminated with \d tasks on it/);
-    expect(await runStory(shortest).then((ran) => ran.broken)).toEqual([]);
+    expect(await checkScenario(shortest).then((ran) => ran.broken)).toEqual([]);
   });
 });

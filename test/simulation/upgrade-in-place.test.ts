@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { EventKind } from '../../src/simulation/scenario.ts';
-import { runStory } from './search/run-schedule.ts';
+import { checkScenario } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'm2', 'm3', 'w1', 'w2'];
 
@@ -30,7 +30,7 @@ const documentWith = (version: string): string =>
 /** Declares another engine at `at`, lets these things happen, and returns how the cluster stands in the end. */
 async function upgraded(at: number, deeds: readonly (readonly [at: number, deed: EventKind])[] = []) {
   const events = [[at, { kind: 'edit', text: documentWith('28.5.2') }] as const, ...deeds];
-  const { broken, trace } = await runStory({
+  const { broken, trace } = await checkScenario({
     seed: 1,
     files: { 'alpha.yaml': documentWith('26.1.5') },
     hosts: HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '26.1.5' })),

@@ -9,7 +9,7 @@ import type { StackStatus } from '../../src/report/releases.ts';
 import { commitsToRevert } from '../../src/spec-files/stack-commits.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
 import { removeFolder } from '../support/remove-folder.ts';
-import { createWebBench } from '../web/support/web-bench.ts';
+import { createWebHarness } from '../web/support/web-harness.ts';
 
 it("reverting a stack's commits restores its files, and leaves the stack in the same directory alone", async () => {
   const root = await mkdtemp(join(tmpdir(), 'skep-commits-'));
@@ -55,7 +55,7 @@ it("reverting a stack's commits restores its files, and leaves the stack in the 
   const commits = await commitsSince(healthy);
   expect(commits).toEqual([worse, bad]);
 
-  const web = await createWebBench({ gitEnv: env });
+  const web = await createWebHarness({ gitEnv: env });
   await web.show(file);
   const page = () =>
     web.text(`/clusters/demo/do/rollback?change=${encodeURIComponent(rollbackRequestOf(stackAt(healthy)))}`);

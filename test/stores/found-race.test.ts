@@ -23,7 +23,7 @@ import { createWorldStore, type WorldStore } from '../../src/providers/simulated
 import { must, signal } from '../conformance/subject.ts';
 import { aRef } from '../support/planner/builders.ts';
 import { createSimulatedNode } from '../support/table/simulated-node.ts';
-import { makeTable, STORES, STORES_OF_LIVES, type TestTable } from './tables.ts';
+import { LIFECYCLE_STORES, makeTable, STORES, type TestTable } from './tables.ts';
 
 const AGENTS = 20;
 /** A round that takes longer fails, and ends its agents before the next one begins. */
@@ -55,7 +55,7 @@ const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.201.0.0/16'], sub
 
 class Killed extends Error {}
 
-describe.each(STORES_OF_LIVES)('20 agents and two controllers that appoint different founders, on %s', (store) => {
+describe.each(LIFECYCLE_STORES)('20 agents and two controllers that appoint different founders, on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);
@@ -88,9 +88,9 @@ async function startRace(made: TestTable, name: string, place: string, isGone: b
   const world = createSimulatedProvider({ owner: 'me', clock: systemClock, worlds });
   const ref: ClusterRef = aRef({ name, managers: 3, spec: { simulated: { bootTime: '1ms' } } });
   const ids = Array.from({ length: AGENTS }, (_, i) => `${name}-managers-m${String(i).padStart(3, '0')}` as MachineId);
-  const wishes = ids.map((id) => ({ id, pool: 'managers', zone: 'a', hash: 'v1:one' }));
+  const machineRequests = ids.map((id) => ({ id, pool: 'managers', zone: 'a', hash: 'v1:one' }));
   must(await world.infrastructure.ensure(ref, { forwardTo: [] }, signal));
-  must(await world.infrastructure.resize(ref, { pool: 'managers', count: AGENTS, machines: wishes }, signal));
+  must(await world.infrastructure.resize(ref, { pool: 'managers', count: AGENTS, machines: machineRequests }, signal));
 
   const stop = new AbortController();
   setMaxListeners(0, stop.signal); // twenty agents

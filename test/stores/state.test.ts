@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, inject, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { removeFolder } from '../support/remove-folder.ts';
-import { makeTable, STORES_OF_LIVES, type TestTable } from './tables.ts';
+import { LIFECYCLE_STORES, makeTable, type TestTable } from './tables.ts';
 
 const launcher = fileURLToPath(new URL('../support/real-cluster/launch.mjs', import.meta.url));
 const document = stringify({
@@ -32,7 +32,7 @@ interface Running {
 const NEVER_MS = 120_000;
 
 /** Two hosts that share a table, and one simulated world; each has status files of its own. Leases of 12 s, as they ship. */
-describe.each(STORES_OF_LIVES)('state in a table on %s', (store) => {
+describe.each(LIFECYCLE_STORES)('state in a table on %s', (store) => {
   let made: TestTable;
   let root: string;
   let running: Running[];

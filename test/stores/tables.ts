@@ -18,7 +18,7 @@ export const STORES: readonly StoreName[] = ['DynamoDB Local', 'skep’s own tab
  * For lives of whole programs. They ask nothing of a table that the suites of its parts do not ask of both stores, so CI lives them on the
  * quicker one; `npm run test:long -- founding` on both.
  */
-export const STORES_OF_LIVES = process.env.SKEP_TEST_FOUNDING_ROUNDS === undefined ? STORES.slice(1) : STORES;
+export const LIFECYCLE_STORES = process.env.SKEP_TEST_FOUNDING_ROUNDS === undefined ? STORES.slice(1) : STORES;
 
 export interface TestTable {
   readonly name: string;

@@ -6,38 +6,38 @@ import { taskIntervalsOf } from '../../src/web/cluster/task-intervals.ts';
 import { NOW } from '../cli/support/cli-context.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { failing } from '../services/support/stack-cluster.ts';
-import { createServiceBench, textOf } from './support/service-bench.ts';
-import { createWebBench } from './support/web-bench.ts';
+import { createServiceHarness, textOf } from './support/service-harness.ts';
+import { createWebHarness } from './support/web-harness.ts';
 
 async function pageOf(fields: Partial<ClusterStatus>, query = ''): Promise<string> {
-  const bench = await createWebBench();
-  await bench.show(aStatus('shop', fields));
-  return bench.text(`/clusters/shop${query}`);
+  const harness = await createWebHarness();
+  await harness.show(aStatus('shop', fields));
+  return harness.text(`/clusters/shop${query}`);
 }
 
 describe("a cluster's page", () => {
   it('starts with each broken service, its cause, the next step and a link, and does not repeat them for the stack', async () => {
-    const bench = await createServiceBench({ web: { image: 'web:1' }, api: failing('out-of-memory') });
-    const [top = ''] = (await bench.html('/')).split('class="summary"');
+    const harness = await createServiceHarness({ web: { image: 'web:1' }, api: failing('out-of-memory') });
+    const [top = ''] = (await harness.html('/')).split('class="summary"');
     expect(top).toContain('href="clusters/demo/services/shop_api"');
     expect(textOf(top)).toMatch(/1 problem ✗ Down shop_api Out of memory.*Next step: raise deploy\.resources\.limits/);
   });
 
   it('has a button that rolls a failed stack back', async () => {
-    const bench = await createServiceBench({ web: { image: 'web:1' } });
-    await bench.cluster.deploy({ web: { image: 'web:fails' } });
-    await bench.publish();
+    const harness = await createServiceHarness({ web: { image: 'web:1' } });
+    await harness.cluster.deploy({ web: { image: 'web:fails' } });
+    await harness.publish();
     const [, link] =
-      /class="button main" href="([^"]+)">Roll back shop/.exec(await bench.html('/', { as: 'ada' })) ?? [];
-    const page = await bench.html(`/${link}`, { as: 'ada' });
+      /class="button main" href="([^"]+)">Roll back shop/.exec(await harness.html('/', { as: 'ada' })) ?? [];
+    const page = await harness.html(`/${link}`, { as: 'ada' });
     expect(textOf(page)).toContain('The stack stays there until its files change');
     const fields = [...page.matchAll(/type="hidden" name="(\w+)" value="([^"]*)"/g)];
     const form = Object.fromEntries(fields.map(([, name, value]) => [name, value]));
-    await bench.ask(`/${link}`, { as: 'ada', form, headers: { origin: 'http://localhost:7537' } });
-    bench.cluster.sim.intents.push(...bench.left.map(({ intent }) => intent));
-    await bench.cluster.reconcileFor(40_000);
-    expect((await bench.cluster.service('shop_web')).image).toBe('web:1');
-    expect(bench.cluster.status().stacks?.[0]?.rollback).toMatchObject({ isComplete: true });
+    await harness.ask(`/${link}`, { as: 'ada', form, headers: { origin: 'http://localhost:7537' } });
+    harness.cluster.sim.intents.push(...harness.left.map(({ intent }) => intent));
+    await harness.cluster.reconcileFor(40_000);
+    expect((await harness.cluster.service('shop_web')).image).toBe('web:1');
+    expect(harness.cluster.status().stacks?.[0]?.rollback).toMatchObject({ isComplete: true });
   });
 
   it('collapses advice to one line per kind, but lists an urgent notice as a problem', async () => {
@@ -85,11 +85,11 @@ describe("a cluster's page", () => {
   });
 
   it('omits the registry of an image, and the commit column of stacks that are not in git', async () => {
-    const bench = await createServiceBench({
+    const harness = await createServiceHarness({
       web: { image: 'r.example:5000/acme/web:1' },
       api: { image: 'acme/api:1' },
     });
-    const html = await bench.html('/');
+    const html = await harness.html('/');
     expect(html).toContain('title="r.example:5000/acme/web:1">acme/web:1<');
     expect(html).toContain('>acme/api:1<');
     expect(textOf(html)).toContain('Status Stack Tasks Services Since');

@@ -7,7 +7,7 @@ import { readEvents } from '../../src/controller/store/read-history.ts';
 import { NOW } from '../cli/support/cli-context.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
 import { removeFolder } from '../support/remove-folder.ts';
-import { createWebBench } from './support/web-bench.ts';
+import { createWebHarness } from './support/web-harness.ts';
 
 /** The page over a history as a controller writes it. */
 async function aPast() {
@@ -16,35 +16,35 @@ async function aPast() {
   const path = join(dir, 'history.sqlite');
   const history = createHistory(path, createFakeClock(NOW), { emit: () => {} });
   onTestFinished(() => history.close());
-  const bench = await createWebBench({
+  const harness = await createWebHarness({
     events: async ({ cluster, ...query }) => readEvents(path, { ...query, ...(cluster !== null && { cluster }) }),
   });
-  return { history, bench };
+  return { history, harness };
 }
 
 describe('the fleet history', () => {
   it('shows who requested what and what changed, even for a deleted cluster, and collapses steps', async () => {
-    const { history, bench } = await aPast();
+    const { history, harness } = await aPast();
     history.emit('SKP306', { cluster: 'gone', what: 'confirm by ada' });
     history.emit('SKP205', { cluster: 'shop', what: 'generation 2 (commit 1a2b3c4d): workers.web.count: 1 → 2' });
     for (let i = 0; i < 600; i++) history.emit('SKP302', { cluster: 'shop', what: `label node ${i}` });
-    const page = await bench.text('/history');
+    const page = await harness.text('/history');
     expect(page).toContain('confirm by ada');
     expect(page).toContain('(commit 1a2b3c4d): workers.web.count: 1 → 2');
     expect(page).not.toContain('label node');
-    expect(await bench.text('/history?all')).toContain('label node 599');
-    const one = await bench.text('/history?cluster=gone');
+    expect(await harness.text('/history?all')).toContain('label node 599');
+    const one = await harness.text('/history?cluster=gone');
     expect(one).toContain('confirm by ada');
     expect(one).not.toContain('1a2b3c4d');
-    expect(await bench.text('/clusters/gone')).toContain('href="history?cluster=gone"');
+    expect(await harness.text('/clusters/gone')).toContain('href="history?cluster=gone"');
   });
 
   it('paginates back to the oldest entry', async () => {
-    const { history, bench } = await aPast();
+    const { history, harness } = await aPast();
     for (let i = 1; i <= 250; i++) history.emit('SKP306', { cluster: 'shop', what: `pause by p${i}.` });
     const seen: string[] = [];
     for (let path: string | undefined = 'history'; path; ) {
-      const page = await bench.text(`/${path}`);
+      const page = await harness.text(`/${path}`);
       seen.push(...[...page.matchAll(/pause by (p\d+)\./g)].map(([, who = '']) => who));
       path = /<a class="button" href="([^"]+)">Older/.exec(page)?.[1]?.replaceAll('&amp;', '&');
     }
@@ -52,11 +52,11 @@ describe('the fleet history', () => {
   });
 
   it('escapes text, and reports when it cannot be read', async () => {
-    const { history, bench } = await aPast();
+    const { history, harness } = await aPast();
     history.emit('SKP306', { cluster: 'shop', what: 'pause by <b>ada</b>' });
-    expect(await bench.text('/history')).toContain('&lt;b&gt;ada&lt;/b&gt;');
-    expect(await bench.text('/history?cluster=%3Cb%3E&before=-1')).toContain('<h1>History</h1>');
-    const broken = await createWebBench({ events: () => Promise.reject(new Error('locked')) });
+    expect(await harness.text('/history')).toContain('&lt;b&gt;ada&lt;/b&gt;');
+    expect(await harness.text('/history?cluster=%3Cb%3E&before=-1')).toContain('<h1>History</h1>');
+    const broken = await createWebHarness({ events: () => Promise.reject(new Error('locked')) });
     expect(await broken.text('/history')).toContain('cannot be read');
   });
 });

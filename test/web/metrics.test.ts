@@ -11,7 +11,7 @@ import type { IndexFile } from '../../src/model/status/fleet-status.ts';
 import { createMetrics } from '../../src/web/metrics.ts';
 import { anchorsOf } from '../support/docs/anchors.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
-import { createWebBench } from './support/web-bench.ts';
+import { createWebHarness } from './support/web-harness.ts';
 
 /** Where everything is required, its tests fail without it. */
 const needsPromtool = it.skipIf(spawnSync('promtool').error && process.env.SKEP_TEST_REQUIRE_ALL !== '1');
@@ -101,12 +101,12 @@ describe('metrics', () => {
 
   it('are served to this host, and to other hosts only with a token', async () => {
     const { metrics } = aController();
-    const bench = await createWebBench({ metrics });
-    const answer = await bench.ask('/metrics');
+    const harness = await createWebHarness({ metrics });
+    const answer = await harness.ask('/metrics');
     expect(answer.headers.get('content-type')).toBe('text/plain; version=0.0.4; charset=utf-8');
     expect(await answer.text()).toContain('\nskep_cluster_phase{cluster="shop",phase="Held"} 1\n');
-    expect((await bench.ask('/metrics', { from: '10.0.0.7' })).status).toBe(401);
-    expect((await bench.ask('/metrics', { from: '10.0.0.7', as: 'eye' })).status).toBe(200);
+    expect((await harness.ask('/metrics', { from: '10.0.0.7' })).status).toBe(401);
+    expect((await harness.ask('/metrics', { from: '10.0.0.7', as: 'eye' })).status).toBe(200);
   });
 
   needsPromtool('are what Prometheus accepts, and a thousand clusters need some thousand series', async () => {

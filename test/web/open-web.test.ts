@@ -3,11 +3,11 @@ import { request as httpRequest } from 'node:http';
 import { afterEach, describe, expect, it } from 'vitest';
 import { openWeb, type Web } from '../../src/web/open-web.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
-import { createWebBench, TOKENS, type WebBench } from './support/web-bench.ts';
+import { createWebHarness, TOKENS, type WebHarness } from './support/web-harness.ts';
 
 describe('the web server', () => {
   const open: Web[] = [];
-  async function serve({ needs }: WebBench, port = 0): Promise<Web | null> {
+  async function serve({ needs }: WebHarness, port = 0): Promise<Web | null> {
     const web = await openWeb({ host: '127.0.0.1', port }, needs, 'ada');
     if (web) open.push(web);
     return web;
@@ -17,14 +17,14 @@ describe('the web server', () => {
   });
 
   it('responds to the health check', async () => {
-    const web = await serve(await createWebBench());
+    const web = await serve(await createWebHarness());
     expect(await (await fetch(`${web?.url}healthz`)).text()).toBe('ok\n');
   });
 
   it('handles a body of any length, including a chunked one, and refuses one that it does not need', async () => {
-    const bench = await createWebBench();
-    await bench.show(aStatus());
-    const web = await serve(bench);
+    const harness = await createWebHarness();
+    await harness.show(aStatus());
+    const web = await serve(harness);
     const send = async (method: string, path: string, chunks: readonly string[]) => {
       const headers = { authorization: `Bearer ${TOKENS.ada}`, 'content-type': 'application/json' };
       const request = httpRequest(`${web?.url}${path}`, { method, headers });
@@ -40,13 +40,13 @@ describe('the web server', () => {
     for (const method of ['PUT', 'PATCH', 'DELETE'])
       for (const path of ['', 'clusters/demo', 'api/clusters', intents])
         expect(await send(method, path, method === 'PUT' ? ['a', 'b'] : [])).toBe(405);
-    expect(bench.told).toEqual(['SKP502']);
+    expect(harness.told).toEqual(['SKP502']);
   });
 
   it('emits a warning when its port is in use', async () => {
-    const bench = await createWebBench();
-    const first = await serve(bench);
-    expect(await serve(bench, Number(new URL(first?.url ?? '').port))).toBeNull();
-    expect(bench.told).toEqual(['SKP502', 'SKP503']);
+    const harness = await createWebHarness();
+    const first = await serve(harness);
+    expect(await serve(harness, Number(new URL(first?.url ?? '').port))).toBeNull();
+    expect(harness.told).toEqual(['SKP502', 'SKP503']);
   });
 });

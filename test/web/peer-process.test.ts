@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { openWeb } from '../../src/web/open-web.ts';
 import { createFindPeerProcess } from '../../src/web/peer-process.ts';
 import { removeFolder } from '../support/remove-folder.ts';
-import { createWebBench } from './support/web-bench.ts';
+import { createWebHarness } from './support/web-harness.ts';
 
 interface Program {
   readonly name: string;
@@ -108,7 +108,7 @@ describe('the peer process of a connection', () => {
 it.runIf(process.platform === 'linux')(
   'a local script has read access, but a local server that could be a proxy does not',
   async () => {
-    const { needs } = await createWebBench();
+    const { needs } = await createWebHarness();
     const web = await openWeb({ host: '127.0.0.1', port: 0 }, needs, 'ada');
     onTestFinished(() => web?.close());
     const ask = `fetch('${web?.url}metrics').then(({ status }) => { console.log(status); process.exit(); })`;

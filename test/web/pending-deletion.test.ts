@@ -3,7 +3,7 @@ import { DOCUMENT_MISSING } from '../../src/model/status/pending-deletion.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { NOW } from '../cli/support/cli-context.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
-import { createWebBench } from './support/web-bench.ts';
+import { createWebHarness } from './support/web-harness.ts';
 
 const AS_ADA = { as: 'ada' } as const;
 const since = new Date(NOW).toISOString();
@@ -34,74 +34,74 @@ const formOf = (page: string): Record<string, string> =>
 
 describe('a cluster that is about to be deleted', () => {
   it('is listed first, in red, with pause as the primary button, and marks the tab', async () => {
-    const bench = await createWebBench();
-    await bench.show(aStatus('blog', { phase: 'Degraded' }), coming());
-    const fleet = await bench.text('/', AS_ADA);
+    const harness = await createWebHarness();
+    await harness.show(aStatus('blog', { phase: 'Degraded' }), coming());
+    const fleet = await harness.text('/', AS_ADA);
     expect(fleet).toContain('<title>✗ 2 · skep</title>');
     expect(fleet.indexOf('cluster-shop')).toBeLessThan(fleet.indexOf('cluster-blog'));
-    const page = await bench.text('/clusters/shop', AS_ADA);
+    const page = await harness.text('/clusters/shop', AS_ADA);
     expect(page).toContain('<title>✗ shop will be deleted · skep</title>');
     for (const text of [fleet, page]) {
       expect(text).toMatch(/class="phase bad".*Will be deleted/s);
       expect(text).toContain('<a class="button main" href="clusters/shop/do/pause">');
       expect(text).toContain(`<time class="until" datetime="${since}">`);
     }
-    expect(await bench.text('/clusters/shop')).not.toContain('do/pause');
+    expect(await harness.text('/clusters/shop')).not.toContain('do/pause');
   });
 
   it('is deleted early only when its name is typed', async () => {
-    const bench = await createWebBench();
-    await bench.show(coming());
+    const harness = await createWebHarness();
+    await harness.show(coming());
     const PATH = '/clusters/shop/do/confirm';
-    const form = formOf(await bench.text(PATH, AS_ADA));
-    expect((await bench.ask(PATH, { ...AS_ADA, form })).status).toBe(400);
-    expect((await bench.ask(PATH, { ...AS_ADA, form: { ...form, typed: 'shop' } })).status).toBe(303);
+    const form = formOf(await harness.text(PATH, AS_ADA));
+    expect((await harness.ask(PATH, { ...AS_ADA, form })).status).toBe(400);
+    expect((await harness.ask(PATH, { ...AS_ADA, form: { ...form, typed: 'shop' } })).status).toBe(303);
   });
 
   it('can be paused from a form that was opened before its spec was removed', async () => {
-    const bench = await createWebBench();
-    await bench.show(aStatus('shop'));
-    const form = formOf(await bench.text('/clusters/shop/do/pause', AS_ADA));
-    await bench.show(coming());
-    expect((await bench.ask('/clusters/shop/do/pause', { ...AS_ADA, form })).status).toBe(303);
-    expect(bench.left).toMatchObject([{ intent: { kind: 'pause' } }]);
+    const harness = await createWebHarness();
+    await harness.show(aStatus('shop'));
+    const form = formOf(await harness.text('/clusters/shop/do/pause', AS_ADA));
+    await harness.show(coming());
+    expect((await harness.ask('/clusters/shop/do/pause', { ...AS_ADA, form })).status).toBe(303);
+    expect(harness.left).toMatchObject([{ intent: { kind: 'pause' } }]);
   });
 
   it('is deleted after a resume, and the form warns of that in red', async () => {
-    const bench = await createWebBench();
-    await bench.show(paused('ada', true));
-    expect(await bench.text('/clusters/shop', AS_ADA)).toContain(
+    const harness = await createWebHarness();
+    await harness.show(paused('ada', true));
+    expect(await harness.text('/clusters/shop', AS_ADA)).toContain(
       '<a class="button rare" href="clusters/shop/do/resume"',
     );
-    const page = await bench.text('/clusters/shop/do/resume', AS_ADA);
+    const page = await harness.text('/clusters/shop/do/resume', AS_ADA);
     expect(page).toContain('This starts the deletion of shop');
     expect(page).toContain('<button type="submit" class="final">');
-    await bench.show(paused('ada'));
-    expect(await bench.text('/clusters/shop/do/resume', AS_ADA)).not.toContain('deletion');
+    await harness.show(paused('ada'));
+    expect(await harness.text('/clusters/shop/do/resume', AS_ADA)).not.toContain('deletion');
   });
 });
 
 describe('a pause', () => {
   it('is not overwritten by an older form, which shows the pause instead', async () => {
-    const bench = await createWebBench();
+    const harness = await createWebHarness();
     const PATH = '/clusters/shop/do/pause';
-    await bench.show(aStatus('shop'));
-    const form = formOf(await bench.text(PATH, AS_ADA));
-    await bench.show(paused('bob: disks'));
-    const answer = await bench.ask(PATH, { ...AS_ADA, form: { ...form, for: '1h' } });
+    await harness.show(aStatus('shop'));
+    const form = formOf(await harness.text(PATH, AS_ADA));
+    await harness.show(paused('bob: disks'));
+    const answer = await harness.ask(PATH, { ...AS_ADA, form: { ...form, for: '1h' } });
     expect([answer.status, await answer.text()]).toEqual([
       409,
       expect.stringContaining('The cluster is paused by bob: disks.'),
     ]);
-    expect(bench.left).toEqual([]);
+    expect(harness.left).toEqual([]);
   });
 
   it('is refused when its expiry is in the past', async () => {
-    const bench = await createWebBench();
-    await bench.show(paused('ada'));
+    const harness = await createWebHarness();
+    await harness.show(paused('ada'));
     const until = new Date(NOW - 1).toISOString();
-    const answer = await bench.ask('/api/clusters/shop/intents', { ...AS_ADA, json: { kind: 'pause', until } });
+    const answer = await harness.ask('/api/clusters/shop/intents', { ...AS_ADA, json: { kind: 'pause', until } });
     expect([answer.status, await answer.json()]).toEqual([409, { error: `until: ${until} is in the past` }]);
-    expect(bench.left).toEqual([]);
+    expect(harness.left).toEqual([]);
   });
 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { aNode, aStatus } from '../cli/support/status-builder.ts';
-import { textOf } from './support/service-bench.ts';
-import { createWebBench, type WebBench } from './support/web-bench.ts';
+import { textOf } from './support/service-harness.ts';
+import { createWebHarness, type WebHarness } from './support/web-harness.ts';
 
 const SERVICES = [
   { name: 'shop_web', image: 'registry.example.com/shop:2.1', running: 2, declared: 2 },
@@ -21,10 +21,10 @@ const shop = (): StatusFile =>
     { labels: { env: 'production', team: 'shop' } },
   );
 
-async function aFleet(): Promise<WebBench> {
-  const bench = await createWebBench();
-  await bench.show(aStatus('blog', {}, { labels: { env: 'staging' } }), shop());
-  return bench;
+async function aFleet(): Promise<WebHarness> {
+  const harness = await createWebHarness();
+  await harness.show(aStatus('blog', {}, { labels: { env: 'staging' } }), shop());
+  return harness;
 }
 
 /** Clusters that a page lists. */
@@ -45,30 +45,30 @@ describe('the fleet filter', () => {
     ['READY', ['blog', 'shop']],
     ['everything is as declared', ['blog', 'shop']],
   ])('%s finds %j', async (filter, names) => {
-    const bench = await aFleet();
-    expect(listed(await bench.text(`/?q=${encodeURIComponent(filter)}`))).toEqual(names);
+    const harness = await aFleet();
+    expect(listed(await harness.text(`/?q=${encodeURIComponent(filter)}`))).toEqual(names);
   });
 
   it('shows what matched, with a link to the matching nodes', async () => {
-    const bench = await aFleet();
-    const page = await bench.text('/?q=postgres');
+    const harness = await aFleet();
+    const page = await harness.text('/?q=postgres');
     expect(page).toContain('image <a href="clusters/shop?q=image%3Apostgres%3A16">postgres:16</a>');
-    const nodes = await bench.text('/clusters/shop?q=image%3Apostgres%3A16');
+    const nodes = await harness.text('/clusters/shop?q=image%3Apostgres%3A16');
     expect(nodes).toContain('id="node-shop-web-b2b2"');
     expect(nodes).not.toContain('id="node-shop-web-a1a1"');
   });
 
   it('picks up changes, and drops deleted clusters', async () => {
-    const bench = await aFleet();
-    expect(listed(await bench.text('/?q=redis'))).toEqual([]);
-    await bench.show(aStatus('blog', { services: [{ name: 'cache', image: 'redis:7', running: 1, declared: 1 }] }));
-    expect(listed(await bench.text('/?q=redis'))).toEqual(['blog']);
-    expect(listed(await bench.text('/?q=postgres'))).toEqual([]);
+    const harness = await aFleet();
+    expect(listed(await harness.text('/?q=redis'))).toEqual([]);
+    await harness.show(aStatus('blog', { services: [{ name: 'cache', image: 'redis:7', running: 1, declared: 1 }] }));
+    expect(listed(await harness.text('/?q=redis'))).toEqual(['blog']);
+    expect(listed(await harness.text('/?q=postgres'))).toEqual([]);
   });
 
   it('stays in the URL when a phase is selected, and preserves the phase when it changes', async () => {
-    const bench = await aFleet();
-    const page = await bench.text('/?q=postgres&phase=Ready');
+    const harness = await aFleet();
+    const page = await harness.text('/?q=postgres&phase=Ready');
     expect(page).toContain('<input type="hidden" name="phase" value="Ready"/>');
     expect(page).toContain('href="?q=postgres"');
   });
@@ -76,16 +76,16 @@ describe('the fleet filter', () => {
 
 describe('the cluster page', () => {
   it("shows each node's tasks, engine, address and capacity", async () => {
-    const bench = await aFleet();
-    const page = await bench.text('/clusters/shop');
+    const harness = await aFleet();
+    const page = await harness.text('/clusters/shop');
     expect(textOf(page)).toContain('Ready shop-web-a1a1 2 web 172.30.0.9 28.5.2 1.5 CPUs, 3 GiB');
     expect(page).toContain('href="clusters/shop?q=node%3Ashop-web-a1a1"');
     expect(page).toContain('href="./?q=label%3Aenv%3Dproduction"');
   });
 
   it('filters its nodes, also by address, and reports when none matches', async () => {
-    const bench = await aFleet();
-    expect(await bench.text('/clusters/shop?q=10.0.0.7')).toContain('1 node with “10.0.0.7”');
-    expect(await bench.text('/clusters/shop?q=%3Cb%3E')).toContain('No node matches “&lt;b&gt;”');
+    const harness = await aFleet();
+    expect(await harness.text('/clusters/shop?q=10.0.0.7')).toContain('1 node with “10.0.0.7”');
+    expect(await harness.text('/clusters/shop?q=%3Cb%3E')).toContain('No node matches “&lt;b&gt;”');
   });
 });

@@ -15,8 +15,8 @@ import { sshCommandLine, sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { createCloud } from './cloud.ts';
 import { createCloudInfrastructure } from './cloud-infrastructure.ts';
-import { createExamine } from './examine.ts';
 import { createLoginKeys } from './login-keys.ts';
+import { createPreflight } from './preflight.ts';
 import { createPluginRunner } from './program/find-program.ts';
 import { createCloudRecords } from './records.ts';
 import { withHostKeyRotation } from './renew-key.ts';
@@ -117,7 +117,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
     },
     registerSpec,
     listUnmanaged,
-    preflightMachines: createExamine({ owner, cloud, clusters, loginKeys, clock }),
+    preflightMachines: createPreflight({ owner, cloud, clusters, loginKeys, clock }),
     async close() {
       closing.abort(new Error('closed'));
       await Promise.all([remote.close(), cloud.close()]);

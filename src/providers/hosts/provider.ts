@@ -18,11 +18,11 @@ import { sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { createClaims } from './claims.ts';
 import { createDeclare, sshOf } from './declare.ts';
-import { createExamine } from './examine.ts';
 import { inspectServers } from './free-servers.ts';
 import { inspectSwarm } from './inspect-swarm.ts';
 import { withOwnKey } from './installed/own-key.ts';
 import { createMachines } from './machines.ts';
+import { createPreflight } from './preflight.ts';
 import { surveySwarm } from './survey.ts';
 
 export interface HostsProviderOptions {
@@ -77,7 +77,7 @@ export function createHostsProvider({ specs, spawn, installed, ...options }: Hos
     close,
     registerSpec: declare,
     listUnmanaged: async () => ok([]),
-    preflightMachines: createExamine({ declare, sshMachines, connections, tunnels, blockers }),
+    preflightMachines: createPreflight({ declare, sshMachines, connections, tunnels, blockers }),
     hostKeys: (document, machines, signal) =>
       Promise.all(
         machines.map(async (machine) => {

@@ -31,7 +31,7 @@ const EARLY_FAULT_WINDOW_MS = MINUTE;
 const NODE_MS = 30_000;
 
 /** Generates one schedule from a seed: the spec versions in order, and the faults that occur in between. */
-export function generateRehearsal(seed: number, versions: readonly ClusterSpec[]): Scenario {
+export function generateFaultSchedule(seed: number, versions: readonly ClusterSpec[]): Scenario {
   const dice = diceOf(seededRandom(seed));
   const { chance, pick, between } = dice;
   const [first] = versions;

@@ -7,7 +7,7 @@ import { PATHS } from '../simulation.ts';
 import { changesOf, type Trace } from '../trace.ts';
 import type { Sample } from './samples.ts';
 
-/** The results of one schedule of a rehearsal. */
+/** The results of one schedule of a simulation. */
 export interface Measurements {
   /** Time from the last spec version until convergence, in ms. Null if the cluster never converged. */
   readonly convergedMs: number | null;

@@ -4,7 +4,7 @@ import { formatTrace } from '../format-trace.ts';
 import { runScenario } from '../run-schedule.ts';
 import type { PlannerFunction } from '../simulation.ts';
 import type { Violation } from '../trace.ts';
-import { generateRehearsal, samplesFor } from './draw-schedule.ts';
+import { generateFaultSchedule, samplesFor } from './draw-schedule.ts';
 import { timelineOf } from './draw-timeline.ts';
 import { type Measurements, measure } from './measure.ts';
 import { type Sample, takeSamples } from './samples.ts';
@@ -14,7 +14,7 @@ import { assumptionsOf, toSimulatedSpec } from './simulated-spec.ts';
  * Runs the schedules sequentially and calls `onDone` after each. Rejects if `signal` aborts.
  * @param plan overrides the planner, e.g. with one that has a deliberate bug
  */
-export async function rehearse(
+export async function simulateCluster(
   { versions, schedules, seed }: SimulationRequest,
   onDone: (done: number) => void,
   signal: AbortSignal,
@@ -22,11 +22,11 @@ export async function rehearse(
 ): Promise<Omit<SimulatedCluster, 'places'>> {
   const [first] = versions;
   if (!first) throw new Error('no version of the spec');
-  const rehearsed = versions.map(toSimulatedSpec);
+  const simulated = versions.map(toSimulatedSpec);
   const summaries: ScheduleSummary[] = [];
   for (let i = 0; i < schedules; i += 1) {
     signal.throwIfAborted();
-    summaries.push(await runOneSchedule(seed + i, rehearsed, plan));
+    summaries.push(await runOneSchedule(seed + i, simulated, plan));
     onDone(i + 1);
   }
   const failed = summaries.find(({ broken }) => broken.length > 0);
@@ -67,7 +67,7 @@ async function runOneSchedule(
   plan: PlannerFunction | undefined,
 ): Promise<ScheduleSummary> {
   let samples: readonly Sample[] = [];
-  const { scenario, trace, broken } = await runScenario(generateRehearsal(seed, versions), plan, (sim) => {
+  const { scenario, trace, broken } = await runScenario(generateFaultSchedule(seed, versions), plan, (sim) => {
     samples = takeSamples(sim);
   });
   return {

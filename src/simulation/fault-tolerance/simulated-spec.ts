@@ -9,12 +9,12 @@ import { isSimulated, traitsOf } from '../../model/provider-traits.ts';
  */
 export function toSimulatedSpec(document: ClusterSpec): ClusterSpec {
   const { spec } = document;
-  const rehearsed = {
+  const simulated = {
     ...spec,
     provider: 'simulated' as const,
     maintenance: { ...spec.maintenance, windows: [] },
   };
-  if (isSimulated(spec.provider)) return { ...document, spec: rehearsed };
+  if (isSimulated(spec.provider)) return { ...document, spec: simulated };
   const zones = traitsOf(document).zones(document);
   const machines = [MANAGERS, ...spec.workers.map(({ name }) => name)].map((pool) => [
     pool,
@@ -23,7 +23,7 @@ export function toSimulatedSpec(document: ClusterSpec): ClusterSpec {
   return {
     ...document,
     spec: {
-      ...rehearsed,
+      ...simulated,
       simulated: {
         ...spec.simulated,
         machines: Object.fromEntries(machines),

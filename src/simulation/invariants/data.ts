@@ -38,7 +38,7 @@ export const S13: Invariant = (trace) =>
     return hasProtectedData ? `S13 ${id} is destroyed with local data on it` : null;
   });
 
-/** Maximum age of a delayed or stale observation (call-faults.ts, draw-story.ts). */
+/** Maximum age of a delayed or stale observation (call-faults.ts, generate-schedule.ts). */
 const MAX_OBSERVATION_AGE_MS = 15_000;
 
 /**

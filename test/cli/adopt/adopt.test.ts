@@ -14,7 +14,7 @@ import type { Provider } from '../../../src/providers/provider.ts';
 import type { ClusterRef } from '../../../src/providers/refs.ts';
 import { aHostsSpec, hostsSeen } from '../../support/hosts/hosts-world.ts';
 import { runAdvice } from '../../support/run-advice.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { anEngine, anExam } from '../support/host-exam.ts';
 import { put, putController } from '../support/status-builder.ts';
 
@@ -86,186 +86,186 @@ async function aSwarmOfPeople(
     },
     close: async () => {},
   } as unknown as Provider;
-  const bench = await createCliBench({
+  const harness = await createCliHarness({
     provider: async () => provider,
     defaultOwner: () => 'me',
     ask: async () => null,
   });
-  const file = join(bench.dir, 'clusters', 'demo.yaml');
+  const file = join(harness.dir, 'clusters', 'demo.yaml');
   const note = (more: Partial<ClusterRecord>) => {
     record = record && { ...record, ...more };
   };
-  return { bench, changes, file, silent, trouble, note, labels: () => swarm.members.map((m) => m.labels) };
+  return { harness, changes, file, silent, trouble, note, labels: () => swarm.members.map((m) => m.labels) };
 }
 
 describe('skep adopt', () => {
   it('writes SSH file paths that resolve from any working directory', async () => {
-    const { bench } = await aSwarmOfPeople();
-    expect(await bench.run(...ADOPT, '-F', 'ssh.conf', '-i', '/etc/ssh/key', '--show')).toBe(0);
-    expect(bench.stdout.text()).toContain('ssh: {identityFile: /etc/ssh/key, config: ../ssh.conf}');
+    const { harness } = await aSwarmOfPeople();
+    expect(await harness.run(...ADOPT, '-F', 'ssh.conf', '-i', '/etc/ssh/key', '--show')).toBe(0);
+    expect(harness.stdout.text()).toContain('ssh: {identityFile: /etc/ssh/key, config: ../ssh.conf}');
   });
 
   it('warns about a single jump host, and accepts several', async () => {
-    const { bench } = await aSwarmOfPeople();
-    expect(await bench.run(...ADOPT, '-J', 'ops@b1', '--show')).toBe(0);
-    expect(bench.stderr.text()).toContain('ops@b1 is the only jump host for these servers');
-    const { bench: other } = await aSwarmOfPeople();
+    const { harness } = await aSwarmOfPeople();
+    expect(await harness.run(...ADOPT, '-J', 'ops@b1', '--show')).toBe(0);
+    expect(harness.stderr.text()).toContain('ops@b1 is the only jump host for these servers');
+    const { harness: other } = await aSwarmOfPeople();
     expect(await other.run(...ADOPT, '-J', 'ops@b1', '-J', 'ops@b2', '--show')).toBe(0);
     expect(other.stdout.text()).toContain('ssh: {jump: [ops@b1, ops@b2]}');
     expect(other.stderr.text()).not.toContain('only jump host');
   });
 
   it('is suggested by npm start when the engine is in a swarm', async () => {
-    const { bench } = await aSwarmOfPeople();
+    const { harness } = await aSwarmOfPeople();
     const exam = anExam({ answers: true, facts: anEngine({ swarm: { nodes: 3 } }) });
-    const world = await chooseDemoEnvironment(pathsOf({}, bench.context), {
-      ...bench.context,
+    const world = await chooseDemoEnvironment(pathsOf({}, harness.context), {
+      ...harness.context,
       hostPreflight: async () => exam,
     });
     await runAdvice('reason' in world ? world.reason : '', SKEP.adoptShow('USER@SERVER'), async (line) =>
-      expect(await bench.run(...line.replace('USER@SERVER', 'ops@m1').split(' ').slice(1))).toBe(0),
+      expect(await harness.run(...line.replace('USER@SERVER', 'ops@m1').split(' ').slice(1))).toBe(0),
     );
-    expect(bench.stdout.text()).toContain('- {name: w1, ssh: ops@w1, pool: workers}');
+    expect(harness.stdout.text()).toContain('- {name: w1, ssh: ops@w1, pool: workers}');
   });
 
   it('shows the spec, and changes nothing without confirmation', async () => {
-    const { bench, changes, file } = await aSwarmOfPeople();
-    expect(await bench.run(...ADOPT, '--show')).toBe(0);
-    expect(bench.stdout.text()).toContain('- {name: w1, ssh: ops@w1, pool: workers}');
-    expect(await bench.run(...ADOPT)).toBe(1);
-    expect(bench.stderr.text()).toContain('You did not answer yes. Nothing was done.');
+    const { harness, changes, file } = await aSwarmOfPeople();
+    expect(await harness.run(...ADOPT, '--show')).toBe(0);
+    expect(harness.stdout.text()).toContain('- {name: w1, ssh: ops@w1, pool: workers}');
+    expect(await harness.run(...ADOPT)).toBe(1);
+    expect(harness.stderr.text()).toContain('You did not answer yes. Nothing was done.');
     expect([changes, existsSync(file)]).toEqual([[], false]);
   });
 
   it('writes the labels, then the record, then the spec file, so that a controller never sees a partial adoption', async () => {
-    const { bench, changes, file } = await aSwarmOfPeople();
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    const { harness, changes, file } = await aSwarmOfPeople();
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect(changes).toEqual(['label node-m1', 'label node-w1', 'label node-w2', 'record 1']);
     expect(readFileSync(file, 'utf8')).toContain('provider: hosts');
   });
 
   it('offers skep install as the next step', async () => {
-    const { bench } = await aSwarmOfPeople();
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
-    expect(bench.stdout.text().trimEnd().split('\n').slice(-3)).toEqual([
+    const { harness } = await aSwarmOfPeople();
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(harness.stdout.text().trimEnd().split('\n').slice(-3)).toEqual([
       'Adopted demo.',
       "Next, install the controller on the swarm's managers: skep install demo",
       'To run the controller on this computer instead: skep run',
     ]);
-    expect(bench.stderr.text()).not.toContain('skep run');
+    expect(harness.stderr.text()).not.toContain('skep run');
   });
 
   it('says that a running controller must be stopped before skep install', async () => {
-    const { bench } = await aSwarmOfPeople();
-    await putController(bench.dir);
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('stop it and run: skep install demo');
+    const { harness } = await aSwarmOfPeople();
+    await putController(harness.dir);
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(harness.stdout.text()).toContain('stop it and run: skep install demo');
   });
 
   it('accepts the spec that it showed earlier, and refuses a different one', async () => {
-    const { bench, changes, file } = await aSwarmOfPeople();
-    expect(await bench.run(...ADOPT, '--show')).toBe(0);
-    const text = `# ours\n${bench.stdout.text()}`;
-    await put(bench.dir, 'clusters/demo.yaml', text.replace('swarm: {', 'swarm: {taskHistoryLimit: 3, '));
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toMatch(/demo.yaml:\d+ differs from this swarm, so skep did not adopt it/);
+    const { harness, changes, file } = await aSwarmOfPeople();
+    expect(await harness.run(...ADOPT, '--show')).toBe(0);
+    const text = `# ours\n${harness.stdout.text()}`;
+    await put(harness.dir, 'clusters/demo.yaml', text.replace('swarm: {', 'swarm: {taskHistoryLimit: 3, '));
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
+    expect(harness.stderr.text()).toMatch(/demo.yaml:\d+ differs from this swarm, so skep did not adopt it/);
     expect(changes).toEqual([]);
-    await put(bench.dir, 'clusters/demo.yaml', text);
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    await put(harness.dir, 'clusters/demo.yaml', text);
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect([changes.at(-1), readFileSync(file, 'utf8')]).toEqual(['record 1', text]);
   });
 
   it('supports a dry run: the plan for the spec that it showed has no changes', async () => {
-    const { bench, changes } = await aSwarmOfPeople();
-    expect(await bench.run(...ADOPT, '--show')).toBe(0);
-    const text = bench.stdout.text();
-    await put(bench.dir, 'clusters/demo.yaml', text);
-    expect(await bench.run('plan')).toBe(0);
-    const plan = bench.stdout.text().slice(text.length).replace(/\s+/g, ' ');
+    const { harness, changes } = await aSwarmOfPeople();
+    expect(await harness.run(...ADOPT, '--show')).toBe(0);
+    const text = harness.stdout.text();
+    await put(harness.dir, 'clusters/demo.yaml', text);
+    expect(await harness.run('plan')).toBe(0);
+    const plan = harness.stdout.text().slice(text.length).replace(/\s+/g, ' ');
     expect(plan).toContain('this swarm is already running. m1: to keep that swarm as it is, run skep adopt ops@m1');
     expect(plan).toContain('No changes: everything is as declared.');
     expect([plan.includes('0 → 3'), changes]).toEqual([false, []]);
   });
 
   it('does not adopt a swarm that another owner manages', async () => {
-    const { bench, changes } = await aSwarmOfPeople({ managedBy: { owner: 'you', cluster: 'prod' } });
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('Another skep (owner you) already manages this swarm as prod.');
+    const { harness, changes } = await aSwarmOfPeople({ managedBy: { owner: 'you', cluster: 'prod' } });
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
+    expect(harness.stderr.text()).toContain('Another skep (owner you) already manages this swarm as prod.');
     expect(changes).toEqual([]);
     const own = await aSwarmOfPeople({ managedBy: { owner: 'me', cluster: 'prod' } });
-    expect(await own.bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(own.bench.stderr.text()).toBe('skep already manages this swarm as prod: skep status prod\n');
+    expect(await own.harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
+    expect(own.harness.stderr.text()).toBe('skep already manages this swarm as prod: skep status prod\n');
   });
 
   it('refuses a swarm if it cannot identify every node', async () => {
-    const { bench, changes } = await aSwarmOfPeople({}, {}, 'other');
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('No entry in spec.hosts.machines matches w1, w2. Nothing was changed.');
+    const { harness, changes } = await aSwarmOfPeople({}, {}, 'other');
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
+    expect(harness.stderr.text()).toContain('No entry in spec.hosts.machines matches w1, w2. Nothing was changed.');
     expect(changes).toEqual([]);
   });
 
   it('refuses a swarm that no spec can describe, and reports what skep would change', async () => {
     // 1.5 ms more than a duration can say.
-    const { bench, changes } = await aSwarmOfPeople({}, { dispatcherHeartbeatMs: 5_001.5 });
-    expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('update the swarm options: dispatcherHeartbeat is');
+    const { harness, changes } = await aSwarmOfPeople({}, { dispatcherHeartbeatMs: 5_001.5 });
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
+    expect(harness.stderr.text()).toContain('update the swarm options: dispatcherHeartbeat is');
     expect(changes).toEqual([]);
   });
 });
 
 describe('skep release', () => {
   it("removes skep's metadata, and resumes after an interruption", async () => {
-    const { bench, changes, file, trouble, labels } = await aSwarmOfPeople();
-    await bench.run(...ADOPT, '--yes-i-know', 'demo');
+    const { harness, changes, file, trouble, labels } = await aSwarmOfPeople();
+    await harness.run(...ADOPT, '--yes-i-know', 'demo');
     trouble.at = changes.length + 3;
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(1);
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(1);
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect([labels(), existsSync(file)]).toEqual([[{}, {}, {}], false]);
     expect(changes.at(-1)).toBe('no record');
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(2);
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(2);
   });
 
   it('continues when a controller writes the record concurrently', async () => {
-    const { bench, changes, trouble } = await aSwarmOfPeople();
-    await bench.run(...ADOPT, '--yes-i-know', 'demo');
+    const { harness, changes, trouble } = await aSwarmOfPeople();
+    await harness.run(...ADOPT, '--yes-i-know', 'demo');
     trouble.writes = 2;
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect(changes.at(-1)).toBe('no record');
   });
 
   it('works without a spec, and is suggested by the status of a cluster that has none', async () => {
-    const { bench, file, changes } = await aSwarmOfPeople();
-    await bench.run(...ADOPT, '--yes-i-know', 'demo');
+    const { harness, file, changes } = await aSwarmOfPeople();
+    await harness.run(...ADOPT, '--yes-i-know', 'demo');
     rmSync(file);
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect(changes.at(-1)).toBe('no record');
   });
 
   it('continues when a server is unreachable, and reports what remains on it', async () => {
-    const { bench, silent } = await aSwarmOfPeople();
-    await bench.run(...ADOPT, '--yes-i-know', 'demo');
+    const { harness, silent } = await aSwarmOfPeople();
+    await harness.run(...ADOPT, '--yes-i-know', 'demo');
     silent.push('w2');
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain(
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(harness.stdout.text()).toContain(
       'w2 did not respond and may still have empty volumes that skep created. To remove them, run there',
     );
   });
 
   it('lists the state files that remain on servers that skep rebooted', async () => {
-    const { bench, note } = await aSwarmOfPeople();
-    await bench.run(...ADOPT, '--yes-i-know', 'demo');
+    const { harness, note } = await aSwarmOfPeople();
+    await harness.run(...ADOPT, '--yes-i-know', 'demo');
     note({ restarts: [{ machine: 'w1' as MachineId, why: 'its kernel', state: 'over', at: 0 }] });
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('still have reboot state in /var/lib/skep');
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(harness.stdout.text()).toContain('still have reboot state in /var/lib/skep');
   });
 
   it('explains how to let apt upgrade Docker again if skep pinned its version', async () => {
-    const { bench, file } = await aSwarmOfPeople();
-    await bench.run(...ADOPT, '--yes-i-know', 'demo');
+    const { harness, file } = await aSwarmOfPeople();
+    await harness.run(...ADOPT, '--yes-i-know', 'demo');
     writeFileSync(file, readFileSync(file, 'utf8').replace('  health:', '  engine: {version: "28.5"}\n  health:'));
-    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('xargs apt-mark unhold');
-    const [, left = 'none'] = /where skep installed Docker, (\S+) also remains/.exec(bench.stdout.text()) ?? [];
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(harness.stdout.text()).toContain('xargs apt-mark unhold');
+    const [, left = 'none'] = /where skep installed Docker, (\S+) also remains/.exec(harness.stdout.text()) ?? [];
     const writes = new URL('../../../src/providers/remote/engine/install-script.ts', import.meta.url);
     expect(readFileSync(writes, 'utf8')).toContain(left);
   });
@@ -277,11 +277,11 @@ it('skep doctor checks every server in a spec', async () => {
     { machine: 'w1', level: 'trouble', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },
   ] as const;
   const provider = { preflightMachines: async () => exams, close: async () => {} } as unknown as Provider;
-  const bench = await createCliBench({ provider: async () => provider, defaultOwner: () => 'me' });
-  const file = join(bench.dir, 'demo.yaml');
+  const harness = await createCliHarness({ provider: async () => provider, defaultOwner: () => 'me' });
+  const file = join(harness.dir, 'demo.yaml');
   writeFileSync(file, JSON.stringify(aHostsSpec()));
-  expect(await bench.run('doctor', file)).toBe(1);
-  expect(bench.stdout.text()).toContain(
+  expect(await harness.run('doctor', file)).toBe(1);
+  expect(harness.stdout.text()).toContain(
     '✗ host (demo): w1: its host name is web-1\n    → write name: web-1 in its line',
   );
 });

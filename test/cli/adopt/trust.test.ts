@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fingerprint } from '../../../src/model/hosts/host-key.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 
 /** Public, of nobody. */
 const [OLD, NEW] = ['A', 'B'].map((letter) => `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${letter.repeat(43)}`) as [
@@ -37,45 +37,45 @@ async function aDocument(shown: Readonly<Record<string, string | null>> = { m1: 
       }),
     close: async () => {},
   } as unknown as Provider;
-  const bench = await createCliBench({
+  const harness = await createCliHarness({
     provider: async () => provider,
     defaultOwner: () => 'me',
     ask: async () => null,
   });
-  const file = join(bench.dir, 'clusters', 'prod.yaml');
-  mkdirSync(join(bench.dir, 'clusters'), { recursive: true });
+  const file = join(harness.dir, 'clusters', 'prod.yaml');
+  mkdirSync(join(harness.dir, 'clusters'), { recursive: true });
   writeFileSync(file, DOCUMENT);
-  return { bench, asked, text: () => readFileSync(file, 'utf8') };
+  return { harness, asked, text: () => readFileSync(file, 'utf8') };
 }
 
 describe('skep trust', () => {
   it('shows fingerprints, and writes nothing without confirmation', async () => {
-    const { bench, text } = await aDocument();
-    expect(await bench.run('trust', 'prod')).toBe(1);
-    expect(bench.stdout.text()).toContain(`to the spec: ${fingerprint(NEW)}`);
+    const { harness, text } = await aDocument();
+    expect(await harness.run('trust', 'prod')).toBe(1);
+    expect(harness.stdout.text()).toContain(`to the spec: ${fingerprint(NEW)}`);
     expect(text()).toBe(DOCUMENT);
   });
 
   it('writes the host keys that differ, and leaves the rest of the file unchanged', async () => {
-    const { bench, text } = await aDocument();
-    expect(await bench.run('trust', 'prod', '--yes-i-know', 'prod')).toBe(0);
+    const { harness, text } = await aDocument();
+    expect(await harness.run('trust', 'prod', '--yes-i-know', 'prod')).toBe(0);
     expect(text()).toBe(`${DOCUMENT}        hostKey: ${NEW}\n`);
   });
 
   it('shows the previous host key of a reinstalled server', async () => {
-    const { bench, asked, text } = await aDocument({ m1: NEW });
-    expect(await bench.run('trust', 'prod', 'm1', '--yes-i-know', 'prod')).toBe(0);
-    expect(bench.stdout.text()).toContain(`${fingerprint(NEW)}, instead of ${fingerprint(OLD)}`);
+    const { harness, asked, text } = await aDocument({ m1: NEW });
+    expect(await harness.run('trust', 'prod', 'm1', '--yes-i-know', 'prod')).toBe(0);
+    expect(harness.stdout.text()).toContain(`${fingerprint(NEW)}, instead of ${fingerprint(OLD)}`);
     expect([asked, text()]).toEqual([['m1'], expect.stringMatching(/B"?\} # in the cellar/)]);
   });
 
   it('lists the unreachable servers', async () => {
-    const { bench, text } = await aDocument({ m1: OLD });
-    expect(await bench.run('trust', 'prod')).toBe(1);
-    expect(bench.stderr.text()).toContain('w1: No route to host');
-    expect(bench.stdout.text()).toContain('The host keys of all reachable servers match the spec.');
-    expect(await bench.run('trust', 'prod', 'w1')).toBe(1);
-    expect(bench.stdout.text()).toContain('No server presented a host key. Nothing was changed.');
+    const { harness, text } = await aDocument({ m1: OLD });
+    expect(await harness.run('trust', 'prod')).toBe(1);
+    expect(harness.stderr.text()).toContain('w1: No route to host');
+    expect(harness.stdout.text()).toContain('The host keys of all reachable servers match the spec.');
+    expect(await harness.run('trust', 'prod', 'w1')).toBe(1);
+    expect(harness.stdout.text()).toContain('No server presented a host key. Nothing was changed.');
     expect(text()).toBe(DOCUMENT);
   });
 

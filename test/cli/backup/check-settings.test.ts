@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 
 const spec = (name: string, more = '') =>
   `apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: { name: ${name} }\nspec:\n  provider: local\n  managers: { count: 3 }\n${more}`;
@@ -11,7 +11,7 @@ async function validate({
   env = 'backup.env',
   text = 'RESTIC_PASSWORD=hunter2\n',
 }) {
-  const { dir, run, stdout, stderr } = await createCliBench();
+  const { dir, run, stdout, stderr } = await createCliHarness();
   await mkdir(join(dir, 'clusters'));
   const prod = spec('prod', `  backups:\n    to: ${to}\n    env: ${env}\n`);
   await writeFile(join(dir, 'clusters/all.yaml'), [spec('first'), prod, spec('last')].join('---\n'));

@@ -12,9 +12,9 @@ import { openStore } from '../../../src/local-aws/store.ts';
 import type { ResourceHandler } from '../../../src/local-aws/template/handler.ts';
 import { textAt } from '../../../src/local-aws/template/json.ts';
 import { cloudFormationCaller } from '../../../src/main/call-region.ts';
-import { type CliBench, createCliBench } from '../support/cli-context.ts';
+import { type CliHarness, createCliHarness } from '../support/cli-context.ts';
 
-interface RegionBench extends CliBench {
+interface RegionHarness extends CliHarness {
   /** The types of all instances that were made. */
   readonly made: readonly string[];
   /** Waits until the command has said this. */
@@ -27,10 +27,10 @@ interface RegionBench extends CliBench {
  * Commands with a region that really works on stacks. Its instances are only noted: one of the type `broken` fails, one of the type `jams` fails and lets the next change fail too, one of the type `stuck` cannot be removed, and one of the type `slow`
  * takes until the region ends.
  */
-export async function createRegionBench(
+export async function createRegionHarness(
   files: Readonly<Record<string, string>>,
   given: Partial<CliContext> = {},
-): Promise<RegionBench> {
+): Promise<RegionHarness> {
   const made: string[] = [];
   const make: ResourceHandler['create'] = async ({ definition: { properties } }, signal) => {
     const type = textAt(properties, 'InstanceType');
@@ -47,7 +47,7 @@ export async function createRegionBench(
   const openRegion: CliContext['openRegion'] = async ({ directory, name, port }) => {
     const store = openStore(join(directory, 'store.sqlite'));
     if (!store) throw new Error('the last command did not close its region');
-    const { clock } = bench;
+    const { clock } = harness;
     const recordsOf = openRecords(store, clock);
     const report = (error: unknown): void => expect(error).toBeNull();
     const stacks = openStacks({
@@ -74,18 +74,18 @@ export async function createRegionBench(
   };
 
   const env: Record<string, string | undefined> = { USER: 'ada', ...given.env };
-  const bench = await createCliBench({ ...given, env, openRegion });
+  const harness = await createCliHarness({ ...given, env, openRegion });
   // It stands in for the docker client. Every instance is a manager.
-  await writeFile(join(bench.dir, 'docker'), '#!/bin/sh\n[ "$1" != exec ] || echo manager\n', { mode: 0o755 });
-  env.PATH = bench.dir;
-  for (const [name, text] of Object.entries(files)) await writeFile(join(bench.dir, name), text);
+  await writeFile(join(harness.dir, 'docker'), '#!/bin/sh\n[ "$1" != exec ] || echo manager\n', { mode: 0o755 });
+  env.PATH = harness.dir;
+  for (const [name, text] of Object.entries(files)) await writeFile(join(harness.dir, name), text);
   return {
-    ...bench,
+    ...harness,
     made,
     async whileTimePasses(command) {
-      while ((await Promise.race([command, setImmediate(null)])) === null) await bench.clock.step(250);
+      while ((await Promise.race([command, setImmediate(null)])) === null) await harness.clock.step(250);
       return command;
     },
-    until: (text) => expect.poll(() => bench.stderr.text()).toContain(text),
+    until: (text) => expect.poll(() => harness.stderr.text()).toContain(text),
   };
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
-import { createRegionBench } from './a-region.ts';
+import { createRegionHarness } from './a-region.ts';
 
 const TEMPLATE = `
 Parameters:
@@ -22,16 +22,16 @@ const plain = (text: string): string =>
 
 describe('skep cloudformation up', () => {
   it('creates a stack, and prints its events and then its outputs', async () => {
-    const bench = await createRegionBench({ 'my_swarm.yaml': TEMPLATE });
-    expect(await bench.run('cloudformation', 'up', 'my_swarm.yaml')).toBe(0);
-    expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'my_swarm.yaml': TEMPLATE });
+    expect(await harness.run('cloudformation', 'up', 'my_swarm.yaml')).toBe(0);
+    expect(plain(harness.stderr.text())).toMatchInlineSnapshot(`
       "TIME my-swarm  CREATE_IN_PROGRESS  User Initiated. These resource types are only stubs here: AWS::SNS::Topic
       TIME Topic, Manager  CREATE_COMPLETE
       TIME my-swarm  CREATE_COMPLETE
       The swarm is up: docker exec i-1 docker node ls
       "
     `);
-    expect(bench.stdout.text()).toMatchInlineSnapshot(`
+    expect(harness.stdout.text()).toMatchInlineSnapshot(`
       "OUTPUT   VALUE
       Address  10.0.0.5
       "
@@ -39,16 +39,16 @@ describe('skep cloudformation up', () => {
   });
 
   it('changes nothing when the stack matches the template', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.large');
-    const before = bench.stderr.text().length;
-    expect(await bench.run('cfn', 'up', 'shop.yaml', '-o', 'json')).toBe(0);
-    expect(plain(bench.stderr.text().slice(before))).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    await harness.run('cfn', 'up', 'shop.yaml', 'Type=t3.large');
+    const before = harness.stderr.text().length;
+    expect(await harness.run('cfn', 'up', 'shop.yaml', '-o', 'json')).toBe(0);
+    expect(plain(harness.stderr.text().slice(before))).toMatchInlineSnapshot(`
       "shop is up to date.
       The swarm is up: docker exec i-1 docker node ls
       "
     `);
-    expect(JSON.parse(bench.stdout.text().slice(bench.stdout.text().indexOf('{')))).toMatchInlineSnapshot(`
+    expect(JSON.parse(harness.stdout.text().slice(harness.stdout.text().indexOf('{')))).toMatchInlineSnapshot(`
       {
         "apiVersion": "skep/v1alpha1",
         "kind": "Stack",
@@ -63,29 +63,29 @@ describe('skep cloudformation up', () => {
 
   it('reports every template error with its location before creating anything', async () => {
     const wrong = TEMPLATE.replace('!Ref Image', '!Ref Imag').replace('AWS::SNS::Topic', 'AWS::RDS::DBInstance');
-    const bench = await createRegionBench({ 'shop.yaml': wrong });
-    expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(2);
-    expect(bench.stderr.text()).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'shop.yaml': wrong });
+    expect(await harness.run('cfn', 'up', 'shop.yaml')).toBe(2);
+    expect(harness.stderr.text()).toMatchInlineSnapshot(`
       "shop.yaml:6:66: Manager: parameter or resource Imag is not defined, or its condition is false
       shop.yaml:7:17: AWS::RDS::DBInstance is not supported here (Topic)
       "
     `);
-    await bench.run('cfn', 'list');
-    expect(bench.stdout.text()).toBe('NAME  STATUS\n');
+    await harness.run('cfn', 'list');
+    expect(harness.stdout.text()).toBe('NAME  STATUS\n');
   });
 
   it('lists missing and unknown parameters', async () => {
     const template = TEMPLATE.replace('Default: ami-1', 'Description: an image with Docker');
-    const bench = await createRegionBench({ 'shop.yaml': template });
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Typ=t3.large')).toBe(2);
-    expect(bench.stderr.text()).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'shop.yaml': template });
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Typ=t3.large')).toBe(2);
+    expect(harness.stderr.text()).toMatchInlineSnapshot(`
       "The template has no parameter Typ (did you mean Type?).
       These parameters need a value. Add NAME=VALUE for each:
         Image  an image with Docker
       "
     `);
     const strange = template.replace('AWS::SNS::Topic', 'AWS::RDS::DBInstance');
-    const other = await createRegionBench({ 'shop.yaml': strange });
+    const other = await createRegionHarness({ 'shop.yaml': strange });
     expect(await other.run('cfn', 'up', 'shop.yaml')).toBe(2);
     expect(other.stderr.text()).toContain(
       'In addition, these resource types are not supported here: AWS::RDS::DBInstance\n',
@@ -94,25 +94,25 @@ describe('skep cloudformation up', () => {
 
   it('asks for confirmation before replacing a resource', async () => {
     const answers = ['no', 'yes'];
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE }, { ask: async () => answers.shift() ?? null });
-    await bench.run('cfn', 'up', 'shop.yaml');
-    const before = bench.stderr.text().length;
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(1);
-    expect(plain(bench.stderr.text().slice(before))).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE }, { ask: async () => answers.shift() ?? null });
+    await harness.run('cfn', 'up', 'shop.yaml');
+    const before = harness.stderr.text().length;
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(1);
+    expect(plain(harness.stderr.text().slice(before))).toMatchInlineSnapshot(`
       "  ! Manager (AWS::EC2::Instance) is replaced: its data will be lost
       You did not answer yes. Nothing was done.
       "
     `);
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(0);
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-3')).toBe(1);
-    expect(bench.stderr.text()).toContain('Nothing was done. In a script, pass --yes.');
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-3', '--yes')).toBe(0);
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(0);
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Image=ami-3')).toBe(1);
+    expect(harness.stderr.text()).toContain('Nothing was done. In a script, pass --yes.');
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Image=ami-3', '--yes')).toBe(0);
   });
 
   it('rolls back a failed stack, and recreates it on the next run', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=broken')).toBe(1);
-    expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Type=broken')).toBe(1);
+    expect(plain(harness.stderr.text())).toMatchInlineSnapshot(`
       "TIME shop  CREATE_IN_PROGRESS  User Initiated. These resource types are only stubs here: AWS::SNS::Topic
       TIME Topic  CREATE_COMPLETE
       TIME Manager  CREATE_FAILED  it did not boot
@@ -123,23 +123,23 @@ describe('skep cloudformation up', () => {
       The created resources were deleted, unless the template retains them. To retain them for inspection: --keep-on-failure
       "
     `);
-    expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(0);
+    expect(await harness.run('cfn', 'up', 'shop.yaml')).toBe(0);
   });
 
   it('continues a failed rollback, and then applies the update', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    await bench.run('cfn', 'up', 'shop.yaml');
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=jams')).toBe(1);
-    expect(bench.stderr.text()).toContain('To continue, run the same command again.');
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.large')).toBe(0);
-    expect(bench.stderr.text()).toContain('shop is UPDATE_ROLLBACK_FAILED. Finishing that operation first.');
-    expect(bench.made).toEqual(['t3.small', 'jams', 't3.small', 't3.small', 't3.large']);
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    await harness.run('cfn', 'up', 'shop.yaml');
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Type=jams')).toBe(1);
+    expect(harness.stderr.text()).toContain('To continue, run the same command again.');
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Type=t3.large')).toBe(0);
+    expect(harness.stderr.text()).toContain('shop is UPDATE_ROLLBACK_FAILED. Finishing that operation first.');
+    expect(harness.made).toEqual(['t3.small', 'jams', 't3.small', 't3.small', 't3.large']);
   });
 
   it('retains a failed stack on request, until asked to recreate it', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=broken', '--keep-on-failure')).toBe(1);
-    expect(plain(bench.stderr.text())).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Type=broken', '--keep-on-failure')).toBe(1);
+    expect(plain(harness.stderr.text())).toMatchInlineSnapshot(`
       "TIME shop  CREATE_IN_PROGRESS  User Initiated. These resource types are only stubs here: AWS::SNS::Topic
       TIME Topic  CREATE_COMPLETE
       TIME Manager  CREATE_FAILED  it did not boot
@@ -148,30 +148,30 @@ describe('skep cloudformation up', () => {
       The created resources are retained for inspection. The next up deletes them and recreates the stack.
       "
     `);
-    expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.small', '--yes')).toBe(0);
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Type=t3.small', '--yes')).toBe(0);
   });
 
   it.each([
     ['swarm', 'No instance is a manager of a swarm. To see the boot log of i-1: '],
     ['ended', 'To see the boot log of i-1: '],
   ])('points to the logs of an instance whose user data did not create a swarm: %s', async (state, line) => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    await writeFile(join(bench.dir, 'docker'), `#!/bin/sh\n[ "$1" != exec ] || echo ${state}\n`);
-    await bench.run('cfn', 'up', 'shop.yaml');
-    expect(plain(bench.stderr.text()).split('\n')).toContainEqual(expect.stringMatching(`^${line}`));
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    await writeFile(join(harness.dir, 'docker'), `#!/bin/sh\n[ "$1" != exec ] || echo ${state}\n`);
+    await harness.run('cfn', 'up', 'shop.yaml');
+    expect(plain(harness.stderr.text()).split('\n')).toContainEqual(expect.stringMatching(`^${line}`));
   });
 
   it('reports the file and line of errors in nested templates', async () => {
     const nest = (url: string): string =>
       `Resources:\n  Inner: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: "${url}"}}\n`;
-    const bench = await createRegionBench({
+    const harness = await createRegionHarness({
       'shop.yaml': `${nest('https://bucket/parts/net.yaml')}  Db: {Type: AWS::RDS::DBInstance}\n`,
     });
-    await mkdir(join(bench.dir, 'parts'));
-    await writeFile(join(bench.dir, 'parts/net.yaml'), `${nest('./db.yaml')}  Api: {Type: AWS::RDS::DBCluster}\n`);
-    await writeFile(join(bench.dir, 'parts/db.yaml'), 'Resources:\n  Vpc: {Type: AWS::RDS::DBProxy}\n');
-    expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(2);
-    const lines = bench.stderr.text().trim().split('\n');
+    await mkdir(join(harness.dir, 'parts'));
+    await writeFile(join(harness.dir, 'parts/net.yaml'), `${nest('./db.yaml')}  Api: {Type: AWS::RDS::DBCluster}\n`);
+    await writeFile(join(harness.dir, 'parts/db.yaml'), 'Resources:\n  Vpc: {Type: AWS::RDS::DBProxy}\n');
+    expect(await harness.run('cfn', 'up', 'shop.yaml')).toBe(2);
+    const lines = harness.stderr.text().trim().split('\n');
     expect(lines).toEqual([
       expect.stringMatching(/shop.yaml:3:14: AWS::RDS::DBInstance is not supported here/),
       expect.stringMatching(/^parts\/net.yaml:3:15: AWS::RDS::DBCluster is not supported here/),
@@ -180,39 +180,39 @@ describe('skep cloudformation up', () => {
   });
 
   it('waits for a manager whose Docker daemon is still starting, such as after a reboot', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    const said = join(bench.dir, 'said');
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    const said = join(harness.dir, 'said');
     await writeFile(said, 'starts');
     await writeFile(
-      join(bench.dir, 'docker'),
+      join(harness.dir, 'docker'),
       `#!/bin/sh\n[ "$1" != exec ] || { read -r line <${said}; echo "$line"; }\n`,
     );
-    const run = bench.run('cfn', 'up', 'shop.yaml');
-    await bench.until('shop  CREATE_COMPLETE');
-    await bench.clock.step(5_000);
+    const run = harness.run('cfn', 'up', 'shop.yaml');
+    await harness.until('shop  CREATE_COMPLETE');
+    await harness.clock.step(5_000);
     await writeFile(said, 'manager');
-    await bench.clock.step(5_000);
+    await harness.clock.step(5_000);
     expect(await run).toBe(0);
-    expect(bench.stderr.text()).toMatch(/The swarm is up: docker exec i-\w+ docker node ls/);
+    expect(harness.stderr.text()).toMatch(/The swarm is up: docker exec i-\w+ docker node ls/);
   });
 
   it('suggests what to check when there is no progress for a long time', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    const run = bench.run('cfn', 'up', 'shop.yaml', 'Type=slow');
-    await bench.until('Manager  CREATE_IN_PROGRESS');
-    await bench.clock.step(120_000);
-    bench.stop.abort();
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    const run = harness.run('cfn', 'up', 'shop.yaml', 'Type=slow');
+    await harness.until('Manager  CREATE_IN_PROGRESS');
+    await harness.clock.step(120_000);
+    harness.stop.abort();
     await run;
-    expect(bench.stderr.text().match(/Still in progress: Manager\. To view .*/g)).toHaveLength(1);
+    expect(harness.stderr.text().match(/Still in progress: Manager\. To view .*/g)).toHaveLength(1);
   });
 
   it('stops on Ctrl-C, and explains what happens to the stack', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    const run = bench.run('cfn', 'up', 'shop.yaml', 'Type=slow');
-    await bench.until('Manager  CREATE_IN_PROGRESS');
-    bench.stop.abort();
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    const run = harness.run('cfn', 'up', 'shop.yaml', 'Type=slow');
+    await harness.until('Manager  CREATE_IN_PROGRESS');
+    harness.stop.abort();
     expect(await run).toBe(1);
-    expect(bench.stderr.text()).toContain('Interrupted. Resources created so far remain');
+    expect(harness.stderr.text()).toContain('Interrupted. Resources created so far remain');
   });
 });
 
@@ -226,35 +226,35 @@ describe('parameter values', () => {
     ['lines saved on Windows', '\uFEFFType=t3.large\r\n'],
     ['JSON saved on Windows', '\uFEFF{"Type": "t3.large"}\r\n'],
   ])('are read from a file with %s', async (_form, text) => {
-    const bench = await createRegionBench({ 'shop.yaml': `\uFEFF${TEMPLATE}`, values: text });
-    expect(await bench.run('cfn', 'up', 'shop.yaml', '--parameters', 'file://values')).toBe(0);
-    expect(bench.made).toEqual(['t3.large']);
+    const harness = await createRegionHarness({ 'shop.yaml': `\uFEFF${TEMPLATE}`, values: text });
+    expect(await harness.run('cfn', 'up', 'shop.yaml', '--parameters', 'file://values')).toBe(0);
+    expect(harness.made).toEqual(['t3.large']);
   });
 
   it('are taken from the stack when a file specifies UsePreviousValue', async () => {
     const values = '[{"ParameterKey": "Type", "UsePreviousValue": true}]';
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE, values });
-    await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.large');
-    expect(await bench.run('cfn', 'up', 'shop.yaml', '--parameters', 'values')).toBe(0);
-    expect(bench.stderr.text()).toContain('shop is up to date.');
-    expect(bench.made).toEqual(['t3.large']);
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE, values });
+    await harness.run('cfn', 'up', 'shop.yaml', 'Type=t3.large');
+    expect(await harness.run('cfn', 'up', 'shop.yaml', '--parameters', 'values')).toBe(0);
+    expect(harness.stderr.text()).toContain('shop is up to date.');
+    expect(harness.made).toEqual(['t3.large']);
   });
 
   it('are not echoed in errors, because they may be secret', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE, values: 'Pass-word=hunter2' });
-    expect(await bench.run('cfn', 'up', 'shop.yaml', '--parameters', 'values')).toBe(2);
-    expect(bench.stderr.text()).toBe('values: Pass-word=… is not NAME=VALUE (a name has only letters and digits)\n');
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE, values: 'Pass-word=hunter2' });
+    expect(await harness.run('cfn', 'up', 'shop.yaml', '--parameters', 'values')).toBe(2);
+    expect(harness.stderr.text()).toBe('values: Pass-word=… is not NAME=VALUE (a name has only letters and digits)\n');
   });
 });
 
 describe('a stack', () => {
   it('is listed, shows its events, and is deleted with all its resources', async () => {
-    const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-    await bench.run('cfn', 'up', 'shop.yaml');
-    const before = bench.stdout.text().length;
-    expect(await bench.run('cfn', 'list')).toBe(0);
-    expect(await bench.run('cfn', 'events', 'shop')).toBe(0);
-    expect(plain(bench.stdout.text().slice(before))).toMatchInlineSnapshot(`
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    await harness.run('cfn', 'up', 'shop.yaml');
+    const before = harness.stdout.text().length;
+    expect(await harness.run('cfn', 'list')).toBe(0);
+    expect(await harness.run('cfn', 'events', 'shop')).toBe(0);
+    expect(plain(harness.stdout.text().slice(before))).toMatchInlineSnapshot(`
       "NAME  STATUS
       shop  CREATE_COMPLETE
       TIME shop  REVIEW_IN_PROGRESS  User Initiated
@@ -266,9 +266,9 @@ describe('a stack', () => {
       TIME shop  CREATE_COMPLETE
       "
     `);
-    expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
-    expect(await bench.run('cfn', 'down', 'shop')).toBe(2);
-    expect(bench.stderr.text()).toContain('stack shop does not exist (found: none)\n');
+    expect(await harness.run('cfn', 'down', 'shop')).toBe(0);
+    expect(await harness.run('cfn', 'down', 'shop')).toBe(2);
+    expect(harness.stderr.text()).toContain('stack shop does not exist (found: none)\n');
   });
 });
 
@@ -279,73 +279,75 @@ it('deleting a stack that has resources asks for confirmation, but only on a ter
     asked.push(question);
     return answers.shift() ?? null;
   };
-  const bench = await createRegionBench({ 'shop.yaml': TEMPLATE }, { ask });
-  await bench.run('cfn', 'up', 'shop.yaml');
-  expect(await bench.run('cfn', 'down', 'shop')).toBe(1);
+  const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE }, { ask });
+  await harness.run('cfn', 'up', 'shop.yaml');
+  expect(await harness.run('cfn', 'down', 'shop')).toBe(1);
   expect(asked).toEqual(['Delete shop? Type yes to continue: ']);
-  expect(bench.stderr.text()).toContain(
+  expect(harness.stderr.text()).toContain(
     'shop contains Manager. Their data will be lost, unless the template retains them.\nYou did not answer yes.',
   );
-  expect(bench.stderr.text()).toContain('Nothing was done.');
-  expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
-  await bench.run('cfn', 'up', 'shop.yaml');
-  expect([await bench.run('cfn', 'down', 'shop', '--yes'), asked.length]).toEqual([0, 2]);
-  await bench.run('cfn', 'up', 'shop.yaml');
-  expect([await bench.run('cfn', 'down', 'shop'), asked.length], 'a script has nobody to ask').toEqual([0, 3]);
+  expect(harness.stderr.text()).toContain('Nothing was done.');
+  expect(await harness.run('cfn', 'down', 'shop')).toBe(0);
+  await harness.run('cfn', 'up', 'shop.yaml');
+  expect([await harness.run('cfn', 'down', 'shop', '--yes'), asked.length]).toEqual([0, 2]);
+  await harness.run('cfn', 'up', 'shop.yaml');
+  expect([await harness.run('cfn', 'down', 'shop'), asked.length], 'a script has nobody to ask').toEqual([0, 3]);
 });
 
 it('the images chosen for a stack persist, and an invalid image name is refused', async () => {
-  const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-  expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'amazon-linux', '--image', 'ami-1=ubuntu:26.04')).toBe(0);
-  expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(0);
-  expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'amazon-linux')).toBe(0);
-  expect(bench.stderr.text().match(/shop is up to date/g)).toHaveLength(2);
-  expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'no image')).toBe(2);
+  const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+  expect(await harness.run('cfn', 'up', 'shop.yaml', '--image', 'amazon-linux', '--image', 'ami-1=ubuntu:26.04')).toBe(
+    0,
+  );
+  expect(await harness.run('cfn', 'up', 'shop.yaml')).toBe(0);
+  expect(await harness.run('cfn', 'up', 'shop.yaml', '--image', 'amazon-linux')).toBe(0);
+  expect(harness.stderr.text().match(/shop is up to date/g)).toHaveLength(2);
+  expect(await harness.run('cfn', 'up', 'shop.yaml', '--image', 'no image')).toBe(2);
 });
 
 it('a retained resource survives the deletion of its stack, and skep reports its location', async () => {
   const kept = TEMPLATE.replace('Manager: {', 'Manager: {DeletionPolicy: Retain, ');
-  const bench = await createRegionBench({ 'shop.yaml': kept });
-  await bench.run('cfn', 'up', 'shop.yaml');
-  expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
-  expect(plain(bench.stderr.text())).toContain('TIME Manager  DELETE_SKIPPED  i-1 is retained\n');
-  expect(plain(bench.stderr.text())).toContain('These resources were retained: Manager (i-1)\n');
+  const harness = await createRegionHarness({ 'shop.yaml': kept });
+  await harness.run('cfn', 'up', 'shop.yaml');
+  expect(await harness.run('cfn', 'down', 'shop')).toBe(0);
+  expect(plain(harness.stderr.text())).toContain('TIME Manager  DELETE_SKIPPED  i-1 is retained\n');
+  expect(plain(harness.stderr.text())).toContain('These resources were retained: Manager (i-1)\n');
 });
 
 it('a resource that cannot be deleted can be abandoned with the command that skep prints', async () => {
-  const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
-  await bench.run('cfn', 'up', 'shop.yaml', 'Type=stuck');
-  expect(await bench.whileTimePasses(bench.run('cfn', 'down', 'shop'))).toBe(1);
+  const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+  await harness.run('cfn', 'up', 'shop.yaml', 'Type=stuck');
+  expect(await harness.whileTimePasses(harness.run('cfn', 'down', 'shop'))).toBe(1);
   const printed = SKEP.removeStackRetaining('shop', ['Manager']);
-  expect(bench.stderr.text()).toContain(printed);
-  const before = bench.stderr.text().length;
-  expect(await bench.whileTimePasses(bench.run('cfn', 'up', 'shop.yaml', '--yes'))).toBe(1);
-  const run = (line: string) => bench.run(...line.split(' ').slice(1));
-  expect(await runAdvice(bench.stderr.text().slice(before), SKEP.removeStackRetaining('shop', ['Manager']), run)).toBe(
-    0,
-  );
-  await bench.run('cfn', 'list');
-  expect(bench.stdout.text()).not.toContain('DELETE_FAILED');
+  expect(harness.stderr.text()).toContain(printed);
+  const before = harness.stderr.text().length;
+  expect(await harness.whileTimePasses(harness.run('cfn', 'up', 'shop.yaml', '--yes'))).toBe(1);
+  const run = (line: string) => harness.run(...line.split(' ').slice(1));
+  expect(
+    await runAdvice(harness.stderr.text().slice(before), SKEP.removeStackRetaining('shop', ['Manager']), run),
+  ).toBe(0);
+  await harness.run('cfn', 'list');
+  expect(harness.stdout.text()).not.toContain('DELETE_FAILED');
 });
 
 it('a stack whose export is in use is not deleted, and skep names the importing stack', async () => {
   const maker = `${TEMPLATE.trimEnd()}\n  Exported: {Value: a, Export: {Name: shared}}\n`;
   const user = 'Resources:\n  Topic: {Type: AWS::SNS::Topic, Properties: {TopicName: !ImportValue shared}}\n';
-  const bench = await createRegionBench({ 'shop.yaml': maker, 'user.yaml': user });
-  await bench.run('cfn', 'up', 'shop.yaml');
-  await bench.run('cfn', 'up', 'user.yaml');
-  expect(await bench.run('cfn', 'down', 'shop')).toBe(1);
-  expect(bench.stderr.text()).toMatch(/^Export shared cannot be deleted as it is in use by user$/m);
+  const harness = await createRegionHarness({ 'shop.yaml': maker, 'user.yaml': user });
+  await harness.run('cfn', 'up', 'shop.yaml');
+  await harness.run('cfn', 'up', 'user.yaml');
+  expect(await harness.run('cfn', 'down', 'shop')).toBe(1);
+  expect(harness.stderr.text()).toMatch(/^Export shared cannot be deleted as it is in use by user$/m);
 });
 
 describe('skep cloudformation serve', () => {
   it('prints the settings for the AWS CLI, and exits on Ctrl-C', async () => {
-    const bench = await createRegionBench({}, { env: { AWS_REGION: 'eu-west-3' } });
-    const run = bench.run('cfn', 'serve');
-    await bench.until('Ctrl-C');
-    bench.stop.abort();
+    const harness = await createRegionHarness({}, { env: { AWS_REGION: 'eu-west-3' } });
+    const run = harness.run('cfn', 'serve');
+    await harness.until('Ctrl-C');
+    harness.stop.abort();
     expect(await run).toBe(0);
-    expect(bench.stdout.text()).toMatchInlineSnapshot(`
+    expect(harness.stdout.text()).toMatchInlineSnapshot(`
       "export AWS_ENDPOINT_URL=http://127.0.0.1:7538 AWS_REGION=eu-west-3 AWS_DEFAULT_REGION=eu-west-3
       export AWS_ACCESS_KEY_ID=skep AWS_SECRET_ACCESS_KEY=skep AWS_SESSION_TOKEN=
       "

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
 
 const SPEC = `apiVersion: skep/v1alpha1
@@ -15,15 +15,15 @@ spec:
 `;
 
 async function candidates(line: string): Promise<readonly string[]> {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const services = ['shop_web', 'shop_db', 'a b', '$(id)'].map((name) => ({ name, running: 1, declared: 1 }));
-  await putStatus(bench.dir, aStatus('prod', { nodes: [aNode('m1'), aNode('w1')], services }));
-  await mkdir(join(bench.dir, 'clusters'));
-  await writeFile(join(bench.dir, 'clusters/laptop.yaml'), SPEC);
-  await writeFile(join(bench.dir, 'clusters/blog.yml'), 'services: {ghost: {image: ghost}}');
-  expect(await bench.run('__complete', ...line.split(' '))).toBe(0);
-  expect(bench.stderr.text()).toBe('');
-  return bench.stdout
+  await putStatus(harness.dir, aStatus('prod', { nodes: [aNode('m1'), aNode('w1')], services }));
+  await mkdir(join(harness.dir, 'clusters'));
+  await writeFile(join(harness.dir, 'clusters/laptop.yaml'), SPEC);
+  await writeFile(join(harness.dir, 'clusters/blog.yml'), 'services: {ghost: {image: ghost}}');
+  expect(await harness.run('__complete', ...line.split(' '))).toBe(0);
+  expect(harness.stderr.text()).toBe('');
+  return harness.stdout
     .text()
     .split('\n')
     .flatMap((row) => row.split('\t')[0] || []);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { runAdvice } from '../../support/run-advice.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 const SPEC =
@@ -16,10 +16,10 @@ const SOURCE = { apiVersion: 'skep/v1alpha1', kind: 'SourceStatus' };
 
 /** @param spec the text of demo.yaml; null: there is no such file */
 async function cluster(spec: string | null, status: Partial<ClusterStatus> = {}) {
-  const bench = await createCliBench();
-  if (spec !== null) await put(bench.dir, 'clusters/demo.yaml', spec);
-  await putStatus(bench.dir, aStatus('demo', status));
-  return { ...bench, isConfirmed: () => existsSync(join(bench.dir, '.skep/intents')) };
+  const harness = await createCliHarness();
+  if (spec !== null) await put(harness.dir, 'clusters/demo.yaml', spec);
+  await putStatus(harness.dir, aStatus('demo', status));
+  return { ...harness, isConfirmed: () => existsSync(join(harness.dir, '.skep/intents')) };
 }
 
 describe('skep confirm without --change', () => {
@@ -63,11 +63,11 @@ describe('skep confirm without --change', () => {
 describe('skep confirm --change with a running controller', () => {
   const held = { name: 'shop', state: 'Held', because: 'others deployed it', change: 'a1b2', ...STACK } as const;
   async function confirming() {
-    const bench = await cluster(SPEC, { stacks: [held] });
-    await putController(bench.dir);
-    const exited = bench.run('confirm', 'demo', '--change', 'a1b2');
-    await expect.poll(() => bench.clock.sleepers()).toBe(1);
-    return { ...bench, exited };
+    const harness = await cluster(SPEC, { stacks: [held] });
+    await putController(harness.dir);
+    const exited = harness.run('confirm', 'demo', '--change', 'a1b2');
+    await expect.poll(() => harness.clock.sleepers()).toBe(1);
+    return { ...harness, exited };
   }
 
   it('exits only once the status no longer has the hold, on which skep wait would fail', async () => {

@@ -5,12 +5,12 @@ import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import { PROVIDER_KINDS } from '../../../src/model/ids.ts';
-import { type CliBench, createCliBench } from '../support/cli-context.ts';
+import { type CliHarness, createCliHarness } from '../support/cli-context.ts';
 import { anExam } from '../support/host-exam.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
-const read = (bench: CliBench, path: string) => readFile(join(bench.dir, path), 'utf8');
-const intents = async ({ dir }: CliBench) => {
+const read = (harness: CliHarness, path: string) => readFile(join(harness.dir, path), 'utf8');
+const intents = async ({ dir }: CliHarness) => {
   const names = await readdir(join(dir, '.skep/intents'));
   return Promise.all(names.map(async (name) => JSON.parse(await readFile(join(dir, '.skep/intents', name), 'utf8'))));
 };
@@ -29,9 +29,9 @@ spec:
 
 describe('skep create', () => {
   it('writes a spec with the local provider by default, and warns when no controller is running', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('create', 'demo', '--manager-size', '3', '--size', '5')).toBe(0);
-    expect(await read(bench, 'clusters/demo.yaml')).toBe(`apiVersion: skep/v1alpha1
+    const harness = await createCliHarness();
+    expect(await harness.run('create', 'demo', '--manager-size', '3', '--size', '5')).toBe(0);
+    expect(await read(harness, 'clusters/demo.yaml')).toBe(`apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
   name: demo
@@ -43,27 +43,27 @@ spec:
     - name: default
       count: 5
 `);
-    expect(bench.stdout.text()).toBe('clusters/demo.yaml declares demo: local, 8 nodes.\n');
-    expect(bench.stderr.text()).toContain('No controller is running here');
-    expect(await bench.run('validate', 'clusters')).toBe(0);
+    expect(harness.stdout.text()).toBe('clusters/demo.yaml declares demo: local, 8 nodes.\n');
+    expect(harness.stderr.text()).toContain('No controller is running here');
+    expect(await harness.run('validate', 'clusters')).toBe(0);
   });
 
   it('warns immediately when no Docker engine is reachable', async () => {
     const silent = { answers: false, why: 'ENOENT', isApiIncompatible: false } as const;
-    const bench = await createCliBench({ hostPreflight: async () => anExam(silent) });
-    expect(await bench.run('up', 'demo')).toBe(0);
-    expect(bench.stderr.text()).toContain(
+    const harness = await createCliHarness({ hostPreflight: async () => anExam(silent) });
+    expect(await harness.run('up', 'demo')).toBe(0);
+    expect(harness.stderr.text()).toContain(
       'No Docker engine is reachable on this host yet (ENOENT). To diagnose, run: skep doctor',
     );
-    expect(await bench.run('up', 'sim', '--provider', 'simulated')).toBe(0);
-    expect(bench.stderr.text().split('No Docker engine')).toHaveLength(2);
+    expect(await harness.run('up', 'sim', '--provider', 'simulated')).toBe(0);
+    expect(harness.stderr.text().split('No Docker engine')).toHaveLength(2);
   });
 
   it('copies another spec, preserving its comments', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'base.yaml', SHOP);
-    expect(await bench.run('create', 'two', '--from', 'base.yaml', '--size', '4', '--set', 'paused=true')).toBe(0);
-    expect(await read(bench, 'clusters/two.yaml')).toBe(
+    const harness = await createCliHarness();
+    await put(harness.dir, 'base.yaml', SHOP);
+    expect(await harness.run('create', 'two', '--from', 'base.yaml', '--size', '4', '--set', 'paused=true')).toBe(0);
+    expect(await read(harness, 'clusters/two.yaml')).toBe(
       `${SHOP.replace('name: shop', 'name: two').replace('count: 2', 'count: 4')}  paused: true\n`,
     );
   });
@@ -80,110 +80,110 @@ spec:
     [['explain', 'shop'], 'shop is declared, but no controller has observed it yet'],
     [['create', 'demo', '--provider', 'paper'], `Allowed choices are ${PROVIDER_KINDS.join(', ')}`],
   ])('writes nothing when the result would be invalid: %j', async (argv, why) => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/shop.yaml', SHOP);
-    expect(await bench.run(...argv)).toBe(2);
-    expect(bench.stderr.text()).toContain(why);
-    expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['shop.yaml']);
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/shop.yaml', SHOP);
+    expect(await harness.run(...argv)).toBe(2);
+    expect(harness.stderr.text()).toContain(why);
+    expect(await readdir(join(harness.dir, 'clusters'))).toEqual(['shop.yaml']);
   });
 });
 
 describe('skep scale, update and up', () => {
   it('edit the file in place and preserve its mode', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/shop.yaml', SHOP);
-    const { mode } = await stat(join(bench.dir, 'clusters/shop.yaml'));
-    expect(await bench.run('scale', 'shop', 'web=3')).toBe(0);
-    expect(await bench.run('scale', 'shop', '4')).toBe(0);
-    expect(await bench.run('update', 'shop', '--set', 'workers.web.nodeLabels={tier: web}')).toBe(0);
-    expect(await bench.run('up', '--size', '7')).toBe(0);
-    expect(await read(bench, 'clusters/shop.yaml')).toBe(
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/shop.yaml', SHOP);
+    const { mode } = await stat(join(harness.dir, 'clusters/shop.yaml'));
+    expect(await harness.run('scale', 'shop', 'web=3')).toBe(0);
+    expect(await harness.run('scale', 'shop', '4')).toBe(0);
+    expect(await harness.run('update', 'shop', '--set', 'workers.web.nodeLabels={tier: web}')).toBe(0);
+    expect(await harness.run('up', '--size', '7')).toBe(0);
+    expect(await read(harness, 'clusters/shop.yaml')).toBe(
       `${SHOP.replace('count: 2', 'count: 7')}      nodeLabels:\n        tier: web\n`,
     );
-    expect(bench.stdout.text()).toBe(`shop.yaml: spec.workers[0].count 2 → 3
+    expect(harness.stdout.text()).toBe(`shop.yaml: spec.workers[0].count 2 → 3
 shop.yaml: spec.workers[0].count 3 → 4
 shop.yaml: spec.workers[0].nodeLabels unset → {"tier":"web"}
 shop.yaml: spec.workers[0].count 4 → 7
 `);
-    expect((await stat(join(bench.dir, 'clusters/shop.yaml'))).mode).toBe(mode);
-    expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['shop.yaml']);
+    expect((await stat(join(harness.dir, 'clusters/shop.yaml'))).mode).toBe(mode);
+    expect(await readdir(join(harness.dir, 'clusters'))).toEqual(['shop.yaml']);
   });
 
   it("preserve the file's encoding and owner, even when run as root", async () => {
-    const bench = await createCliBench();
-    await mkdir(join(bench.dir, 'clusters'));
-    const [shop, root] = [join(bench.dir, 'clusters/shop.yaml'), process.getuid?.() === 0];
+    const harness = await createCliHarness();
+    await mkdir(join(harness.dir, 'clusters'));
+    const [shop, root] = [join(harness.dir, 'clusters/shop.yaml'), process.getuid?.() === 0];
     const written = (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le');
     await writeFile(shop, written(SHOP));
-    if (root) for (const path of [shop, join(bench.dir, 'clusters')]) await chown(path, 12_345, 12_346);
-    expect(await bench.run('scale', 'shop', 'web=4')).toBe(0);
+    if (root) for (const path of [shop, join(harness.dir, 'clusters')]) await chown(path, 12_345, 12_346);
+    expect(await harness.run('scale', 'shop', 'web=4')).toBe(0);
     expect(Buffer.compare(await readFile(shop), written(SHOP.replace('count: 2', 'count: 4')))).toBe(0);
-    expect(await bench.run('create', 'two', '--specs', 'clusters/new')).toBe(0);
+    expect(await harness.run('create', 'two', '--specs', 'clusters/new')).toBe(0);
     for (const path of ['shop.yaml', 'new', 'new/two.yaml']) {
-      const { uid, gid } = await stat(join(bench.dir, 'clusters', path));
+      const { uid, gid } = await stat(join(harness.dir, 'clusters', path));
       expect([uid, gid]).toEqual(root ? [12_345, 12_346] : [process.getuid?.(), process.getgid?.()]);
     }
   });
 
   it("refuse an invalid change with the parser's message, and write nothing", async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/shop.yaml', SHOP);
-    expect(await bench.run('scale', 'shop', 'managers=2')).toBe(2);
-    expect(bench.stderr.text()).toMatch(/^shop\.yaml:7:\d+: spec\.managers\.count/);
-    expect(bench.stderr.text()).toContain('Nothing was written.');
-    expect(await read(bench, 'clusters/shop.yaml')).toBe(SHOP);
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/shop.yaml', SHOP);
+    expect(await harness.run('scale', 'shop', 'managers=2')).toBe(2);
+    expect(harness.stderr.text()).toMatch(/^shop\.yaml:7:\d+: spec\.managers\.count/);
+    expect(harness.stderr.text()).toContain('Nothing was written.');
+    expect(await read(harness, 'clusters/shop.yaml')).toBe(SHOP);
   });
 
   it('set an autoscaling range, which a fixed count cannot replace by accident', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/shop.yaml', SHOP);
-    expect(await bench.run('scale', 'shop', 'web=2..10')).toBe(0);
-    expect(bench.stdout.text()).toBe('shop.yaml: spec.workers[0].count 2 → {"min":2,"max":10}\n');
-    const ranged = await read(bench, 'clusters/shop.yaml');
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/shop.yaml', SHOP);
+    expect(await harness.run('scale', 'shop', 'web=2..10')).toBe(0);
+    expect(harness.stdout.text()).toBe('shop.yaml: spec.workers[0].count 2 → {"min":2,"max":10}\n');
+    const ranged = await read(harness, 'clusters/shop.yaml');
     expect(ranged).toBe(SHOP.replace('count: 2', 'count: {min: 2, max: 10}'));
-    expect(await bench.run('scale', 'shop', 'web=6')).toBe(2);
-    expect(bench.stderr.text()).toContain('skep scale shop web=6 --for 2h');
-    expect(bench.stderr.text()).toContain('skep update shop --set workers.web.count=6');
-    expect(await bench.run('up', '--size', '6')).toBe(2);
-    expect(await read(bench, 'clusters/shop.yaml')).toBe(ranged);
-    expect(await bench.run('update', 'shop', '--set', 'workers.web.count=6')).toBe(0);
-    expect(await read(bench, 'clusters/shop.yaml')).toBe(SHOP.replace('count: 2', 'count: 6'));
+    expect(await harness.run('scale', 'shop', 'web=6')).toBe(2);
+    expect(harness.stderr.text()).toContain('skep scale shop web=6 --for 2h');
+    expect(harness.stderr.text()).toContain('skep update shop --set workers.web.count=6');
+    expect(await harness.run('up', '--size', '6')).toBe(2);
+    expect(await read(harness, 'clusters/shop.yaml')).toBe(ranged);
+    expect(await harness.run('update', 'shop', '--set', 'workers.web.count=6')).toBe(0);
+    expect(await read(harness, 'clusters/shop.yaml')).toBe(SHOP.replace('count: 2', 'count: 6'));
   });
 
   it('request nodes temporarily without changing the file', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/shop.yaml', SHOP);
-    expect(await bench.run('scale', 'shop', 'web=6', '--for', '2h')).toBe(2);
-    expect(bench.stderr.text()).toContain('skep scale shop web=2..10');
-    expect(await bench.run('scale', 'shop', 'web=2..10')).toBe(0);
-    expect(await bench.run('scale', 'shop', 'web=11', '--for', '2h')).toBe(2);
-    expect(await bench.run('scale', 'shop', 'web=6', '--for', '2h')).toBe(0);
-    expect(bench.stdout.text()).toContain('shop: at least 6 nodes requested for web until');
-    expect(await read(bench, 'clusters/shop.yaml')).toContain('max: 10');
-    expect(await intents(bench)).toMatchObject([{ intent: { kind: 'scale', size: { pool: 'web', count: 6 } } }]);
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/shop.yaml', SHOP);
+    expect(await harness.run('scale', 'shop', 'web=6', '--for', '2h')).toBe(2);
+    expect(harness.stderr.text()).toContain('skep scale shop web=2..10');
+    expect(await harness.run('scale', 'shop', 'web=2..10')).toBe(0);
+    expect(await harness.run('scale', 'shop', 'web=11', '--for', '2h')).toBe(2);
+    expect(await harness.run('scale', 'shop', 'web=6', '--for', '2h')).toBe(0);
+    expect(harness.stdout.text()).toContain('shop: at least 6 nodes requested for web until');
+    expect(await read(harness, 'clusters/shop.yaml')).toContain('max: 10');
+    expect(await intents(harness)).toMatchObject([{ intent: { kind: 'scale', size: { pool: 'web', count: 6 } } }]);
   });
 
   it('up declares the cluster demo when there are no specs', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('up', '--size', '1')).toBe(0);
-    expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['demo.yaml']);
+    const harness = await createCliHarness();
+    expect(await harness.run('up', '--size', '1')).toBe(0);
+    expect(await readdir(join(harness.dir, 'clusters'))).toEqual(['demo.yaml']);
   });
 });
 
 describe('skep rm', () => {
   it('removes only the named spec, and then queues a confirmation', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const other = SHOP.replaceAll('shop', 'lab');
-    await put(bench.dir, 'clusters/all.yaml', `${SHOP}---\n${other}`);
-    await putController(bench.dir);
-    expect(await bench.run('rm', 'lab')).toBe(0);
-    expect(await read(bench, 'clusters/all.yaml')).toBe(SHOP);
-    expect(await bench.run('rm', 'shop')).toBe(0);
-    expect(await readdir(join(bench.dir, 'clusters'))).toEqual([]);
-    const left = await intents(bench);
+    await put(harness.dir, 'clusters/all.yaml', `${SHOP}---\n${other}`);
+    await putController(harness.dir);
+    expect(await harness.run('rm', 'lab')).toBe(0);
+    expect(await read(harness, 'clusters/all.yaml')).toBe(SHOP);
+    expect(await harness.run('rm', 'shop')).toBe(0);
+    expect(await readdir(join(harness.dir, 'clusters'))).toEqual([]);
+    const left = await intents(harness);
     expect(left.map(({ cluster }) => cluster).sort()).toEqual(['lab', 'shop']);
     expect(left[0].intent).toMatchObject({ kind: 'confirm', by: 'ada', until: null });
-    expect(bench.stderr.text()).toBe('');
+    expect(harness.stderr.text()).toBe('');
   });
 
   it('shows on a terminal what will be deleted and when, and asks for the cluster name', async () => {
@@ -193,12 +193,12 @@ describe('skep rm', () => {
       asked.push(question);
       return answer;
     };
-    const bench = await createCliBench({ ask });
-    await put(bench.dir, 'clusters/demo.yaml', SHOP.replace('shop', 'demo'));
-    await putStatus(bench.dir, aStatus());
-    await putController(bench.dir, { deletionGraceMs: 30_000 });
-    expect(await bench.run('rm', 'demo')).toBe(1);
-    expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['demo.yaml']);
+    const harness = await createCliHarness({ ask });
+    await put(harness.dir, 'clusters/demo.yaml', SHOP.replace('shop', 'demo'));
+    await putStatus(harness.dir, aStatus());
+    await putController(harness.dir, { deletionGraceMs: 30_000 });
+    expect(await harness.run('rm', 'demo')).toBe(1);
+    expect(await readdir(join(harness.dir, 'clusters'))).toEqual(['demo.yaml']);
     expect(asked).toMatchInlineSnapshot(`
       [
         "skep removes demo: 3 machines with 3 running tasks, their disks, and the shared infrastructure. This cannot be undone.
@@ -207,64 +207,64 @@ describe('skep rm', () => {
       ]
     `);
     answer = ''; // Ctrl-C
-    expect(await bench.run('rm', 'demo')).toBe(1);
-    expect(await bench.run('rm', 'demo', '--yes-i-know', 'shop')).toBe(2);
+    expect(await harness.run('rm', 'demo')).toBe(1);
+    expect(await harness.run('rm', 'demo', '--yes-i-know', 'shop')).toBe(2);
     answer = 'demo';
-    expect(await bench.run('rm', 'demo')).toBe(0);
-    expect(await intents(bench)).toHaveLength(1);
+    expect(await harness.run('rm', 'demo')).toBe(0);
+    expect(await intents(harness)).toHaveLength(1);
   });
 
   it('does not prompt when nothing is lost, and reports that the swarm keeps running', async () => {
-    const bench = await createCliBench({ ask: async () => 'no' });
-    await put(bench.dir, 'clusters/shop.yaml', `${SHOP}  deletionPolicy: Retain\n`);
-    await putStatus(bench.dir, aStatus('shop'));
-    expect(await bench.run('rm', 'shop')).toBe(0);
-    expect(bench.stdout.text()).toContain(
+    const harness = await createCliHarness({ ask: async () => 'no' });
+    await put(harness.dir, 'clusters/shop.yaml', `${SHOP}  deletionPolicy: Retain\n`);
+    await putStatus(harness.dir, aStatus('shop'));
+    expect(await harness.run('rm', 'shop')).toBe(0);
+    expect(harness.stdout.text()).toContain(
       'shop: its deletionPolicy is Retain, so it keeps running, but skep no longer manages it',
     );
   });
 
   it('refuses an unknown cluster', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('rm', 'nobody')).toBe(2);
+    const harness = await createCliHarness();
+    expect(await harness.run('rm', 'nobody')).toBe(2);
   });
 });
 
 describe('skep pause, resume, confirm and retry', () => {
   it('queue their intents in the inbox', async () => {
-    const bench = await createCliBench();
-    await putStatus(bench.dir, aStatus());
-    expect(await bench.run('pause', 'demo', '--reason', 'maintenance', '--for', '2h')).toBe(0);
-    expect(await intents(bench)).toMatchObject([
-      { cluster: 'demo', intent: { kind: 'pause', reason: 'maintenance', until: bench.clock.now() + 7_200_000 } },
+    const harness = await createCliHarness();
+    await putStatus(harness.dir, aStatus());
+    expect(await harness.run('pause', 'demo', '--reason', 'maintenance', '--for', '2h')).toBe(0);
+    expect(await intents(harness)).toMatchObject([
+      { cluster: 'demo', intent: { kind: 'pause', reason: 'maintenance', until: harness.clock.now() + 7_200_000 } },
     ]);
-    expect(await bench.run('pause', 'demo', '--for', '0s')).toBe(2);
-    expect(await intents(bench)).toHaveLength(1);
-    expect(await bench.run('resume', 'demo')).toBe(0);
-    expect(await bench.run('confirm', 'demo')).toBe(0);
-    expect(await bench.run('retry', 'demo')).toBe(0);
-    expect(await bench.run('rebalance', 'demo', '--reason', 'new nodes are empty')).toBe(0);
-    expect((await intents(bench)).map(({ intent }) => intent.kind).sort()).toEqual([
+    expect(await harness.run('pause', 'demo', '--for', '0s')).toBe(2);
+    expect(await intents(harness)).toHaveLength(1);
+    expect(await harness.run('resume', 'demo')).toBe(0);
+    expect(await harness.run('confirm', 'demo')).toBe(0);
+    expect(await harness.run('retry', 'demo')).toBe(0);
+    expect(await harness.run('rebalance', 'demo', '--reason', 'new nodes are empty')).toBe(0);
+    expect((await intents(harness)).map(({ intent }) => intent.kind).sort()).toEqual([
       'confirm',
       'pause',
       'rebalance',
       'resume',
       'retry',
     ]);
-    expect(bench.stderr.text()).toContain('No controller is running here, so nothing happens yet');
+    expect(harness.stderr.text()).toContain('No controller is running here, so nothing happens yet');
   });
 
   it('warn that resuming starts the deletion when the spec is missing', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const why = 'paused by ada; its document is missing, so 30s after the end of the pause skep deletes the cluster';
     const hold = { reason: 'Paused', what: 'x', since: new Date(0).toISOString(), release: 'z' } as const;
-    await putStatus(bench.dir, aStatus('demo', { holds: [{ ...hold, why, beginsDeletion: true }] }));
-    expect(await bench.run('resume', 'demo')).toBe(0);
-    expect(bench.stderr.text()).toContain(`demo was ${why}. To retain the cluster without a spec: skep pause demo`);
+    await putStatus(harness.dir, aStatus('demo', { holds: [{ ...hold, why, beginsDeletion: true }] }));
+    expect(await harness.run('resume', 'demo')).toBe(0);
+    expect(harness.stderr.text()).toContain(`demo was ${why}. To retain the cluster without a spec: skep pause demo`);
   });
 
   it('confirm a single change by its digest, and only a pending one', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const hold = {
       reason: 'ReplacementHeld',
       what: 'x',
@@ -272,22 +272,22 @@ describe('skep pause, resume, confirm and retry', () => {
       since: new Date(0).toISOString(),
       release: 'z',
     } as const;
-    await putStatus(bench.dir, aStatus('demo', { holds: [{ ...hold, change: '3f2a' }] }));
-    expect(await bench.run('confirm', 'demo', '--change', '3f2b')).toBe(2);
-    expect(bench.stderr.text()).toContain('demo has no held change 3f2b (held: 3f2a)');
-    expect(await bench.run('confirm', 'demo', '--change', '3f2a')).toBe(0);
-    expect(await intents(bench)).toMatchObject([{ intent: { kind: 'confirm-change', change: '3f2a' } }]);
+    await putStatus(harness.dir, aStatus('demo', { holds: [{ ...hold, change: '3f2a' }] }));
+    expect(await harness.run('confirm', 'demo', '--change', '3f2b')).toBe(2);
+    expect(harness.stderr.text()).toContain('demo has no held change 3f2b (held: 3f2a)');
+    expect(await harness.run('confirm', 'demo', '--change', '3f2a')).toBe(0);
+    expect(await intents(harness)).toMatchObject([{ intent: { kind: 'confirm-change', change: '3f2a' } }]);
   });
 
   it('include the spec hash in rollout intents', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/shop.yaml', SHOP);
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/shop.yaml', SHOP);
     const specHash = specHashOf(parseFile('', SHOP).documents[0]?.spec as ClusterSpec);
-    expect(await bench.run('abort', 'shop', '--reason', 'wrong image')).toBe(0);
-    expect(await intents(bench)).toMatchObject([{ intent: { kind: 'abort', reason: 'wrong image', specHash } }]);
-    await put(bench.dir, 'clusters/again.yaml', SHOP);
-    expect(await bench.run('rollout', 'shop', '--now')).toBe(0);
-    const said = (await intents(bench)).find(({ intent }) => intent.kind === 'rollout');
+    expect(await harness.run('abort', 'shop', '--reason', 'wrong image')).toBe(0);
+    expect(await intents(harness)).toMatchObject([{ intent: { kind: 'abort', reason: 'wrong image', specHash } }]);
+    await put(harness.dir, 'clusters/again.yaml', SHOP);
+    expect(await harness.run('rollout', 'shop', '--now')).toBe(0);
+    const said = (await intents(harness)).find(({ intent }) => intent.kind === 'rollout');
     expect(said.intent).toMatchObject({ reason: null, specHash: null });
   });
 });

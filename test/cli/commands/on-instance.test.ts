@@ -6,7 +6,7 @@ import { createTableDisk } from '../../../src/main/table-disk.ts';
 import { createTableFiles } from '../../../src/providers/aws/table/files.ts';
 import { anInstanceSpec } from '../../support/aws/an-instance-spec.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aController, aStatus } from '../support/status-builder.ts';
 
 const OWNER = 'skep-prod-Controller';
@@ -17,7 +17,7 @@ async function laptop(owner: string, env: CliContext['env'] = {}) {
   const files = createTableFiles(table, owner);
   const opened = new Set<string>();
   const network = { isDown: false };
-  const bench = await createCliBench({
+  const harness = await createCliHarness({
     env,
     async sharedState(name, id, region) {
       opened.add(`${name} ${id} ${region}`);
@@ -34,15 +34,15 @@ async function laptop(owner: string, env: CliContext['env'] = {}) {
   const { status, ...file } = aStatus('prod', { provider: 'aws' });
   await publish('prod.json', { ...file, status: { ...status, controller: { ...status.controller, owner } } });
   await publish('_controller.json', aController({ owner }));
-  return { ...bench, files, opened, network, publish };
+  return { ...harness, files, opened, network, publish };
 }
 
 describe('a cluster whose controller has its own instance', () => {
   async function withSpec() {
-    const bench = await laptop(OWNER, { AWS_REGION: 'us-east-2' });
-    await mkdir(join(bench.dir, 'clusters'));
-    await writeFile(join(bench.dir, 'clusters/prod.yaml'), JSON.stringify(anInstanceSpec()));
-    return bench;
+    const harness = await laptop(OWNER, { AWS_REGION: 'us-east-2' });
+    await mkdir(join(harness.dir, 'clusters'));
+    await writeFile(join(harness.dir, 'clusters/prod.yaml'), JSON.stringify(anInstanceSpec()));
+    return harness;
   }
 
   it.each([['status', 'prod'], ['status'], ['ls']])(

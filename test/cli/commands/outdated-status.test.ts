@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { evaluateWait } from '../../../src/wait/evaluate-wait.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aStatus, put, putStatus } from '../support/status-builder.ts';
 
 describe('a command that sees only an outdated status', () => {
   it('skep rm confirms no deletion while the spec file exists with errors', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/demo.yaml', 'spec: [');
-    await putStatus(bench.dir, aStatus('demo', { source: { path: 'demo.yaml', line: 1, commit: null } }));
-    expect(await bench.run('rm', 'demo', '--yes-i-know', 'demo')).toBe(2);
-    expect(bench.stderr.text()).toContain('demo.yaml still exists, with errors');
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/demo.yaml', 'spec: [');
+    await putStatus(harness.dir, aStatus('demo', { source: { path: 'demo.yaml', line: 1, commit: null } }));
+    expect(await harness.run('rm', 'demo', '--yes-i-know', 'demo')).toBe(2);
+    expect(harness.stderr.text()).toContain('demo.yaml still exists, with errors');
   });
 
   it('skep ls says that no controller is running', async () => {
-    const bench = await createCliBench();
-    await putStatus(bench.dir, aStatus('demo'));
-    await bench.run('ls');
-    expect(bench.stderr.text()).toContain('No controller is running');
+    const harness = await createCliHarness();
+    await putStatus(harness.dir, aStatus('demo'));
+    await harness.run('ls');
+    expect(harness.stderr.text()).toContain('No controller is running');
   });
 
   it('skep wait --for StacksReady keeps waiting while the swarm cannot be observed', () => {

@@ -9,7 +9,7 @@ import { toStoredInfrastructure } from '../../../src/model/status/stored-infrast
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMachine, anInfrastructure, anObserved, aRecord, aSpec } from '../../support/planner/builders.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 /** As a status file has it. */
@@ -64,10 +64,10 @@ const steady = (text: string) =>
 describe('skep plan', () => {
   it('shows the diff, forecast, digest and summary for a new cluster', async () => {
     const closed = { count: 0 };
-    const bench = await createCliBench({ provider: async () => showing(anObserved(), closed) });
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan', '--detailed-exitcode')).toBe(3);
-    expect(steady(bench.stdout.text())).toMatchInlineSnapshot(`
+    const harness = await createCliHarness({ provider: async () => showing(anObserved(), closed) });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan', '--detailed-exitcode')).toBe(3);
+    expect(steady(harness.stdout.text())).toMatchInlineSnapshot(`
       "demo  (simulated)  demo.yaml:1
         + cluster demo  simulated
         + pool managers  0 → 1 nodes
@@ -107,16 +107,16 @@ describe('skep plan', () => {
   });
 
   it('exits 0 without --detailed-exitcode', async () => {
-    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan')).toBe(0);
+    const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan')).toBe(0);
   });
 
   it('escapes external text in Markdown output', async () => {
-    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
-    await put(bench.dir, 'clusters/de`mo`|<b>.yaml', DEMO);
-    expect(await bench.run('plan', '-o', 'markdown')).toBe(0);
-    const text = bench.stdout.text();
+    const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
+    await put(harness.dir, 'clusters/de`mo`|<b>.yaml', DEMO);
+    expect(await harness.run('plan', '-o', 'markdown')).toBe(0);
+    const text = harness.stdout.text();
     expect(steady(text).slice(0, 400)).toMatchInlineSnapshot(`
       "### skep plan: 3 to create, 0 to change, 0 to remove
 
@@ -138,28 +138,30 @@ describe('skep plan', () => {
   });
 
   it('treats a name declared in two specs as invalid input, plans nothing for it, and reports both locations', async () => {
-    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
-    await put(bench.dir, 'clusters/a.yaml', DEMO);
-    await put(bench.dir, 'clusters/b.yaml', DEMO);
-    expect(await bench.run('plan', '-o', 'json', '--detailed-exitcode')).toBe(2);
-    const { pending, plans } = planListSchema.parse(JSON.parse(bench.stdout.text()));
+    const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
+    await put(harness.dir, 'clusters/a.yaml', DEMO);
+    await put(harness.dir, 'clusters/b.yaml', DEMO);
+    expect(await harness.run('plan', '-o', 'json', '--detailed-exitcode')).toBe(2);
+    const { pending, plans } = planListSchema.parse(JSON.parse(harness.stdout.text()));
     expect(pending).toBe(false);
     expect(plans).toMatchObject([{ name: 'demo', place: 'a.yaml:1, b.yaml:1', holds: [{ reason: 'NameConflict' }] }]);
     expect(plans[0]?.holds[0]?.why).toContain('a.yaml:1, b.yaml:1');
-    expect(bench.stderr.text()).toContain('b.yaml:1:1: demo is also declared at a.yaml:1, so neither spec is applied');
-    await bench.run('plan');
-    expect(bench.stdout.text()).toContain('Plan: nothing until the holds are cleared.');
+    expect(harness.stderr.text()).toContain(
+      'b.yaml:1:1: demo is also declared at a.yaml:1, so neither spec is applied',
+    );
+    await harness.run('plan');
+    expect(harness.stdout.text()).toContain('Plan: nothing until the holds are cleared.');
     // Asked for alone it is no less in conflict; a file from elsewhere is the next version of one of them.
-    expect(await bench.run('plan', 'clusters/a.yaml')).toBe(2);
-    await put(bench.dir, 'next.yaml', DEMO);
-    expect(await bench.run('plan', 'next.yaml')).toBe(0);
+    expect(await harness.run('plan', 'clusters/a.yaml')).toBe(2);
+    await put(harness.dir, 'next.yaml', DEMO);
+    expect(await harness.run('plan', 'next.yaml')).toBe(0);
   });
 
   it('writes JSON with every step', async () => {
-    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan', '-o', 'json')).toBe(0);
-    expect(planListSchema.parse(JSON.parse(bench.stdout.text()))).toMatchObject({
+    const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan', '-o', 'json')).toBe(0);
+    expect(planListSchema.parse(JSON.parse(harness.stdout.text()))).toMatchObject({
       kind: 'PlanList',
       pending: true,
       summary: { make: 3, change: 0, takeAway: 0 },
@@ -169,26 +171,26 @@ describe('skep plan', () => {
 
   /** After a change: `npm run docs`. */
   it('has an up-to-date schema in the repository', async () => {
-    const bench = await createCliBench();
-    expect(await bench.run('schema', 'plan')).toBe(0);
-    await expect(bench.stdout.text()).toMatchFileSnapshot('../../../manifests/schema/planlist.v1alpha1.json');
+    const harness = await createCliHarness();
+    expect(await harness.run('schema', 'plan')).toBe(0);
+    await expect(harness.stdout.text()).toMatchFileSnapshot('../../../manifests/schema/planlist.v1alpha1.json');
   });
 
   it('needs no provider with --observed', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const { record, infrastructure, swarm } = anObserved();
     const file = aStatus('demo', { observation: { record, infrastructure: kept(infrastructure), swarm } });
-    await put(bench.dir, 'seen.json', file);
-    await put(bench.dir, 'demo.yaml', DEMO);
-    expect(await bench.run('plan', 'demo.yaml', '--observed', 'seen.json')).toBe(0);
-    expect(bench.stdout.text()).toContain('Plan: 3 to create, 0 to change, 0 to remove.');
-    await put(bench.dir, 'other.yaml', DEMO.replace('name: demo', 'name: other'));
-    expect(await bench.run('plan', 'other.yaml', '--observed', 'seen.json')).toBe(2);
-    expect(bench.stderr.text()).toContain('seen.json is the status of demo');
+    await put(harness.dir, 'seen.json', file);
+    await put(harness.dir, 'demo.yaml', DEMO);
+    expect(await harness.run('plan', 'demo.yaml', '--observed', 'seen.json')).toBe(0);
+    expect(harness.stdout.text()).toContain('Plan: 3 to create, 0 to change, 0 to remove.');
+    await put(harness.dir, 'other.yaml', DEMO.replace('name: demo', 'name: other'));
+    expect(await harness.run('plan', 'other.yaml', '--observed', 'seen.json')).toBe(2);
+    expect(harness.stderr.text()).toContain('seen.json is the status of demo');
   });
 
   it('plans creations, changes and deletions for a directory from a directory of status files', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const machines = [aMachine('gone-managers-aaaa')];
     const observed = anObserved({
       record: ok(aRecord({ spec: aSpec({ name: 'gone' }) })),
@@ -196,78 +198,78 @@ describe('skep plan', () => {
     });
     const { record, infrastructure, swarm } = observed;
     await put(
-      bench.dir,
+      harness.dir,
       'seen/gone.json',
       aStatus('gone', { observation: { record, infrastructure: kept(infrastructure), swarm } }),
     );
-    await put(bench.dir, 'seen/old.json', aStatus('old', { phase: 'Deleted' }));
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan', '--observed', 'seen', '--detailed-exitcode')).toBe(3);
-    expect(bench.stdout.text()).toContain('+ cluster demo');
-    expect(bench.stdout.text()).toContain('removes machine gone-managers-aaaa');
-    expect(bench.stdout.text()).toContain('Plan: 3 to create, 0 to change, 1 to remove.');
-    expect(bench.stdout.text()).not.toContain('old');
+    await put(harness.dir, 'seen/old.json', aStatus('old', { phase: 'Deleted' }));
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan', '--observed', 'seen', '--detailed-exitcode')).toBe(3);
+    expect(harness.stdout.text()).toContain('+ cluster demo');
+    expect(harness.stdout.text()).toContain('removes machine gone-managers-aaaa');
+    expect(harness.stdout.text()).toContain('Plan: 3 to create, 0 to change, 1 to remove.');
+    expect(harness.stdout.text()).not.toContain('old');
   });
 
   it('shows the stacks of a new cluster, and the errors in their files', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'seen/old.json', aStatus('old', { phase: 'Deleted' }));
+    const harness = await createCliHarness();
+    await put(harness.dir, 'seen/old.json', aStatus('old', { phase: 'Deleted' }));
     await writeFile(
-      join(bench.dir, 'docker'),
+      join(harness.dir, 'docker'),
       `#!/bin/sh\necho '{"services": {"web": {"image": "web", "privileged": true}}}'\n`,
       {
         mode: 0o755,
       },
     );
-    vi.stubEnv('PATH', bench.dir);
+    vi.stubEnv('PATH', harness.dir);
     const stacks =
       '  stacks: [{name: shop, compose: [shop.yaml]}, {name: none, compose: [none.yaml]}, {name: bare, compose: [shop.yaml], env: none.env}]';
-    await put(bench.dir, 'clusters/demo.yaml', `${DEMO.trimEnd()}\n${stacks}\n`);
-    await put(bench.dir, 'clusters/shop.yaml', 'services: {web: {image: web}}');
-    await bench.run('plan', '--observed', 'seen');
+    await put(harness.dir, 'clusters/demo.yaml', `${DEMO.trimEnd()}\n${stacks}\n`);
+    await put(harness.dir, 'clusters/shop.yaml', 'services: {web: {image: web}}');
+    await harness.run('plan', '--observed', 'seen');
     vi.unstubAllEnvs();
-    expect(bench.stdout.text()).toMatch(/stack none.*does not exist/);
-    expect(bench.stdout.text().replace(/\s+/g, ' ')).toContain(
+    expect(harness.stdout.text()).toMatch(/stack none.*does not exist/);
+    expect(harness.stdout.text().replace(/\s+/g, ' ')).toContain(
       '! stack bare its env file is not available here, so this plan',
     );
-    expect(bench.stdout.text()).toContain('+ service shop_web');
-    expect(bench.stdout.text()).toContain('! stack shop: Swarm ignores these options: privileged of web');
+    expect(harness.stdout.text()).toContain('+ service shop_web');
+    expect(harness.stdout.text()).toContain('! stack shop: Swarm ignores these options: privileged of web');
   });
 
   it('refuses a directory with an unreadable status, whose cluster would otherwise be planned as new', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'seen/demo.json', '{');
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan', '--observed', 'seen')).toBe(2);
-    expect(bench.stderr.text()).toContain('demo.json: not valid JSON');
+    const harness = await createCliHarness();
+    await put(harness.dir, 'seen/demo.json', '{');
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan', '--observed', 'seen')).toBe(2);
+    expect(harness.stderr.text()).toContain('demo.json: not valid JSON');
   });
 
   it('asks for a newer status when the saved one has failed observations', async () => {
     const problem = { kind: 'unreachable', what: 'the Docker engine', detail: 'no such socket' } as const;
     const { record } = anObserved();
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     await put(
-      bench.dir,
+      harness.dir,
       'seen.json',
       aStatus('demo', { observation: { record, infrastructure: fail(problem), swarm: fail(problem) } }),
     );
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan', '--observed', 'seen.json')).toBe(1);
-    expect(bench.stderr.text()).toContain('Use a newer status file');
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan', '--observed', 'seen.json')).toBe(1);
+    expect(harness.stderr.text()).toContain('Use a newer status file');
   });
 
   it('shows what is deleted when a spec is missing', async () => {
     const spec = aSpec({ name: 'demo' });
     const machines = [aMachine('demo-managers-aaaa')];
     const observed = anObserved({ record: ok(aRecord({ spec })), infrastructure: ok(anInfrastructure(machines)) });
-    const bench = await createCliBench({ provider: async () => showing(observed) });
-    await put(bench.dir, 'clusters/other.txt', '');
-    await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
-    await putController(bench.dir);
-    expect(await bench.run('plan')).toBe(0);
-    expect(bench.stdout.text()).toContain('demo  (simulated)  spec removed');
-    expect(bench.stdout.text()).toContain('removes machine demo-managers-aaaa');
-    expect(bench.stdout.text()).toContain('Plan: 0 to create, 0 to change, 1 to remove.');
+    const harness = await createCliHarness({ provider: async () => showing(observed) });
+    await put(harness.dir, 'clusters/other.txt', '');
+    await putStatus(harness.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
+    await putController(harness.dir);
+    expect(await harness.run('plan')).toBe(0);
+    expect(harness.stdout.text()).toContain('demo  (simulated)  spec removed');
+    expect(harness.stdout.text()).toContain('removes machine demo-managers-aaaa');
+    expect(harness.stdout.text()).toContain('Plan: 0 to create, 0 to change, 1 to remove.');
   });
 
   it.each<[string, Partial<ClusterStatus>, RegExp, string]>([
@@ -286,73 +288,77 @@ describe('skep plan', () => {
   ])('reports for a missing spec %s', async (_, status, told, sum) => {
     const machines = [aMachine('demo-managers-aaaa')];
     const record = ok(aRecord({ spec: aSpec({ name: 'demo' }) }));
-    const bench = await createCliBench({
+    const harness = await createCliHarness({
       provider: async () => showing(anObserved({ record, infrastructure: ok(anInfrastructure(machines)) })),
     });
-    await put(bench.dir, 'clusters/other.txt', '');
-    await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true, ...status }));
-    expect(await bench.run('plan')).toBe(0);
-    expect(bench.stdout.text()).toMatch(told);
-    expect(bench.stdout.text()).toContain(sum);
+    await put(harness.dir, 'clusters/other.txt', '');
+    await putStatus(harness.dir, aStatus('demo', { provider: 'simulated', simulated: true, ...status }));
+    expect(await harness.run('plan')).toBe(0);
+    expect(harness.stdout.text()).toMatch(told);
+    expect(harness.stdout.text()).toContain(sum);
   });
 
   it("reports what is deleted with a swarm on the user's servers, although its steps name only servers", async () => {
     const spec = aHostsSpec({ more: '  deletionPolicy: Delete' });
     const infrastructure = ok(anInfrastructure([aMachine('m1')]));
     const observed = anObserved({ record: ok(aRecord({ spec })), infrastructure });
-    const bench = await createCliBench({ provider: async () => showing(observed) });
-    await put(bench.dir, 'clusters/other.txt', '');
-    await putStatus(bench.dir, aStatus('demo', { provider: 'hosts' }));
-    await bench.run('plan');
-    expect(bench.stdout.text().replace(/\n\s+/g, ' ')).toContain(
+    const harness = await createCliHarness({ provider: async () => showing(observed) });
+    await put(harness.dir, 'clusters/other.txt', '');
+    await putStatus(harness.dir, aStatus('demo', { provider: 'hosts' }));
+    await harness.run('plan');
+    expect(harness.stdout.text().replace(/\n\s+/g, ' ')).toContain(
       'this deletes the swarm with its services, secrets and configs; to leave it running, unmanaged: skep release demo',
     );
   });
 
   it('lists a cluster with a missing spec first', async () => {
     const record = ok(aRecord({ spec: aSpec({ name: 'demo' }) }));
-    const bench = await createCliBench({ provider: async () => showing(anObserved({ record })) });
-    await put(bench.dir, 'clusters/also.yaml', DEMO.replace('name: demo', 'name: also'));
-    await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
-    await bench.run('plan');
-    expect(bench.stdout.text()).toMatch(/^demo {2}\(simulated\) {2}spec removed\n/);
-    expect(bench.stdout.text()).toContain('\nalso  (simulated)  also.yaml:1');
+    const harness = await createCliHarness({ provider: async () => showing(anObserved({ record })) });
+    await put(harness.dir, 'clusters/also.yaml', DEMO.replace('name: demo', 'name: also'));
+    await putStatus(harness.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
+    await harness.run('plan');
+    expect(harness.stdout.text()).toMatch(/^demo {2}\(simulated\) {2}spec removed\n/);
+    expect(harness.stdout.text()).toContain('\nalso  (simulated)  also.yaml:1');
   });
 
   it('exits 1 and reports what could not be observed', async () => {
     const problem = { kind: 'unreachable', what: 'the Docker engine', detail: 'no such socket' } as const;
     const observed = anObserved({ infrastructure: fail(problem), swarm: fail(problem) });
-    const bench = await createCliBench({ provider: async () => showing(observed) });
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan')).toBe(1);
-    expect(bench.stdout.text()).toContain('✗ could not observe: the Docker engine is unreachable: no such socket');
-    expect(bench.stdout.text()).toContain('Plan: unknown, because skep could not observe everything.');
-    expect(bench.stderr.text()).toContain('--observed');
+    const harness = await createCliHarness({ provider: async () => showing(observed) });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan')).toBe(1);
+    expect(harness.stdout.text()).toContain('✗ could not observe: the Docker engine is unreachable: no such socket');
+    expect(harness.stdout.text()).toContain('Plan: unknown, because skep could not observe everything.');
+    expect(harness.stderr.text()).toContain('--observed');
   });
 
   it('prints validation errors, exits 2, and still plans the valid specs', async () => {
-    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    await put(bench.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1').replace('name: demo', 'name: bad'));
-    expect(await bench.run('plan')).toBe(2);
-    expect(bench.stderr.text()).toContain('bad.yaml:6:14: unknown key "cuont"');
-    expect(bench.stdout.text()).toContain('Plan: 3 to create, 0 to change, 0 to remove. Some files have errors');
+    const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    await put(
+      harness.dir,
+      'clusters/bad.yaml',
+      DEMO.replace('count: 1', 'cuont: 1').replace('name: demo', 'name: bad'),
+    );
+    expect(await harness.run('plan')).toBe(2);
+    expect(harness.stderr.text()).toContain('bad.yaml:6:14: unknown key "cuont"');
+    expect(harness.stdout.text()).toContain('Plan: 3 to create, 0 to change, 0 to remove. Some files have errors');
   });
 
   it('does not report that everything is as declared when a file is unreadable', async () => {
-    const bench = await createCliBench({ provider: async () => showing(anObserved()) });
-    await put(bench.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1'));
-    expect(await bench.run('plan')).toBe(2);
-    expect(bench.stdout.text()).toBe('Plan: no changes. Some files have errors, see above.\n');
+    const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
+    await put(harness.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1'));
+    expect(await harness.run('plan')).toBe(2);
+    expect(harness.stdout.text()).toBe('Plan: no changes. Some files have errors, see above.\n');
   });
 
   it('prints normalized specs with --show-spec', async () => {
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan', '--show-spec')).toBe(0);
-    expect(bench.stdout.text()).toContain('drainTimeout: 15m');
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan', '--show-spec')).toBe(0);
+    expect(harness.stdout.text()).toContain('drainTimeout: 15m');
     const { parseFile } = await import('../../../src/model/cluster-spec/parse.ts');
-    expect(parseFile('x', bench.stdout.text()).documents[0]?.complaints).toEqual([]);
+    expect(parseFile('x', harness.stdout.text()).documents[0]?.complaints).toEqual([]);
   });
 
   it('requests a preview from the provider only with --change-sets, in every output format', async () => {
@@ -363,15 +369,15 @@ describe('skep plan', () => {
       return ok(['skep-demo-Base: Modify Outside (AWS::EC2::SecurityGroup)']);
     };
     const provider = async () => ({ ...world, infrastructure: { ...world.infrastructure, preview } }) as Provider;
-    const bench = await createCliBench({ provider });
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    await bench.run('plan');
-    expect([asked, bench.stdout.text()]).toEqual([[], expect.not.stringContaining('Outside')]);
-    await bench.run('plan', '--change-sets');
+    const harness = await createCliHarness({ provider });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    await harness.run('plan');
+    expect([asked, harness.stdout.text()]).toEqual([[], expect.not.stringContaining('Outside')]);
+    await harness.run('plan', '--change-sets');
     expect(asked).toEqual(['demo']);
-    expect(bench.stdout.text()).toContain('Δ skep-demo-Base: Modify Outside');
+    expect(harness.stdout.text()).toContain('Δ skep-demo-Base: Modify Outside');
     for (const form of ['json', 'markdown']) {
-      const other = await createCliBench({ provider });
+      const other = await createCliHarness({ provider });
       await put(other.dir, 'clusters/demo.yaml', DEMO);
       await other.run('plan', '--change-sets', '-o', form);
       expect(other.stdout.text()).toContain('skep-demo-Base: Modify Outside');
@@ -383,10 +389,10 @@ describe('skep plan', () => {
     const world = showing(anObserved());
     const preview = async () => fail({ kind: 'refused', field: null, detail: 'not allowed' });
     const provider = async () => ({ ...world, infrastructure: { ...world.infrastructure, preview } }) as Provider;
-    const bench = await createCliBench({ provider });
-    await put(bench.dir, 'clusters/demo.yaml', DEMO);
-    expect(await bench.run('plan', '--change-sets')).toBe(1);
-    expect(bench.stdout.text()).toContain('could not observe: not allowed');
-    expect(await bench.run('plan', '--change-sets', '--observed', 'status')).toBe(2);
+    const harness = await createCliHarness({ provider });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan', '--change-sets')).toBe(1);
+    expect(harness.stdout.text()).toContain('could not observe: not allowed');
+    expect(await harness.run('plan', '--change-sets', '--observed', 'status')).toBe(2);
   });
 });

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
 
 async function createCliWithController(
@@ -9,22 +9,22 @@ async function createCliWithController(
   answer: string | null = 'yes',
   reachable = 3,
 ) {
-  const bench = await createCliBench({ ask: async () => answer });
+  const harness = await createCliHarness({ ask: async () => answer });
   const nodes = [
     aNode('m1', { role: 'manager', pool: 'managers', signs: ['RebootNeeded'] }),
     aNode('w1', { signs: ['RebootNeeded', 'DiskFull'] }),
     aNode('w2'),
   ];
   await putStatus(
-    bench.dir,
+    harness.dir,
     aStatus('prod', { provider, nodes, managers: { members: 3, reachable, quorum: 2, margin: 1, leader: 'm1' } }),
   );
   const intents = async () => {
-    const folder = join(bench.dir, '.skep/intents');
+    const folder = join(harness.dir, '.skep/intents');
     const names = await readdir(folder).catch(() => []);
     return Promise.all(names.map(async (name) => JSON.parse(await readFile(join(folder, name), 'utf8')).intent));
   };
-  return { ...bench, intents };
+  return { ...harness, intents };
 }
 
 describe('skep reboot', () => {

@@ -17,9 +17,9 @@ describe('skep recover', () => {
     const workspace = await createCliWithController({ answer: 'y' });
     const [, , survivor] = await lose(workspace, 2);
     expect(await workspace.run('recover', 'demo')).toBe(1);
-    expect(workspace.bench.stdout.text()).toContain(`1. ${survivor} becomes the only manager of swarm`);
-    expect(workspace.bench.stdout.text()).toContain('2. skep creates new managers until there are 3, as declared');
-    expect(workspace.bench.stderr.text()).toContain('You did not answer yes. Nothing was done.');
+    expect(workspace.harness.stdout.text()).toContain(`1. ${survivor} becomes the only manager of swarm`);
+    expect(workspace.harness.stdout.text()).toContain('2. skep creates new managers until there are 3, as declared');
+    expect(workspace.harness.stderr.text()).toContain('You did not answer yes. Nothing was done.');
     expect(await workspace.intents()).toEqual([]);
     expect((await recordOf(workspace.sim)).intents).toEqual([]);
   });
@@ -67,7 +67,7 @@ describe('skep recover', () => {
     const workspace = await createCliWithController({ answer: 'yes' });
     await lose(workspace, lost);
     expect(await workspace.run('recover', 'demo', ...flags)).toBe(1);
-    expect(workspace.bench.stderr.text()).toContain(words);
+    expect(workspace.harness.stderr.text()).toContain(words);
     expect(await workspace.intents()).toEqual([]);
   });
 
@@ -77,9 +77,9 @@ describe('skep recover', () => {
       await workspace.sim.acts.autolock(workspace.sim.cluster, true);
       await reconcileFor(workspace.sim, 10_000);
       await lose(workspace, 2);
-      await writeFile(join(workspace.bench.dir, 'right'), `To unlock, use:\n\n    ${UNLOCK_KEY}\n`);
-      await writeFile(join(workspace.bench.dir, 'wrong'), 'SWMKEY-1-another');
-      await writeFile(join(workspace.bench.dir, 'none'), 'c0ffee');
+      await writeFile(join(workspace.harness.dir, 'right'), `To unlock, use:\n\n    ${UNLOCK_KEY}\n`);
+      await writeFile(join(workspace.harness.dir, 'wrong'), 'SWMKEY-1-another');
+      await writeFile(join(workspace.harness.dir, 'none'), 'c0ffee');
       return workspace;
     }
     /** `docker swarm init --force-new-cluster`, as Docker's pages say it: its engine is in no swarm then. */
@@ -126,7 +126,7 @@ describe('skep recover', () => {
       const workspace = await locked();
       const before = machines(workspace);
       expect(await workspace.run('recover', 'demo', ...flags)).toBe(code);
-      expect(workspace.bench.stderr.text()).toContain(words);
+      expect(workspace.harness.stderr.text()).toContain(words);
       expect(await workspace.intents()).toEqual([]);
       expect(machines(workspace)).toEqual(before);
     });
@@ -144,7 +144,7 @@ describe('skep recover', () => {
       const [last] = await namesOf(workspace.sim, 'managers');
       await before(workspace, last as MachineId);
       expect(await workspace.run('recover', 'demo', '--start-over')).toBe(1);
-      expect(workspace.bench.stderr.text()).toContain(words);
+      expect(workspace.harness.stderr.text()).toContain(words);
       expect(await workspace.run('recover', 'demo', '--unlock-key-file', 'right')).toBe(0);
       expect(said(workspace)).toContain('skep unlocks the keys on the disk of');
       await workspace.sim.keep(600_000);
@@ -180,7 +180,7 @@ describe('skep recover', () => {
     await sim.acts.autolock(sim.cluster, true);
     await reconcileFor(sim, 10_000);
     const [, , , , other] = await lose(workspace, 3);
-    await writeFile(join(workspace.bench.dir, 'right'), UNLOCK_KEY);
+    await writeFile(join(workspace.harness.dir, 'right'), UNLOCK_KEY);
     expect(await workspace.run('recover', 'demo', '--unlock-key-file', 'right')).toBe(0);
     const unlock = `docker exec -it ${other} docker swarm unlock`;
     expect(said(workspace)).toContain(
@@ -213,9 +213,9 @@ describe('skep recover', () => {
 
   it('requires a running controller, because only the controller may change a cluster', async () => {
     const workspace = await createCliWithController();
-    await put(workspace.bench.dir, 'status/demo.json', workspace.sim.status());
-    expect(await workspace.bench.run('recover', 'demo')).toBe(1);
-    expect(workspace.bench.stderr.text()).toContain('No controller is running here');
+    await put(workspace.harness.dir, 'status/demo.json', workspace.sim.status());
+    expect(await workspace.harness.run('recover', 'demo')).toBe(1);
+    expect(workspace.harness.stderr.text()).toContain('No controller is running here');
   });
 });
 
@@ -241,12 +241,12 @@ function* sent(parts: readonly (Buffer | Error)[]): Generator<Buffer> {
 describe('skep backup of the swarm state', () => {
   it('reads a follower while it is stopped, and then has it restarted', async () => {
     const workspace = await createCliWithController({ provider: (raw) => withDisks(raw) });
-    await writeFile(join(workspace.bench.dir, 'key'), KEY);
+    await writeFile(join(workspace.harness.dir, 'key'), KEY);
     const before = await namesOf(workspace.sim);
     const leader = (await workspace.sim.world()).swarm?.members.find((m) => m.manager?.leader)?.hostname;
     expect(await workspace.run('backup', 'demo', '--key-file', 'key', '-o', 'b.skepbackup')).toBe(0);
-    const path = join(workspace.bench.dir, 'b.skepbackup');
-    expect(workspace.bench.stdout.text()).toBe(`${path}\n`);
+    const path = join(workspace.harness.dir, 'b.skepbackup');
+    expect(workspace.harness.stdout.text()).toBe(`${path}\n`);
     const sealed = await openEncryptedBackup(path, Buffer.from(KEY, 'hex'));
     const { swarm } = await workspace.sim.world();
     expect(sealed.metadata).toMatchObject({ cluster: 'demo', swarmId: swarm?.id });
@@ -260,9 +260,9 @@ describe('skep backup of the swarm state', () => {
 
   it('warns of the outage and asks for confirmation when there is only one manager', async () => {
     const workspace = await createCliWithController({ provider: (raw) => withDisks(raw), managers: 1 });
-    await writeFile(join(workspace.bench.dir, 'key'), KEY);
+    await writeFile(join(workspace.harness.dir, 'key'), KEY);
     expect(await workspace.run('backup', 'demo', '--key-file', 'key')).toBe(1);
-    expect(workspace.bench.stdout.text()).toContain('the only manager');
+    expect(workspace.harness.stdout.text()).toContain('the only manager');
     expect(await workspace.intents()).toEqual([]);
     expect(await workspace.run('backup', 'demo', '--key-file', 'key', '--yes-i-know', 'demo')).toBe(0);
     await workspace.sim.keep(600_000);
@@ -273,10 +273,10 @@ describe('skep backup of the swarm state', () => {
     const workspace = await createCliWithController({
       provider: (raw) => withDisks(raw, Buffer.from('Welcome to m1\n')),
     });
-    await writeFile(join(workspace.bench.dir, 'key'), KEY);
+    await writeFile(join(workspace.harness.dir, 'key'), KEY);
     expect(await workspace.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
-    expect(workspace.bench.stderr.text()).toContain('Backup failed');
-    await expect(readFile(join(workspace.bench.dir, 'b'))).rejects.toThrow('ENOENT');
+    expect(workspace.harness.stderr.text()).toContain('Backup failed');
+    await expect(readFile(join(workspace.harness.dir, 'b'))).rejects.toThrow('ENOENT');
     await workspace.sim.keep(600_000);
     await expectConverged(workspace.sim, 3, 1);
   });
@@ -285,12 +285,12 @@ describe('skep backup of the swarm state', () => {
     const workspace = await createCliWithController({
       provider: (raw) => withDisks(raw, STATE.subarray(0, 512), new Error('ssh ended')),
     });
-    await writeFile(join(workspace.bench.dir, 'key'), KEY);
+    await writeFile(join(workspace.harness.dir, 'key'), KEY);
     expect(await workspace.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
-    expect(workspace.bench.stderr.text()).toMatch(
+    expect(workspace.harness.stderr.text()).toMatch(
       /Backup failed: the swarm state of \S+ was not transferred completely \(ssh ended\)/,
     );
-    await expect(readFile(join(workspace.bench.dir, 'b'))).rejects.toThrow('ENOENT');
+    await expect(readFile(join(workspace.harness.dir, 'b'))).rejects.toThrow('ENOENT');
   });
 
   it('has the manager restarted and leaves no file when the backup cannot be written', async () => {
@@ -300,25 +300,25 @@ describe('skep backup of the swarm state', () => {
       return { ...provider, infrastructure: { ...provider.infrastructure, readSwarmState: gone } };
     };
     const workspace = await createCliWithController({ provider: broken });
-    await writeFile(join(workspace.bench.dir, 'key'), KEY);
+    await writeFile(join(workspace.harness.dir, 'key'), KEY);
     expect(await workspace.run('backup', 'demo', '--key-file', 'key', '-o', 'b')).toBe(1);
-    await expect(readFile(join(workspace.bench.dir, 'b'))).rejects.toThrow('ENOENT');
+    await expect(readFile(join(workspace.harness.dir, 'b'))).rejects.toThrow('ENOENT');
     await workspace.sim.keep(600_000);
     await expectConverged(workspace.sim, 3, 1);
   });
 
   it('refuses for a simulated cluster, without a key, or while no manager can be spared', async () => {
     const workspace = await createCliWithController();
-    await writeFile(join(workspace.bench.dir, 'key'), KEY);
+    await writeFile(join(workspace.harness.dir, 'key'), KEY);
     expect(await workspace.run('backup', 'demo', '--key-file', 'key')).toBe(1);
-    expect(workspace.bench.stderr.text()).toContain('demo is simulated');
+    expect(workspace.harness.stderr.text()).toContain('demo is simulated');
     expect(await workspace.run('backup', 'demo')).toBe(2);
     const real = await createCliWithController({ provider: (raw) => withDisks(raw) });
-    await writeFile(join(real.bench.dir, 'key'), KEY);
+    await writeFile(join(real.harness.dir, 'key'), KEY);
     await real.sim.acts.freeze(real.sim.cluster, (await namesOf(real.sim, 'managers'))[0] as MachineId);
     await reconcileFor(real.sim, 30_000);
     expect(holdsOf(real.sim)).toEqual([]);
     expect(await real.run('backup', 'demo', '--key-file', 'key')).toBe(1);
-    expect(real.bench.stderr.text()).toContain('skep cannot stop one');
+    expect(real.harness.stderr.text()).toContain('skep cannot stop one');
   });
 });

@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 
 const spec = (name: string, stack: string): string =>
   `apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: ${name}}\nspec:\n  provider: simulated\n  managers: {count: 1}\n  stacks: [{name: shop, ${stack}}]\n`;
@@ -10,18 +10,18 @@ const WITH_ENV = 'compose: [shop.yml], env: shop.env';
 
 /** Runs the command on these files, and returns the files that changed. */
 async function setImage(files: Readonly<Record<string, string>>, stack: string, ...args: readonly string[]) {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const all = Object.entries({ 'prod.yaml': spec('prod', stack), ...files });
-  const path = (name: string): string => join(bench.dir, 'clusters', name);
+  const path = (name: string): string => join(harness.dir, 'clusters', name);
   await mkdir(path(''));
   for (const [name, text] of all) await writeFile(path(name), text);
-  const code = await bench.run('set-image', 'prod', ...args);
+  const code = await harness.run('set-image', 'prod', ...args);
   const changed: Record<string, string> = {};
   for (const [name, text] of all) {
     const now = await readFile(path(name), 'utf8');
     if (now !== text) changed[name] = now;
   }
-  return { code, changed, output: bench.stdout.text() + bench.stderr.text() };
+  return { code, changed, output: harness.stdout.text() + harness.stderr.text() };
 }
 
 // biome-ignore-start lint/suspicious/noTemplateCurlyInString: these are variables in compose files

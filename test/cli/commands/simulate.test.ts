@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { type SimulatedCluster, simulationReportSchema } from '../../../src/model/status/simulation-report.ts';
-import { rehearse } from '../../../src/simulation/fault-tolerance/simulate-cluster.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { simulateCluster } from '../../../src/simulation/fault-tolerance/simulate-cluster.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { put } from '../support/status-builder.ts';
 
 const document = (name: string, more = ''): string => `apiVersion: skep/v1alpha1
@@ -14,7 +14,7 @@ spec:
   workers: [{name: web, count: 2}]
 ${more}`;
 
-type Rehearsal = Parameters<CliContext['simulate']>[0];
+type SimulationRequest = Parameters<CliContext['simulate']>[0];
 
 const FOUND: Omit<SimulatedCluster, 'places'> = {
   name: 'edge',
@@ -50,9 +50,9 @@ const FOUND: Omit<SimulatedCluster, 'places'> = {
   },
 };
 
-async function bench(found = FOUND) {
-  const asked: Rehearsal[] = [];
-  const made = await createCliBench({
+async function harness(found = FOUND) {
+  const asked: SimulationRequest[] = [];
+  const made = await createCliHarness({
     simulate: async (overrides) => {
       asked.push(overrides);
       return { ...found, name: overrides.versions[0]?.metadata.name ?? '' };
@@ -63,7 +63,7 @@ async function bench(found = FOUND) {
 
 describe('skep simulate', () => {
   it('summarizes the schedules and draws one of them, without color, in 80 columns', async () => {
-    const { run, dir, stdout } = await bench();
+    const { run, dir, stdout } = await harness();
     await put(dir, 'edge.yaml', document('edge'));
     await put(dir, 'next.yaml', document('edge'));
     expect(await run('simulate', 'edge.yaml', 'next.yaml')).toBe(0);
@@ -105,7 +105,7 @@ describe('skep simulate', () => {
   });
 
   it('treats specs with the same name as successive versions, and other specs as separate clusters', async () => {
-    const { run, dir, asked } = await bench();
+    const { run, dir, asked } = await harness();
     await put(dir, 'now/edge.yaml', document('edge'));
     await put(dir, 'now/core.yaml', document('core'));
     await put(dir, 'next.yaml', document('edge', '  engine: {config: {debug: true}}\n'));
@@ -129,7 +129,7 @@ describe('skep simulate', () => {
 
   it('exits 1 with the trace when an invariant is violated', async () => {
     const broken = [{ seed: 7, invariant: 'S2', at: 61_000, why: 'edge: a peer is left behind' }];
-    const { run, dir, stdout } = await bench({
+    const { run, dir, stdout } = await harness({
       ...FOUND,
       broken,
       trace: ['  1:01.00  ✗ S2: edge: a peer is left behind'],
@@ -141,7 +141,7 @@ describe('skep simulate', () => {
   });
 
   it('simulates nothing when a spec is invalid', async () => {
-    const { run, dir, asked, stderr } = await bench();
+    const { run, dir, asked, stderr } = await harness();
     await put(dir, 'edge.yaml', document('edge', '  nonsense: 1\n'));
     expect(await run('simulate', 'edge.yaml')).toBe(2);
     expect(asked).toEqual([]);
@@ -149,7 +149,7 @@ describe('skep simulate', () => {
   });
 
   it('runs an actual simulation, and prints JSON that conforms to its schema', async () => {
-    const made = await createCliBench({ simulate: rehearse });
+    const made = await createCliHarness({ simulate: simulateCluster });
     await put(made.dir, 'edge.yaml', document('edge'));
     expect(await made.run('simulate', 'edge.yaml', '--schedules', '2', '-o', 'json')).toBe(0);
     const report = simulationReportSchema.parse(JSON.parse(made.stdout.text()));
@@ -157,7 +157,7 @@ describe('skep simulate', () => {
   });
 
   it('publishes its schema', async () => {
-    const { run, stdout } = await bench();
+    const { run, stdout } = await harness();
     expect(await run('schema', 'simulate')).toBe(0);
     await expect(stdout.text()).toMatchFileSnapshot('../../../manifests/schema/simulationreport.v1alpha1.json');
   });

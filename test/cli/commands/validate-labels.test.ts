@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { put } from '../support/status-builder.ts';
 
 const SPEC = `apiVersion: skep/v1alpha1
@@ -13,16 +13,16 @@ spec:
 
 /** The warnings for a compose file whose service `db` continues with these lines, starting at line 5. */
 async function warningsFor(lines: string): Promise<readonly string[]> {
-  const bench = await createCliBench();
-  await put(bench.dir, 'clusters/demo.yaml', SPEC);
-  await put(bench.dir, 'clusters/stacks/shop.env', 'SECRET=hunter22\nUSER=postgres\n');
+  const harness = await createCliHarness();
+  await put(harness.dir, 'clusters/demo.yaml', SPEC);
+  await put(harness.dir, 'clusters/stacks/shop.env', 'SECRET=hunter22\nUSER=postgres\n');
   await put(
-    bench.dir,
+    harness.dir,
     'clusters/stacks/shop.yaml',
     `services:\n  db:\n    image: db\n    volumes: [/srv/db:/data]\n${lines}\n`,
   );
-  expect(await bench.run('validate', 'clusters'), bench.stdout.text()).toBe(0);
-  return [...bench.stderr.text().matchAll(/stacks\/shop\.yaml:(\d+:\d+: .*)/g)].map(([, warning = '']) => warning);
+  expect(await harness.run('validate', 'clusters'), harness.stdout.text()).toBe(0);
+  return [...harness.stderr.text().matchAll(/stacks\/shop\.yaml:(\d+:\d+: .*)/g)].map(([, warning = '']) => warning);
 }
 
 const deploy = (...labels: string[]): string =>

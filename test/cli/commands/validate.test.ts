@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { dockerTemplate } from '../../support/aws/own-templates.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 
 /** The example's. */
 const withParameters = (): string =>
@@ -14,69 +14,69 @@ const example = async (file = 'Docker.tmpl'): Promise<string> =>
   (await readFile(new URL('aws-template.yaml', EXAMPLES), 'utf8')).replace(/url: .*/, `file: ${file}`);
 
 it('skep validate accepts every example from any working directory', async () => {
-  const bench = await createCliBench();
-  expect(await bench.run('validate', fileURLToPath(EXAMPLES))).toBe(0);
+  const harness = await createCliHarness();
+  expect(await harness.run('validate', fileURLToPath(EXAMPLES))).toBe(0);
 });
 
 it('skep validate rejects an empty file that is named explicitly, but ignores one in a directory', async () => {
-  const bench = await createCliBench();
-  await mkdir(join(bench.dir, 'clusters/stacks/shop'), { recursive: true });
-  await writeFile(join(bench.dir, 'clusters/demo.yaml'), '# soon\n');
-  await writeFile(join(bench.dir, 'clusters/stacks/shop/compose.yaml'), 'services: {}\n');
-  for (const command of ['validate', 'plan']) expect(await bench.run(command, 'clusters/demo.yaml')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: this file contains no cluster spec/);
-  expect(await bench.run('validate', 'clusters/stacks/shop/compose.yaml')).toBe(0);
-  expect(await bench.run('validate', 'clusters')).toBe(0);
+  const harness = await createCliHarness();
+  await mkdir(join(harness.dir, 'clusters/stacks/shop'), { recursive: true });
+  await writeFile(join(harness.dir, 'clusters/demo.yaml'), '# soon\n');
+  await writeFile(join(harness.dir, 'clusters/stacks/shop/compose.yaml'), 'services: {}\n');
+  for (const command of ['validate', 'plan']) expect(await harness.run(command, 'clusters/demo.yaml')).toBe(2);
+  expect(harness.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: this file contains no cluster spec/);
+  expect(await harness.run('validate', 'clusters/stacks/shop/compose.yaml')).toBe(0);
+  expect(await harness.run('validate', 'clusters')).toBe(0);
 });
 
 it('skep validate checks the given directory, which need not be the specs directory', async () => {
-  const bench = await createCliBench();
-  await mkdir(join(bench.dir, 'pulled'));
-  await writeFile(join(bench.dir, 'pulled', 'lyon.yaml'), await example());
-  await writeFile(join(bench.dir, 'pulled', 'Docker.tmpl'), withParameters());
-  expect(await bench.run('validate', 'pulled')).toBe(0);
-  expect(await bench.run('validate', 'pulled/lyon.yaml')).toBe(0);
-  await writeFile(join(bench.dir, 'pulled', 'lyon.yaml'), await example('../Docker.tmpl'));
-  expect(await bench.run('validate', 'pulled')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/it is outside of .*\/pulled\n/);
+  const harness = await createCliHarness();
+  await mkdir(join(harness.dir, 'pulled'));
+  await writeFile(join(harness.dir, 'pulled', 'lyon.yaml'), await example());
+  await writeFile(join(harness.dir, 'pulled', 'Docker.tmpl'), withParameters());
+  expect(await harness.run('validate', 'pulled')).toBe(0);
+  expect(await harness.run('validate', 'pulled/lyon.yaml')).toBe(0);
+  await writeFile(join(harness.dir, 'pulled', 'lyon.yaml'), await example('../Docker.tmpl'));
+  expect(await harness.run('validate', 'pulled')).toBe(2);
+  expect(harness.stdout.text()).toMatch(/it is outside of .*\/pulled\n/);
 });
 
 it('skep validate checks the template that a spec references', async () => {
-  const bench = await createCliBench();
-  await mkdir(join(bench.dir, 'clusters'));
-  await writeFile(join(bench.dir, 'clusters', 'lyon.yaml'), await example());
-  expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/^clusters\/lyon\.yaml:\d+:1: Docker\.tmpl: the file does not exist/);
+  const harness = await createCliHarness();
+  await mkdir(join(harness.dir, 'clusters'));
+  await writeFile(join(harness.dir, 'clusters', 'lyon.yaml'), await example());
+  expect(await harness.run('validate', 'clusters')).toBe(2);
+  expect(harness.stdout.text()).toMatch(/^clusters\/lyon\.yaml:\d+:1: Docker\.tmpl: the file does not exist/);
 
-  await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), dockerTemplate());
-  expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toContain('Docker.tmpl: the template has no parameter KeyName (allowed: ManagerSize,');
+  await writeFile(join(harness.dir, 'clusters', 'Docker.tmpl'), dockerTemplate());
+  expect(await harness.run('validate', 'clusters')).toBe(2);
+  expect(harness.stdout.text()).toContain('Docker.tmpl: the template has no parameter KeyName (allowed: ManagerSize,');
 
-  await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), withParameters());
-  expect(await bench.run('validate', 'clusters', '--specs', 'clusters')).toBe(0);
+  await writeFile(join(harness.dir, 'clusters', 'Docker.tmpl'), withParameters());
+  expect(await harness.run('validate', 'clusters', '--specs', 'clusters')).toBe(0);
   for (const group of ['ManagerAsg', 'NodeAsg'])
     for (const what of ['UpdatePolicy', 'load balancer'])
-      expect(bench.stderr.text()).toMatch(new RegExp(`${group}: .*${what}`));
-  expect(bench.stderr.text()).not.toContain('RegistryPassword');
+      expect(harness.stderr.text()).toMatch(new RegExp(`${group}: .*${what}`));
+  expect(harness.stderr.text()).not.toContain('RegistryPassword');
 
-  await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), withParameters().replace('"NoEcho"', '"Description"'));
-  expect(await bench.run('validate', 'clusters', '--specs', 'clusters')).toBe(0);
-  expect(bench.stderr.text()).toContain('parameter RegistryPassword does not set NoEcho');
+  await writeFile(join(harness.dir, 'clusters', 'Docker.tmpl'), withParameters().replace('"NoEcho"', '"Description"'));
+  expect(await harness.run('validate', 'clusters', '--specs', 'clusters')).toBe(0);
+  expect(harness.stderr.text()).toContain('parameter RegistryPassword does not set NoEcho');
 });
 
 it('skep validate resolves a template relative to its spec in a subdirectory', async () => {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const template = withParameters();
-  await mkdir(join(bench.dir, 'clusters', 'sites', 'lyon'), { recursive: true });
-  const at = (path: string) => join(bench.dir, 'clusters', path);
+  await mkdir(join(harness.dir, 'clusters', 'sites', 'lyon'), { recursive: true });
+  const at = (path: string) => join(harness.dir, 'clusters', path);
   const asks = async (file: string) => {
     await writeFile(at('sites/lyon/edge.yaml'), await example(file));
-    const before = bench.stdout.text().length;
-    const code = await bench.run('validate', 'clusters/sites/lyon/edge.yaml');
-    return `${code} ${bench.stdout.text().slice(before)}`;
+    const before = harness.stdout.text().length;
+    const code = await harness.run('validate', 'clusters/sites/lyon/edge.yaml');
+    return `${code} ${harness.stdout.text().slice(before)}`;
   };
   await writeFile(at('Docker.tmpl'), template);
-  await writeFile(join(bench.dir, 'Docker.tmpl'), template);
+  await writeFile(join(harness.dir, 'Docker.tmpl'), template);
   expect(await asks('Docker.tmpl')).toMatch(/^2 .*the file does not exist in .*\/clusters\/sites\/lyon\n/);
   expect(await asks('../../Docker.tmpl')).toMatch(/^0 /);
   expect(await asks('../../../Docker.tmpl')).toMatch(/^2 .*it is outside of .*\/clusters\n/);
@@ -86,16 +86,16 @@ it('skep validate resolves a template relative to its spec in a subdirectory', a
 
 /** Validates a document with one stack. `env`: the file with its variables. */
 async function withStack(compose: string, env = 'TAG=1') {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const stacks = '[{name: shop, compose: [stacks/shop.yaml], env: stacks/shop.env}]';
   const spec = `{provider: simulated, managers: {count: 1}, stacks: ${stacks}}`;
   const document = `{apiVersion: skep/v1alpha1, kind: ClusterSpec, metadata: {name: demo}, spec: ${spec}}`;
-  await mkdir(join(bench.dir, 'clusters', 'stacks'), { recursive: true });
-  await writeFile(join(bench.dir, 'clusters', 'demo.yaml'), document);
-  await writeFile(join(bench.dir, 'clusters', 'stacks', 'shop.env'), env);
-  if (compose !== '') await writeFile(join(bench.dir, 'clusters', 'stacks', 'shop.yaml'), compose);
-  const code = await bench.run('validate', 'clusters');
-  return { code, out: bench.stdout.text(), err: bench.stderr.text() };
+  await mkdir(join(harness.dir, 'clusters', 'stacks'), { recursive: true });
+  await writeFile(join(harness.dir, 'clusters', 'demo.yaml'), document);
+  await writeFile(join(harness.dir, 'clusters', 'stacks', 'shop.env'), env);
+  if (compose !== '') await writeFile(join(harness.dir, 'clusters', 'stacks', 'shop.yaml'), compose);
+  const code = await harness.run('validate', 'clusters');
+  return { code, out: harness.stdout.text(), err: harness.stderr.text() };
 }
 
 it('skep validate reads the compose files of stacks, and reports keys that Swarm ignores', async () => {
@@ -113,32 +113,32 @@ it('skep validate warns once about settings that cause downtime on every update,
 });
 
 it('skep validate reports the line of an invalid stack', async () => {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const head = 'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec:\n  provider: simulated\n';
   const stacks =
     '  managers: {count: 1}\n  stacks:\n    - name: website\n      compose: [a.yaml]\n    - compose: [b.yaml]\n      name: web\n';
-  await mkdir(join(bench.dir, 'clusters'), { recursive: true });
-  await writeFile(join(bench.dir, 'clusters', 'web.yaml'), head + stacks);
-  expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(
+  await mkdir(join(harness.dir, 'clusters'), { recursive: true });
+  await writeFile(join(harness.dir, 'clusters', 'web.yaml'), head + stacks);
+  expect(await harness.run('validate', 'clusters')).toBe(2);
+  expect(harness.stdout.text()).toMatch(
     /^clusters\/web\.yaml:8:1: stack website: .*\nclusters\/web\.yaml:11:1: stack web: /,
   );
 });
 
 it('skep validate accepts a stack whose env file is ignored by git', async () => {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const stacks = '[{name: shop, compose: [stacks/shop.yaml], env: stacks/secrets.env}]';
   const spec = `{provider: simulated, managers: {count: 1}, stacks: ${stacks}}`;
   const document = `{apiVersion: skep/v1alpha1, kind: ClusterSpec, metadata: {name: demo}, spec: ${spec}}`;
-  await mkdir(join(bench.dir, 'clusters', 'stacks'), { recursive: true });
-  await writeFile(join(bench.dir, 'clusters', 'demo.yaml'), document);
-  await writeFile(join(bench.dir, 'clusters', 'stacks', 'shop.yaml'), 'services: {web: {image: web}}');
-  expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/the env file .*secrets\.env does not exist/);
-  execFileSync('git', ['init', '--quiet', bench.dir]);
-  await writeFile(join(bench.dir, 'clusters', 'stacks', '.gitignore'), 'secrets.env\n');
-  expect(await bench.run('validate', 'clusters')).toBe(0);
-  expect(bench.stderr.text()).toContain('stack shop: not checked: the env file is ignored by git and missing here');
+  await mkdir(join(harness.dir, 'clusters', 'stacks'), { recursive: true });
+  await writeFile(join(harness.dir, 'clusters', 'demo.yaml'), document);
+  await writeFile(join(harness.dir, 'clusters', 'stacks', 'shop.yaml'), 'services: {web: {image: web}}');
+  expect(await harness.run('validate', 'clusters')).toBe(2);
+  expect(harness.stdout.text()).toMatch(/the env file .*secrets\.env does not exist/);
+  execFileSync('git', ['init', '--quiet', harness.dir]);
+  await writeFile(join(harness.dir, 'clusters', 'stacks', '.gitignore'), 'secrets.env\n');
+  expect(await harness.run('validate', 'clusters')).toBe(0);
+  expect(harness.stderr.text()).toContain('stack shop: not checked: the env file is ignored by git and missing here');
 });
 
 it.each([
@@ -155,12 +155,12 @@ it.each([
 });
 
 it('skep validate does not count valid files among those with errors', async () => {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const good =
     'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec: {provider: simulated, managers: {count: 1}}\n';
-  await mkdir(join(bench.dir, 'clusters'), { recursive: true });
-  await writeFile(join(bench.dir, 'clusters/web.yaml'), good);
-  await writeFile(join(bench.dir, 'clusters/db.yaml'), good.replace('web', 'db').replace('count: 1', 'count: 2'));
-  expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stderr.text()).toContain('1 error; 2 files read.');
+  await mkdir(join(harness.dir, 'clusters'), { recursive: true });
+  await writeFile(join(harness.dir, 'clusters/web.yaml'), good);
+  await writeFile(join(harness.dir, 'clusters/db.yaml'), good.replace('web', 'db').replace('count: 1', 'count: 2'));
+  expect(await harness.run('validate', 'clusters')).toBe(2);
+  expect(harness.stderr.text()).toContain('1 error; 2 files read.');
 });

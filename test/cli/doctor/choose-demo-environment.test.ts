@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
 import { chooseDemoEnvironment } from '../../../src/demo/choose-environment.ts';
 import type { NodeTestResult } from '../../../src/model/hosts/host-facts.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aHost, anEngine, anExam, type RecordedExam } from '../support/host-exam.ts';
 
 async function chosen(exam: RecordedExam) {
-  const { context } = await createCliBench({ hostPreflight: async () => exam });
+  const { context } = await createCliHarness({ hostPreflight: async () => exam });
   const world = await chooseDemoEnvironment(pathsOf({}, context), context);
   expect(exam.closed).toBe(true);
   return world;

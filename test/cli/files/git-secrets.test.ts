@@ -5,24 +5,24 @@ import { describe, expect, it } from 'vitest';
 import { ignoreInGit } from '../../../src/controller/store/ignore-in-git.ts';
 import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aStatus, put, putStatus } from '../support/status-builder.ts';
 
 const PATH = process.env.PATH ?? '';
 
 async function repository(files: Readonly<Record<string, string>>) {
-  const bench = await createCliBench({ env: { PATH } });
-  const sh = (line: string): string => execSync(line, { cwd: bench.dir, env: { PATH } }).toString();
+  const harness = await createCliHarness({ env: { PATH } });
+  const sh = (line: string): string => execSync(line, { cwd: harness.dir, env: { PATH } }).toString();
   sh('git init --quiet --initial-branch main');
-  for (const [name, text] of Object.entries(files)) await put(bench.dir, name, text);
+  for (const [name, text] of Object.entries(files)) await put(harness.dir, name, text);
   const addAll = () => sh('git add -A && git ls-files').trim().split('\n');
   const ignore = (state: string) =>
     ignoreInGit({
-      specs: join(bench.dir, 'clusters'),
-      status: join(bench.dir, 'status'),
-      state: join(bench.dir, state),
+      specs: join(harness.dir, 'clusters'),
+      status: join(harness.dir, 'status'),
+      state: join(harness.dir, state),
     });
-  return { ...bench, sh, addAll, ignore };
+  return { ...harness, sh, addAll, ignore };
 }
 
 describe('git add -A', () => {

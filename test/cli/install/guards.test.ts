@@ -14,7 +14,7 @@ import {
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, type Files, layerDigest } from '../../../src/model/installed/file-set.ts';
 import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
-import { aRoute, installedBench, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
+import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 
 const fileSetOf = (files: Files): FileSet => ({
   sequence: 1,
@@ -22,23 +22,23 @@ const fileSetOf = (files: Files): FileSet => ({
   pushed: { files, digest: layerDigest(files), commit: null, by: 'bob', at: 0 },
 });
 
-async function openBench() {
-  const bench = await installedBench();
-  const { servers, context, dir } = bench;
+async function openHarness() {
+  const harness = await createInstalledHarness();
+  const { servers, context, dir } = harness;
   const machines = MANAGERS.map((name) => ({ name, pool: 'managers' }));
   const paths = { specs: `${dir}/clusters`, state: `${dir}/.skep`, status: `${dir}/status` };
-  return { ...bench, paths, access: { cluster: 'prod', servers, signal: context.signal, machines } };
+  return { ...harness, paths, access: { cluster: 'prod', servers, signal: context.signal, machines } };
 }
 
 describe('skep install', () => {
   it('does not take managers that fail to report for managers without files', async () => {
-    const { managers, access, context } = await openBench();
+    const { managers, access, context } = await openHarness();
     managers.down = MANAGERS;
     await expect(currentFiles(access, context)).rejects.toThrow('no manager reported');
   });
 
   it("does not replace the managers' files in a run that was planned as the first", async () => {
-    const { managers, access, paths, context } = await openBench();
+    const { managers, access, paths, context } = await openHarness();
     managers.fileSet = fileSetOf({ 'project/prod.yaml': encodeFile('theirs') });
     const files = { project: { 'project/prod.yaml': encodeFile('mine') }, settings: {}, git: null, remote: null };
     const publication = publishFiles(
@@ -53,7 +53,7 @@ describe('skep install', () => {
   });
 
   it("leaves a manager's authorized key as it is if that manager's probe failed", async () => {
-    const { managers, access } = await openBench();
+    const { managers, access } = await openHarness();
     const scripts: string[] = [];
     managers.onScript = (_, __, script) => String(scripts.push(script));
     const keys = ['m1', 'm2'].map((name) => ({ route: aRoute(name), publicKey: 'ssh-ed25519 AAAA' }));
@@ -75,7 +75,7 @@ describe('skep uninstall', () => {
     ['a removed lease', removeLease, [''], 'done'],
     ['a recreated lease', removeLease, ['9'], 'skep still runs'],
   ])('recognizes %s', async (_, check, versions, expected) => {
-    const { managers, access, context, clock } = await openBench();
+    const { managers, access, context, clock } = await openHarness();
     managers.onScript = (_machine, name) => (name === 'read-lease' ? `version=${versions.shift()}` : '');
     const result = check(access, 'm1', context).then(
       () => 'done',
@@ -86,7 +86,7 @@ describe('skep uninstall', () => {
   });
 
   it("lists the local files that differ from the managers'", async () => {
-    const { paths } = await openBench();
+    const { paths } = await openHarness();
     const located = await findClusterSpec('prod', paths);
     const changesFrom = (text: string) =>
       localChanges(fileSetOf({ 'project/prod.yaml': encodeFile(text), notify: '' }), located, paths);

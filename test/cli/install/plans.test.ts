@@ -11,7 +11,7 @@ import { installedConfigSchema } from '../../../src/model/installed/layout.ts';
 import { knownHostsOf, sshConfigOf } from '../../../src/model/installed/routes.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
 import { withoutRunsOn, withRunsOn } from '../../../src/spec-files/runs-on.ts';
-import { createCliBench, NOW } from '../support/cli-context.ts';
+import { createCliHarness, NOW } from '../support/cli-context.ts';
 import { aRoute, aServer, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { put, putController } from '../support/status-builder.ts';
 
@@ -59,7 +59,7 @@ describe('the prerequisites of a manager', () => {
 
 describe('an installation', () => {
   async function check(keeper: ClusterRecord['keeper'], local: 'none' | 'leading' | 'stopped', isTakeOver = false) {
-    const { dir, context } = await createCliBench();
+    const { dir, context } = await createCliHarness();
     if (local !== 'none') await putController(dir, { id: 'laptop-7-abcd', role: local });
     const record = { cluster: 'prod', owner: 'owner', keeper } as ClusterRecord;
     const paths = { specs: dir, state: dir, status: `${dir}/status` };
@@ -90,7 +90,7 @@ describe('an installation', () => {
     [['prod', '--branch', 'main'], 'requires --git'],
     [['demo'], 'only with provider hosts'],
   ])('rejects %j before it connects', async (args, message) => {
-    const { run, dir, stderr } = await createCliBench();
+    const { run, dir, stderr } = await createCliHarness();
     await put(
       dir,
       'clusters/demo.yaml',
@@ -102,7 +102,7 @@ describe('an installation', () => {
   });
 
   it('names the archive to pass if this skep cannot supply a release', async () => {
-    const { dir, context } = await createCliBench();
+    const { dir, context } = await createCliHarness();
     const request = { target: 'linux-arm64', archives: [], work: dir, onProgress: () => {}, signal: context.signal };
     await expect(findRelease(request, dir)).rejects.toThrow('--archive skep-VERSION-linux-arm64.tgz');
     await put(dir, 'skep-linux-arm64.tgz', 'not an archive');
@@ -111,7 +111,7 @@ describe('an installation', () => {
   });
 
   it("names this skep's missing files before it downloads anything", async () => {
-    const { dir, context } = await createCliBench();
+    const { dir, context } = await createCliHarness();
     // Without build/release, an attempt to download would fail with another message.
     for (const name of ['stage-release', 'pack-archive', 'release-parts'])
       await put(dir, `build/${name}.mjs`, await readFile(join(OWN_ROOT, `build/${name}.mjs`), 'utf8'));
@@ -120,7 +120,7 @@ describe('an installation', () => {
   });
 
   it('announces the download and its duration before it starts', async () => {
-    const { dir, context } = await createCliBench();
+    const { dir, context } = await createCliHarness();
     await put(dir, 'build/stage-release.mjs', "console.error('npm is offline'); process.exitCode = 1;");
     const progress: string[] = [];
     const onProgress = (text: string) => void progress.push(text);

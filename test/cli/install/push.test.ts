@@ -7,7 +7,7 @@ import { routeFiles } from '../../../src/installer/routes.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import type { Intent } from '../../../src/model/record.ts';
-import { aRoute, installedBench, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
+import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { put } from '../support/status-builder.ts';
 
 const STACK = `  stacks:
@@ -22,8 +22,8 @@ secrets:
   db: {file: "secrets/\${STAGE}.txt"}
 `;
 
-async function shopBench() {
-  const bench = await installedBench(STACK);
+async function shopHarness() {
+  const harness = await createInstalledHarness(STACK);
   const files = {
     'shop/compose.yaml': COMPOSE,
     'shop/web.env': 'A=1',
@@ -34,17 +34,17 @@ async function shopBench() {
     'staging.env': 'STAGE=staging',
     'backup.env': 'RESTIC_PASSWORD=x',
   };
-  for (const [path, text] of Object.entries(files)) await put(bench.dir, `clusters/${path}`, text);
+  for (const [path, text] of Object.entries(files)) await put(harness.dir, `clusters/${path}`, text);
   const routes = routeFiles(MANAGERS.map((name) => aRoute(name)));
   const pushed = { files: routes, digest: layerDigest(routes), commit: null, by: 'ada', at: 0 };
-  bench.managers.fileSet = { sequence: 1, git: null, pushed };
-  const stored = () => bench.managers.fileSet?.pushed?.files ?? {};
-  return { ...bench, stored, storedText: (path: string) => decodeFile(stored()[path]) };
+  harness.managers.fileSet = { sequence: 1, git: null, pushed };
+  const stored = () => harness.managers.fileSet?.pushed?.files ?? {};
+  return { ...harness, stored, storedText: (path: string) => decodeFile(stored()[path]) };
 }
 
 describe('skep push', () => {
   it("sends the files that the spec refers to, and nothing of another cluster's", async () => {
-    const { run, dir, stored, storedText } = await shopBench();
+    const { run, dir, stored, storedText } = await shopHarness();
     const other = specOf('staging');
     await put(dir, 'clusters/prod.yaml', `${other}---\n${specOf('prod', RUNS_ON + STACK)}`);
     expect(await run('push')).toBe(0);
@@ -69,7 +69,7 @@ describe('skep push', () => {
   });
 
   it('keeps a secret that this clone lacks, and the settings of earlier pushes', async () => {
-    const { run, dir, storedText } = await shopBench();
+    const { run, dir, storedText } = await shopHarness();
     await put(dir, 'notify.txt', 'json https://example.com/hook\n');
     expect(await run('push', '--notify-file', 'notify.txt')).toBe(0);
     for (const path of ['prod.env', 'shop/secrets/prod.txt']) await rm(join(dir, 'clusters', path));
@@ -83,7 +83,7 @@ describe('skep push', () => {
   });
 
   it("does not overwrite a colleague's push without --force", async () => {
-    const { run, dir, storedText, output } = await shopBench();
+    const { run, dir, storedText, output } = await shopHarness();
     expect(await run('push')).toBe(0);
     await put(dir, 'clusters/shop/site.conf', 'theirs');
     expect(await run('push', '--force', '--state', 'colleague')).toBe(0);
@@ -99,7 +99,7 @@ describe('skep push', () => {
     ['an encrypted file without its key', 'backup.env', 'A=ENC[AES256_GCM,data:x]\nsops_version=3', '--sops-key-file'],
     ['an invalid spec', 'prod.yaml', specOf('prod', `${RUNS_ON}  unknown: 1\n`), 'has errors'],
   ])('rejects %s, and sends nothing', async (_, path, text, message) => {
-    const { run, dir, managers, output } = await shopBench();
+    const { run, dir, managers, output } = await shopHarness();
     await put(dir, `clusters/${path}`, text);
     expect([await run('push', 'prod'), managers.fileSet?.sequence]).toEqual([2, 1]);
     expect(output()).toContain(message);
@@ -110,7 +110,7 @@ describe('skep push', () => {
     ['--git-key-file', 'ssh-ed25519 hunter2', 'private SSH key'],
     ['--registry-auth-file', '{"credsStore": "hunter2"}', 'credential helper'],
   ])('rejects a wrong %s without quoting it', async (flag, text, message) => {
-    const { run, dir, output } = await shopBench();
+    const { run, dir, output } = await shopHarness();
     await put(dir, 'file', text);
     expect(await run('push', flag, 'file')).toBe(2);
     expect(output()).toContain(message);
@@ -118,7 +118,7 @@ describe('skep push', () => {
   });
 
   it('delivers a takeover that adopt confirmed, once, and no other queued request', async () => {
-    const { run, dir, managers, clock } = await shopBench();
+    const { run, dir, managers, clock } = await shopHarness();
     const base = { by: 'ada', at: 0, reason: null, until: clock.now() + 1_000 };
     const intents: readonly Intent[] = [
       { ...base, id: 'takeover', kind: 'confirm-change', takeovers: [] },
@@ -131,7 +131,7 @@ describe('skep push', () => {
   });
 
   it('replaces a push that was lost with its managers, but only with --force', async () => {
-    const { run, managers, output } = await shopBench();
+    const { run, managers, output } = await shopHarness();
     managers.lostDigest = 'lost';
     expect(await run('push')).toBe(1);
     expect(output()).toMatch(/lacks the files that bob pushed.*skep push prod --force/);
@@ -139,7 +139,7 @@ describe('skep push', () => {
   });
 
   it('retains the pushed files that the deployed branch needs and the local spec lacks', async () => {
-    const { run, dir, managers, storedText } = await shopBench();
+    const { run, dir, managers, storedText } = await shopHarness();
     expect(await run('push')).toBe(0);
     const files = {
       'project/prod.yaml': encodeFile(specOf('prod', STACK)),
@@ -156,7 +156,7 @@ describe('skep push', () => {
   });
 
   it('is suggested after an edit of the spec', async () => {
-    const { run, managers, output } = await shopBench();
+    const { run, managers, output } = await shopHarness();
     expect([await run('update', 'prod', '--set', 'spec.paused=true'), managers.fileSet?.sequence]).toEqual([0, 1]);
     expect(output()).toContain('skep push prod');
   });

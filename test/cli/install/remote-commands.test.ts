@@ -6,7 +6,7 @@ import { remoteCommandOf } from '../../../src/cli/remote/forward-command.ts';
 import { buildProgram, runCli } from '../../../src/cli/run-cli.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
-import { installedBench, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
+import { createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 const statusOfSpec = (text: string) => {
@@ -18,7 +18,7 @@ const CURRENT = statusOfSpec(specOf('prod', RUNS_ON));
 
 describe('a request for a cluster whose skep is installed', () => {
   it("runs on the leader, with the operator's name and the leader's exit code", async () => {
-    const { run, managers } = await installedBench();
+    const { run, managers } = await createInstalledHarness();
     managers.exitCode = 2;
     expect(await run('pause', 'prod', '--state', 'here', '--reason', "it's late")).toBe(2);
     expect(managers.sessions).toEqual([
@@ -30,7 +30,7 @@ describe('a request for a cluster whose skep is installed', () => {
   });
 
   it('waits for the next leader during a failover', async () => {
-    const { run, managers, clock, output } = await installedBench();
+    const { run, managers, clock, output } = await createInstalledHarness();
     managers.leader = null;
     const running = run('retry', 'prod');
     await vi.waitFor(() => expect(output()).toContain('has no leader'), 20_000);
@@ -42,7 +42,7 @@ describe('a request for a cluster whose skep is installed', () => {
   });
 
   it('is not repeated after a lost connection', async () => {
-    const { run, managers, output } = await installedBench();
+    const { run, managers, output } = await createInstalledHarness();
     managers.exitCode = null;
     expect(await run('restore', 'prod', 'shop_db')).toBe(1);
     expect(managers.sessions).toHaveLength(1);
@@ -50,14 +50,14 @@ describe('a request for a cluster whose skep is installed', () => {
   });
 
   it('runs on the named survivor if there is no quorum', async () => {
-    const { run, managers } = await installedBench();
+    const { run, managers } = await createInstalledHarness();
     Object.assign(managers, { leader: null, othersRole: 'observer' });
     await run('recover', 'prod', '--survivor', 'm3');
     expect(managers.sessions[0]?.machine).toBe('m3');
   });
 
   it('names the files that must be copied', async () => {
-    const { context } = await installedBench();
+    const { context } = await createInstalledHarness();
     const backup = buildProgram(context, () => async () => {}).commands.find((each) => each.name() === 'backup');
     const argv = ['backup', 'prod', '--key-file=my key', '-oout', '--no-wait', '--specs', 'x'];
     expect(remoteCommandOf(backup as Command, argv, { memory: '/run/d', disk: '/var/d' })).toEqual({
@@ -71,21 +71,21 @@ describe('a request for a cluster whose skep is installed', () => {
     ['an unknown field', specOf('prod', `${RUNS_ON}  typo: 1\n`)],
     ['a syntax error', specOf('prod', `${RUNS_ON}  typo: [\n`)],
   ])('is not queued locally if the spec has %s', async (_, text) => {
-    const { run, dir, output } = await installedBench();
+    const { run, dir, output } = await createInstalledHarness();
     await put(dir, 'clusters/prod.yaml', text);
     expect(await run('pause', 'prod')).toBe(2);
     expect(output()).toContain('cannot find its controller');
   });
 
   it('names the error in the only spec if no cluster is given', async () => {
-    const { run, dir, output } = await installedBench();
+    const { run, dir, output } = await createInstalledHarness();
     await put(dir, 'clusters/prod.yaml', specOf('prod', `${RUNS_ON}  typo: 1\n`));
     expect(await run('push')).toBe(2);
     expect(output()).toMatch(/prod\.yaml:\d+:\d+.*typo/);
   });
 
   it('is queued locally without spec.controller only once a local controller runs', async () => {
-    const { run, dir, managers, output } = await installedBench();
+    const { run, dir, managers, output } = await createInstalledHarness();
     expect(await run('status')).toBe(0);
     managers.down = MANAGERS;
     expect(await run('resume', 'prod')).toBe(1);
@@ -101,13 +101,13 @@ describe('a request for a cluster whose skep is installed', () => {
     ['set-image', 'prod', 'shop_web', 'web:2'],
     ['rm', 'prod'],
   ])('does not edit the files on a manager: %s', async (...argv) => {
-    const { context, output } = await installedBench();
+    const { context, output } = await createInstalledHarness();
     expect(await runCli(argv, { ...context, env: { ...context.env, SKEP_INSTALLED: '/nonexistent' } })).toBe(2);
     expect(output()).toContain('read-only on a manager');
   });
 
   it('stays local for another cluster', async () => {
-    const { run, managers, dir } = await installedBench();
+    const { run, managers, dir } = await createInstalledHarness();
     await put(dir, 'clusters/staging.yaml', specOf('staging'));
     expect([await run('retry', 'staging'), managers.sessions]).toEqual([0, []]);
   });
@@ -115,7 +115,7 @@ describe('a request for a cluster whose skep is installed', () => {
 
 describe('the status of a cluster whose skep is installed', () => {
   it('comes from the leader, even if a manager is down and the clocks differ, and is stored for pipelines', async () => {
-    const { run, managers, dir, output } = await installedBench();
+    const { run, managers, dir, output } = await createInstalledHarness();
     Object.assign(managers, { down: ['m1'], skewMs: -600_000 });
     expect(await run('status')).toBe(0);
     expect(output()).toContain('prod  Ready');
@@ -124,7 +124,7 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it("names the new leader, and marks its predecessor's status as the last known state", async () => {
-    const { run, managers, output } = await installedBench();
+    const { run, managers, output } = await createInstalledHarness();
     const controllers = MANAGERS.map((node) => ({
       node,
       role: node === 'm3' ? ('leader' as const) : ('standby' as const),
@@ -135,14 +135,14 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it('is marked as the last known state while the leader does not respond', async () => {
-    const { run, managers, output } = await installedBench();
+    const { run, managers, output } = await createInstalledHarness();
     managers.down = ['m2'];
     expect(await run('status')).toBe(0);
     expect(output()).toMatch(/No leader of prod responds, so this is the last known state.*m2: no route to host/s);
   });
 
   it("does not take the predecessor's heartbeat for a stopped controller", async () => {
-    const { run, managers, clock, output } = await installedBench();
+    const { run, managers, clock, output } = await createInstalledHarness();
     const heartbeat = { term: 2, beatAt: new Date(clock.now() - 32_000).toISOString() };
     Object.assign(managers, { isReconciling: false, heartbeat });
     expect(await run('status')).toBe(0);
@@ -151,7 +151,7 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it('fails skep wait at once if the controller refused the checked-out commit with that version', async () => {
-    const { run, managers, dir, output } = await installedBench();
+    const { run, managers, dir, output } = await createInstalledHarness();
     const commit = 'a'.repeat(40);
     const refused = { commit, because: 'page.dat is a Git LFS pointer' };
     managers.heartbeat = { git: { branch: 'main', commit: null, fetchedAt: null, refused } };
@@ -163,7 +163,7 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it('satisfies skep wait only while the controller runs', async () => {
-    const { run, managers, clock, output } = await installedBench();
+    const { run, managers, clock, output } = await createInstalledHarness();
     const heartbeat = { beatAt: new Date(clock.now() - 600_000).toISOString() };
     Object.assign(managers, { status: CURRENT, heartbeat });
     const running = run('wait', 'prod');
@@ -174,14 +174,14 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it('fails with the cause if the leader cannot write it, although requests still work', async () => {
-    const { run, managers, output } = await installedBench();
+    const { run, managers, output } = await createInstalledHarness();
     managers.diskProblem = 'its disk is full';
     expect([await run('status'), await run('retry', 'prod')]).toEqual([1, 0]);
     expect(output()).toContain('skep leads on m2, but its disk is full');
   });
 
   it.each(['status', 'wait'])('is never taken from an earlier copy by %s', async (command) => {
-    const { run, managers, dir, output } = await installedBench();
+    const { run, managers, dir, output } = await createInstalledHarness();
     await putStatus(dir, CURRENT);
     managers.down = MANAGERS;
     expect(await run(command, 'prod')).toBe(1);
@@ -189,7 +189,7 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it('is not taken from an earlier copy while the local spec has errors', async () => {
-    const { run, dir, stderr } = await installedBench();
+    const { run, dir, stderr } = await createInstalledHarness();
     await putStatus(dir, CURRENT);
     await put(dir, 'clusters/prod.yaml', specOf('prod', `${RUNS_ON}  unknown: 1\n`));
     expect(await run('status')).toBe(0);
@@ -198,7 +198,7 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it('is listed next to local clusters, and fails the command if it is unknown', async () => {
-    const { run, managers, dir, stdout } = await installedBench();
+    const { run, managers, dir, stdout } = await createInstalledHarness();
     await put(dir, 'clusters/staging.yaml', specOf('staging'));
     await putStatus(dir, aStatus('staging'));
     await putController(dir);
@@ -209,7 +209,7 @@ describe('the status of a cluster whose skep is installed', () => {
   });
 
   it('satisfies skep wait only for the local version of the spec, also across a failover', async () => {
-    const { run, managers, clock, output } = await installedBench();
+    const { run, managers, clock, output } = await createInstalledHarness();
     const running = run('wait', '--file', 'clusters/prod.yaml');
     await vi.waitFor(() => expect(output()).toContain('has not seen this version'), 20_000);
     Object.assign(managers, { down: ['m2'], leader: 'm3', status: CURRENT });

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { type Target, upgrade } from '../../../src/cli/install/upgrade.ts';
-import { aServer, installedBench, MANAGERS } from '../support/fake-managers.ts';
+import { aServer, createInstalledHarness, MANAGERS } from '../support/fake-managers.ts';
 
 const release = { id: '0.2.0-bbbbbbbbbbbb', version: '0.2.0' };
 const ALL: readonly Target[] = MANAGERS.map((name) => ({ server: aServer(name), release }));
 
 /** m2 leads, and hands over to m1. */
 async function startUpgrade(targets: readonly Target[], failsOn?: string) {
-  const { managers, servers, context, clock } = await installedBench();
+  const { managers, servers, context, clock } = await createInstalledHarness();
   managers.onScript = (machine, script) => {
     if (script === 'upgrade' && machine === failsOn) throw new Error('the new release exited');
     if (script === 'hand-over') Object.assign(managers, { leader: 'm1', term: 4 });

@@ -3,7 +3,7 @@ import { describeChanges } from '../../../src/cli/live/changes.ts';
 import { createRedraw } from '../../../src/cli/live/redraw.ts';
 import { drawLive } from '../../../src/cli/live.ts';
 import type { Fleet } from '../../../src/report/status-files.ts';
-import { createCliBench, createOutput } from '../support/cli-context.ts';
+import { createCliHarness, createOutput } from '../support/cli-context.ts';
 import { aController, aNode, aStatus, putController, putStatus } from '../support/status-builder.ts';
 
 const creating = (ready: number, because = 'waits for demo-web-b2b2; not ready since 14:00; next check at 14:03.') =>
@@ -46,7 +46,7 @@ describe('live output without a terminal', () => {
   });
 
   it('prints timestamped lines as status files change', async () => {
-    const { dir, clock, stop, stdout } = await createCliBench();
+    const { dir, clock, stop, stdout } = await createCliHarness();
     await putController(dir);
     await putStatus(dir, creating(1));
     const live = drawLive({ statusDir: `${dir}/status`, stdout, env: {}, clock, signal: stop.signal });
@@ -77,7 +77,7 @@ describe('live output on a terminal', () => {
   });
 
   it('restores the cursor on exit', async () => {
-    const { dir, clock, stop } = await createCliBench();
+    const { dir, clock, stop } = await createCliHarness();
     const stdout = createOutput({ columns: 80, rows: 20 });
     const live = drawLive({
       statusDir: `${dir}/status`,

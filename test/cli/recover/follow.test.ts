@@ -7,11 +7,11 @@ import type { ClusterName } from '../../../src/model/ids.ts';
 import type { ClusterView } from '../../../src/model/observed.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import { anInfrastructure, aRecord } from '../../support/planner/builders.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 
 it('an intent that moves from the inbox to the record during a poll is not treated as finished', async () => {
-  const bench = await createCliBench();
-  const state = join(bench.dir, '.skep');
+  const harness = await createCliHarness();
+  const state = join(harness.dir, '.skep');
   const cluster = 'demo' as ClusterName;
   const intent: Intent = { id: 'i1', kind: 'recover', by: 'ann', at: 0, reason: null, until: null };
   await enqueueIntent(state, { cluster, intent });
@@ -29,19 +29,19 @@ it('an intent that moves from the inbox to the record during a poll is not treat
   const over: boolean[] = [];
   const opened = {
     name: cluster,
-    paths: { specs: bench.dir, status: bench.dir, state },
+    paths: { specs: harness.dir, status: harness.dir, state },
     observe: () => looks.shift()?.() ?? Promise.reject(new Error('one look too many')),
   };
   const following = followIntent(
     opened,
-    { id: 'i1', until: bench.clock.now() + 60_000 },
+    { id: 'i1', until: harness.clock.now() + 60_000 },
     (_, isOver) => {
       over.push(isOver);
       return isOver ? 'over' : null;
     },
-    bench.context,
+    harness.context,
   );
-  await bench.clock.step(2_000);
+  await harness.clock.step(2_000);
   expect(await following).toBe('over');
   expect(over).toEqual([false, false, true]);
 });

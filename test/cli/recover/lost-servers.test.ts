@@ -12,7 +12,7 @@ import { aHostsSpec, hostsSeen } from '../../support/hosts/hosts-world.ts';
 import { SOURCE, START } from '../../support/planner/builders.ts';
 import { silent } from '../../support/planner/guard-rows.ts';
 import { aSituation, FACTS } from '../../support/planner/worlds.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 
 const OFF = { kind: 'no-answer' } as const;
 /** Of three managers on servers of somebody's own m2 and m3 are silent. */
@@ -171,7 +171,7 @@ describe('an unreachable server that may not be lost', () => {
 
   it('is confirmed by typing its name rather than yes, or in advance by a script', async () => {
     const doubts = [{ machine: 'm3' as MachineId, reason: 'skep cannot log in to m3 (Permission denied)' }];
-    const answering = async (answer: string | null) => createCliBench({ ask: async () => answer });
+    const answering = async (answer: string | null) => createCliHarness({ ask: async () => answer });
     for (const no of ['yes', '', null]) {
       const { context } = await answering(no);
       await expect(confirmLost(doubts, undefined, context)).rejects.toThrow('You did not type m3');

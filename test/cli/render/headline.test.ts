@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
-import { createWebBench } from '../../web/support/web-bench.ts';
-import { createCliBench, NOW } from '../support/cli-context.ts';
+import { createWebHarness } from '../../web/support/web-harness.ts';
+import { createCliHarness, NOW } from '../support/cli-context.ts';
 import { aStatus, putController, putStatus } from '../support/status-builder.ts';
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
@@ -46,11 +46,11 @@ const CASES: readonly (readonly [code: string, sign: string, label: string, fiel
 ];
 
 async function outputOf(fields: Fields, ...argv: string[]): Promise<string> {
-  const bench = await createCliBench();
-  await putController(bench.dir);
-  await putStatus(bench.dir, aStatus('prod', fields));
-  await bench.run(...argv);
-  return bench.stdout.text();
+  const harness = await createCliHarness();
+  await putController(harness.dir);
+  await putStatus(harness.dir, aStatus('prod', fields));
+  await harness.run(...argv);
+  return harness.stdout.text();
 }
 
 describe.each(CASES)('a cluster with ready nodes and the problem %s', (code, sign, label, fields) => {
@@ -73,20 +73,20 @@ describe.each(CASES)('a cluster with ready nodes and the problem %s', (code, sig
   });
 
   it('does not look healthy in the index, on any page or in a tab title', async () => {
-    const bench = await createWebBench();
-    await bench.show(aStatus('prod', fields), aStatus('other'));
+    const harness = await createWebHarness();
+    await harness.show(aStatus('prod', fields), aStatus('other'));
     const badge = `${sign}</span> ${label}</span>`;
-    const page = await bench.text('/clusters/prod');
+    const page = await harness.text('/clusters/prod');
     expect(page).toContain(`<title>${sign === '◐' ? '' : `${sign} `}prod ${label} · skep</title>`);
     expect(page).toContain(badge);
     expect(page).not.toContain('as declared');
-    const fleet = await bench.text('/');
+    const fleet = await harness.text('/');
     expect(fleet).toContain(badge);
     expect(fleet).toContain('1 cluster ready');
     expect(fleet).not.toContain('as declared');
     if (sign !== '◐') expect(fleet).toContain(`<title>${sign} 1 · skep</title>`);
-    expect(await bench.text('/?phase=Ready')).not.toContain('clusters/prod');
-    expect(await bench.text(`/?phase=${code}`)).toContain('clusters/prod');
+    expect(await harness.text('/?phase=Ready')).not.toContain('clusters/prod');
+    expect(await harness.text(`/?phase=${code}`)).toContain('clusters/prod');
   });
 });
 

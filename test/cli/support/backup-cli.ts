@@ -11,7 +11,7 @@ import type { Provider } from '../../../src/providers/provider.ts';
 import type { ServiceData } from '../../../src/providers/service-data.ts';
 import type { BackupRequest, ServiceBackup } from '../../../src/report/service-backup.ts';
 import { aCluster } from '../../support/planner/healing.ts';
-import { createCliBench, NOW } from './cli-context.ts';
+import { createCliHarness, NOW } from './cli-context.ts';
 import { aNode, aStatus, putController, putStatus } from './status-builder.ts';
 
 export const JAN_2 = Date.UTC(2026, 0, 2, 2);
@@ -64,11 +64,11 @@ interface Scenario {
 /** The backup commands for a cluster `demo`, next to a scripted controller that reports on their requests. */
 export async function createBackupCli(status: Partial<ClusterStatus> = {}, scenario: Scenario = {}) {
   const { answer = 'yes', repository = {}, stateAt = () => 'Succeeded', isUpAt = () => true } = scenario;
-  const bench = await createCliBench({
+  const harness = await createCliHarness({
     ask: async () => answer,
     provider: () => providerWith(repository, scenario.data),
   });
-  const { dir, clock } = bench;
+  const { dir, clock } = harness;
   const inbox = createInbox(join(dir, '.skep'), { emit: () => {} });
   const intents = async () => (await inbox.list()).map(({ intent }) => intent);
   const nodes = [aNode('w1'), aNode('w2'), aNode('lost', { state: 'down' })];
@@ -84,7 +84,7 @@ export async function createBackupCli(status: Partial<ClusterStatus> = {}, scena
   async function run(...argv: readonly string[]): Promise<number> {
     await reconcile();
     let isOver = false;
-    const running = bench.run(...argv).finally(() => {
+    const running = harness.run(...argv).finally(() => {
       isOver = true;
     });
     while (!isOver) {
@@ -93,11 +93,11 @@ export async function createBackupCli(status: Partial<ClusterStatus> = {}, scena
     return running;
   }
   return {
-    ...bench,
+    ...harness,
     run,
     intents,
     type: (line: string) => run(...line.split(' ').slice(1)),
-    output: () => bench.stdout.text() + bench.stderr.text(),
+    output: () => harness.stdout.text() + harness.stderr.text(),
   };
 }
 

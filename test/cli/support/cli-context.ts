@@ -32,7 +32,7 @@ export function createOutput(terminal: { readonly columns: number; readonly rows
   };
 }
 
-export interface CliBench {
+export interface CliHarness {
   readonly dir: string;
   readonly clock: FakeClock;
   readonly context: CliContext;
@@ -44,7 +44,7 @@ export interface CliBench {
 }
 
 /** A directory of its own and a context whose outer world is what a test gives. */
-export async function createCliBench(given: Partial<CliContext> = {}): Promise<CliBench> {
+export async function createCliHarness(given: Partial<CliContext> = {}): Promise<CliHarness> {
   const dir = await mkdtemp(join(tmpdir(), 'skep-cli-'));
   onTestFinished(() => removeFolder(dir));
   const clock = createFakeClock(NOW);
@@ -74,7 +74,7 @@ export async function createCliBench(given: Partial<CliContext> = {}): Promise<C
     pluginTest: never('pluginTest'),
     awsAccount: never('awsAccount'),
     openRegion: never('openRegion'),
-    simulate: never('rehearse'),
+    simulate: never('simulateCluster'),
     ...given,
   };
   return { dir, clock, context, stdout, stderr, stop, run: (...argv) => runCli(argv, context) };

@@ -6,13 +6,13 @@ import { createInbox } from '../../../src/controller/store/inbox.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aCluster, namesOf, reconcileFor, type SimulatedController } from '../../support/planner/healing.ts';
-import { type CliBench, createCliBench } from './cli-context.ts';
+import { type CliHarness, createCliHarness } from './cli-context.ts';
 import { aController, put } from './status-builder.ts';
 
 /** The commands beside a controller that keeps a cluster in a simulated world: what they leave in the inbox, it takes up. */
 export interface Workspace {
   readonly sim: SimulatedController;
-  readonly bench: CliBench;
+  readonly harness: CliHarness;
   /** Runs a command line, the controller passing meanwhile. */
   run(...argv: readonly string[]): Promise<number>;
   intents(): Promise<readonly string[]>;
@@ -31,10 +31,10 @@ export async function createCliWithController({
 }: Overrides = {}): Promise<Workspace> {
   const sim = await aCluster({ managers, workers: { web: 1 } });
   const asked = { ...provider(sim.provider), close: async () => {} };
-  const bench = await createCliBench({ provider: async () => asked, ask: async () => answer });
-  const context: CliContext = { ...bench.context, clock: sim.clock };
-  await mkdir(join(bench.dir, '.skep'));
-  const inbox = createInbox(join(bench.dir, '.skep'), sim.ports.sink);
+  const harness = await createCliHarness({ provider: async () => asked, ask: async () => answer });
+  const context: CliContext = { ...harness.context, clock: sim.clock };
+  await mkdir(join(harness.dir, '.skep'));
+  const inbox = createInbox(join(harness.dir, '.skep'), sim.ports.sink);
   Object.assign(sim.ports, { intentDone: inbox.remove });
   sim.hooks.beforePass = async () => {
     sim.intents.splice(0, sim.intents.length, ...(await inbox.list()).map(({ intent }) => intent));
@@ -42,14 +42,14 @@ export async function createCliWithController({
   const pass = async (): Promise<void> => {
     await sim.pass();
     // In one move, as the controller does it: the command reads meanwhile.
-    await put(bench.dir, 'status/.next', sim.status());
-    await rename(join(bench.dir, 'status/.next'), join(bench.dir, 'status/demo.json'));
-    await put(bench.dir, 'status/.next', aController({ beatAt: new Date(sim.clock.now()).toISOString() }));
-    await rename(join(bench.dir, 'status/.next'), join(bench.dir, 'status/_controller.json'));
+    await put(harness.dir, 'status/.next', sim.status());
+    await rename(join(harness.dir, 'status/.next'), join(harness.dir, 'status/demo.json'));
+    await put(harness.dir, 'status/.next', aController({ beatAt: new Date(sim.clock.now()).toISOString() }));
+    await rename(join(harness.dir, 'status/.next'), join(harness.dir, 'status/_controller.json'));
   };
   return {
     sim,
-    bench,
+    harness,
     async run(...argv) {
       let code: number | null = null;
       await pass();
@@ -65,7 +65,7 @@ export async function createCliWithController({
       return code;
     },
     intents: async () =>
-      (await readdir(join(bench.dir, '.skep/intents')).catch(() => [])).filter((n) => n.endsWith('.json')),
+      (await readdir(join(harness.dir, '.skep/intents')).catch(() => [])).filter((n) => n.endsWith('.json')),
   };
 }
 
@@ -77,4 +77,4 @@ export async function lose(workspace: Workspace, count: number): Promise<readonl
   return managers;
 }
 
-export const said = ({ bench }: Workspace): string => bench.stdout.text() + bench.stderr.text();
+export const said = ({ harness }: Workspace): string => harness.stdout.text() + harness.stderr.text();

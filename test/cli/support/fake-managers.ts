@@ -8,7 +8,7 @@ import type { Route } from '../../../src/model/installed/routes.ts';
 import type { ControllerFile } from '../../../src/model/status/fleet-status.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { Servers } from '../../../src/providers/servers.ts';
-import { createCliBench } from './cli-context.ts';
+import { createCliHarness } from './cli-context.ts';
 import { aController, aStatus, put } from './status-builder.ts';
 
 export const MANAGERS = ['m1', 'm2', 'm3'];
@@ -96,7 +96,7 @@ const CHANGING: readonly ScriptName[] = [
 ];
 
 /** A laptop whose cluster `prod` has skep on three managers. Only the SSH connections are replaced. */
-export async function installedBench(more = '') {
+export async function createInstalledHarness(more = '') {
   const managers: FakeManagers = {
     ...{ leader: 'm2', term: 3, othersRole: 'standby', down: [], skewMs: 0, status: aStatus('prod'), fileSet: null },
     ...{
@@ -112,7 +112,7 @@ export async function installedBench(more = '') {
 
   function report(machine: string): string {
     const { leader, term, othersRole, status, skewMs } = managers;
-    const now = bench.clock.now() + skewMs;
+    const now = harness.clock.now() + skewMs;
     const role = machine === leader ? 'leader' : othersRole;
     const copy = { cluster: 'prod', machine, version: '0.1.0', role, leader, term, uptimeMs: 1, files: null };
     const controller = { ...status.status.controller, term: managers.isReconciling ? term : term - 1 };
@@ -136,7 +136,7 @@ export async function installedBench(more = '') {
   function publish({ files, commit, by, base }: PublishRequest): string {
     if (managers.lostDigest !== null && base !== undefined)
       return JSON.stringify({ kind: 'conflict', current: { by: 'bob', digest: managers.lostDigest } });
-    const pushed = { files, commit, by, at: bench.clock.now(), digest: layerDigest(files) };
+    const pushed = { files, commit, by, at: harness.clock.now(), digest: layerDigest(files) };
     managers.fileSet = { sequence: (managers.fileSet?.sequence ?? 0) + 1, git: null, pushed };
     return JSON.stringify({ kind: 'published', head: headOf(managers.fileSet) });
   }
@@ -163,7 +163,7 @@ export async function installedBench(more = '') {
     connect: () => Promise.reject(new Error('unexpected connection')),
     close: async () => {},
   };
-  const bench = await createCliBench({ servers: async () => servers });
-  await put(bench.dir, 'clusters/prod.yaml', specOf('prod', RUNS_ON + more));
-  return { ...bench, managers, servers, output: () => bench.stdout.text() + bench.stderr.text() };
+  const harness = await createCliHarness({ servers: async () => servers });
+  await put(harness.dir, 'clusters/prod.yaml', specOf('prod', RUNS_ON + more));
+  return { ...harness, managers, servers, output: () => harness.stdout.text() + harness.stderr.text() };
 }

@@ -7,7 +7,7 @@ import { type Dial, openManagerSocket } from '../../../src/docker/manager-socket
 import { SKEP } from '../../../src/model/commands.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { runAdvice } from '../../support/run-advice.ts';
-import { createCliBench, createOutput } from '../support/cli-context.ts';
+import { createCliHarness, createOutput } from '../support/cli-context.ts';
 import { aStatus, putStatus } from '../support/status-builder.ts';
 
 const servers: Server[] = [];
@@ -46,7 +46,7 @@ const ask = (path: string, text: string): Promise<string> =>
 
 describe('the proxy socket for a cluster', () => {
   it('is accessible only to its owner, and is removed on close', async () => {
-    const { dir, stop } = await createCliBench();
+    const { dir, stop } = await createCliHarness();
     const socket = await openManagerSocket(await shouting(dir), stop.signal);
     expect((await stat(socket.path)).mode & 0o777).toBe(0o600);
     expect((await stat(dirname(socket.path))).mode & 0o777).toBe(0o700);
@@ -56,7 +56,7 @@ describe('the proxy socket for a cluster', () => {
   });
 
   it('forwards any amount of data in both directions, even after the client half-closes', async () => {
-    const { dir, stop } = await createCliBench();
+    const { dir, stop } = await createCliHarness();
     const socket = await openManagerSocket(await shouting(dir), stop.signal);
     const much = 'abc'.repeat(500_000);
     expect(await Promise.all([ask(socket.path, 'hello'), ask(socket.path, much)])).toEqual([
@@ -67,7 +67,7 @@ describe('the proxy socket for a cluster', () => {
   });
 
   it('dials again for every connection, so that it fails over', async () => {
-    const { dir, stop } = await createCliBench();
+    const { dir, stop } = await createCliHarness();
     const managers = [await shouting(dir, '1'), await shouting(dir, '2')];
     let dialled = 0;
     const socket = await openManagerSocket(
@@ -79,7 +79,7 @@ describe('the proxy socket for a cluster', () => {
   });
 
   it('returns the reason to the docker client when no manager is reachable', async () => {
-    const { stop } = await createCliBench();
+    const { stop } = await createCliHarness();
     const socket = await openManagerSocket(
       async () => fail({ kind: 'unreachable', what: 'demo', detail: 'all down' }),
       stop.signal,
@@ -102,110 +102,112 @@ case "$1 $2" in
 esac
 `;
 
-async function benchWithDocker(dial: Dial) {
-  const bench = await createCliBench();
-  const bin = join(bench.dir, 'bin');
+async function harnessWithDocker(dial: Dial) {
+  const harness = await createCliHarness();
+  const bin = join(harness.dir, 'bin');
   await mkdir(bin);
   await writeFile(join(bin, 'docker'), CLIENT, { mode: 0o755 });
-  await putStatus(bench.dir, aStatus());
+  await putStatus(harness.dir, aStatus());
   const closed: string[] = [];
   const provider = async (kind: string, owner: string) =>
     ({
       dial: (_: string, signal: AbortSignal) => dial(signal),
       close: async () => void closed.push(`${kind} ${owner}`),
     }) as unknown as Provider;
-  const env = { PATH: `${bin}:${process.env.PATH}`, NOTES: bench.dir, DOCKER_CONTEXT: 'elsewhere' };
-  Object.assign(bench.context, { provider, env });
+  const env = { PATH: `${bin}:${process.env.PATH}`, NOTES: harness.dir, DOCKER_CONTEXT: 'elsewhere' };
+  Object.assign(harness.context, { provider, env });
   const { readFile } = await import('node:fs/promises');
-  return { ...bench, closed, calls: () => readFile(join(bench.dir, 'calls'), 'utf8') };
+  return { ...harness, closed, calls: () => readFile(join(harness.dir, 'calls'), 'utf8') };
 }
 
 describe('skep docker', () => {
   const nobody: Dial = async () => fail({ kind: 'gone', what: 'demo' });
 
   it("runs the client against the cluster's socket and exits with its code", async () => {
-    const bench = await benchWithDocker(nobody);
-    expect(await bench.run('docker', 'demo', '--', 'exit', '7', '--format', 'x')).toBe(7);
-    expect(await bench.calls()).toMatch(/^exit 7 --format x host=unix:\/\/\/.*docker\.sock context=none\n$/);
-    expect(bench.closed).toEqual(['local owner']);
+    const harness = await harnessWithDocker(nobody);
+    expect(await harness.run('docker', 'demo', '--', 'exit', '7', '--format', 'x')).toBe(7);
+    expect(await harness.calls()).toMatch(/^exit 7 --format x host=unix:\/\/\/.*docker\.sock context=none\n$/);
+    expect(harness.closed).toEqual(['local owner']);
   });
 
   it("passes on docker's options without --, and still accepts trailing path options", async () => {
-    const bench = await benchWithDocker(nobody);
-    expect(await bench.run('docker', 'demo', 'run', 'img', 'df', '-h')).toBe(0);
-    expect(await bench.run('docker', 'demo', 'node', 'ls', '--status', 'status')).toBe(0);
-    expect(await bench.run('docker', 'demo', 'run', 'img', 'df', '-h', '--status', 'status')).toBe(2);
-    expect(await bench.calls()).toMatch(/^run img df -h host=.*\nnode ls host=.*\n$/);
+    const harness = await harnessWithDocker(nobody);
+    expect(await harness.run('docker', 'demo', 'run', 'img', 'df', '-h')).toBe(0);
+    expect(await harness.run('docker', 'demo', 'node', 'ls', '--status', 'status')).toBe(0);
+    expect(await harness.run('docker', 'demo', 'run', 'img', 'df', '-h', '--status', 'status')).toBe(2);
+    expect(await harness.calls()).toMatch(/^run img df -h host=.*\nnode ls host=.*\n$/);
   });
 
   it('refuses a simulated or unknown cluster', async () => {
-    const bench = await benchWithDocker(nobody);
-    await putStatus(bench.dir, aStatus('sim', { provider: 'simulated', simulated: true }));
-    expect(await bench.run('docker', 'sim', '--', 'ps')).toBe(1);
-    expect(await bench.run('docker', 'nobody', '--', 'ps')).toBe(2);
-    expect(bench.stderr.text()).toContain('sim is simulated: there is no engine to connect to.');
+    const harness = await harnessWithDocker(nobody);
+    await putStatus(harness.dir, aStatus('sim', { provider: 'simulated', simulated: true }));
+    expect(await harness.run('docker', 'sim', '--', 'ps')).toBe(1);
+    expect(await harness.run('docker', 'nobody', '--', 'ps')).toBe(2);
+    expect(harness.stderr.text()).toContain('sim is simulated: there is no engine to connect to.');
   });
 
   it('reports a missing docker client', async () => {
-    const bench = await benchWithDocker(nobody);
-    Object.assign(bench.context, { env: { PATH: bench.dir } });
-    expect(await bench.run('docker', 'demo', '--', 'ps')).toBe(1);
-    expect(bench.stderr.text()).toContain('The docker client is not in PATH');
+    const harness = await harnessWithDocker(nobody);
+    Object.assign(harness.context, { env: { PATH: harness.dir } });
+    expect(await harness.run('docker', 'demo', '--', 'ps')).toBe(1);
+    expect(harness.stderr.text()).toContain('The docker client is not in PATH');
   });
 });
 
 describe('skep connect', () => {
   const nobody: Dial = async () => fail({ kind: 'gone', what: 'demo' });
-  const isOpen = (bench: { stderr: { text(): string } }) =>
-    expect.poll(() => bench.stderr.text()).toContain('Open until');
+  const isOpen = (harness: { stderr: { text(): string } }) =>
+    expect.poll(() => harness.stderr.text()).toContain('Open until');
 
   it('creates a Docker context, replacing a leftover one, and removes it on exit', async () => {
-    const bench = await benchWithDocker(nobody);
+    const harness = await harnessWithDocker(nobody);
     const left =
       '[{"Metadata":{"Description":"Made by skep connect; gone when it ends"},"Endpoints":{"docker":{"Host":"unix:///gone.sock"}}}]';
-    await writeFile(join(bench.dir, 'skep-demo'), left);
-    const running = bench.run('connect', 'demo');
-    await isOpen(bench);
-    expect(bench.stdout.text()).toMatch(/^docker --context skep-demo node ls\nor: export DOCKER_HOST=unix:\/\/\/.*\n$/);
-    expect(await readdir(bench.dir)).toContain('skep-demo');
-    const [, socket = ''] = /DOCKER_HOST=unix:\/\/(\S+)/.exec(bench.stdout.text()) ?? [];
+    await writeFile(join(harness.dir, 'skep-demo'), left);
+    const running = harness.run('connect', 'demo');
+    await isOpen(harness);
+    expect(harness.stdout.text()).toMatch(
+      /^docker --context skep-demo node ls\nor: export DOCKER_HOST=unix:\/\/\/.*\n$/,
+    );
+    expect(await readdir(harness.dir)).toContain('skep-demo');
+    const [, socket = ''] = /DOCKER_HOST=unix:\/\/(\S+)/.exec(harness.stdout.text()) ?? [];
     expect(await ask(socket, 'x')).toContain('503');
-    bench.stop.abort();
+    harness.stop.abort();
     expect(await running).toBe(0);
-    expect(await readdir(bench.dir)).not.toContain('skep-demo');
+    expect(await readdir(harness.dir)).not.toContain('skep-demo');
     await expect(stat(socket)).rejects.toThrow('ENOENT');
   });
 
   it('exits and removes the context when its cluster is deleted', async () => {
-    const bench = await benchWithDocker(nobody);
-    const running = bench.run('connect', 'demo');
-    await isOpen(bench);
-    await putStatus(bench.dir, aStatus('demo', { phase: 'Deleted' }));
+    const harness = await harnessWithDocker(nobody);
+    const running = harness.run('connect', 'demo');
+    await isOpen(harness);
+    await putStatus(harness.dir, aStatus('demo', { phase: 'Deleted' }));
     expect(await running).toBe(0);
-    expect(bench.stderr.text()).toContain('demo was deleted or released.');
-    expect(await readdir(bench.dir)).not.toContain('skep-demo');
+    expect(harness.stderr.text()).toContain('demo was deleted or released.');
+    expect(await readdir(harness.dir)).not.toContain('skep-demo');
   });
 
   it('does not change a context that skep did not create, or that is in use', async () => {
-    const bench = await benchWithDocker(nobody);
-    await writeFile(join(bench.dir, 'skep-demo'), '[{"Metadata":{"Description":"mine"},"Endpoints":{}}]');
-    expect(await bench.run('connect', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('already exists and was not created by skep');
-    await writeFile(join(bench.dir, 'skep-demo'), '');
+    const harness = await harnessWithDocker(nobody);
+    await writeFile(join(harness.dir, 'skep-demo'), '[{"Metadata":{"Description":"mine"},"Endpoints":{}}]');
+    expect(await harness.run('connect', 'demo')).toBe(1);
+    expect(harness.stderr.text()).toContain('already exists and was not created by skep');
+    await writeFile(join(harness.dir, 'skep-demo'), '');
     const { rm } = await import('node:fs/promises');
-    await rm(join(bench.dir, 'skep-demo'));
-    const first = bench.run('connect', 'demo');
-    await isOpen(bench);
-    expect(await bench.run('connect', 'demo')).toBe(1);
-    const refusal = bench.stderr.text();
+    await rm(join(harness.dir, 'skep-demo'));
+    const first = harness.run('connect', 'demo');
+    await isOpen(harness);
+    expect(await harness.run('connect', 'demo')).toBe(1);
+    const refusal = harness.stderr.text();
     expect(refusal).toContain('Another skep connect demo is running');
-    bench.stop.abort();
+    harness.stop.abort();
     expect(await first).toBe(0);
     const stop = new AbortController();
     const stderr = createOutput();
-    Object.assign(bench.context, { signal: stop.signal, stderr });
+    Object.assign(harness.context, { signal: stop.signal, stderr });
     await runAdvice(refusal, SKEP.connect('demo'), async (line) => {
-      const again = bench.run(...line.split(' ').slice(1));
+      const again = harness.run(...line.split(' ').slice(1));
       await isOpen({ stderr });
       stop.abort();
       expect(await again).toBe(0);

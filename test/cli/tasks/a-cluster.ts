@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
 
 interface Task {
@@ -66,13 +66,13 @@ export async function aCluster(
   runsOn: readonly string[] = [],
   down: readonly string[] = [],
 ) {
-  const bench = await createCliBench();
-  const bin = join(bench.dir, 'bin');
+  const harness = await createCliHarness();
+  const bin = join(harness.dir, 'bin');
   await mkdir(bin);
   await writeFile(join(bin, 'docker'), CLIENT);
   await chmod(join(bin, 'docker'), 0o755);
   for (const [name, tasks] of Object.entries(nodes))
-    if (tasks && tasks !== 'hangs') await anEngine(join(bench.dir, name), tasks);
+    if (tasks && tasks !== 'hangs') await anEngine(join(harness.dir, name), tasks);
   const seen = Object.keys(nodes).map((name) =>
     aNode(name, {
       ...(runsOn.includes(name) && { services: { shop_web: 1 } }),
@@ -81,7 +81,7 @@ export async function aCluster(
   );
   const replicas = Math.max(1, runsOn.filter((name) => !down.includes(name)).length);
   const services = [{ name: 'shop_web', running: replicas, declared: replicas }];
-  await putStatus(bench.dir, aStatus('demo', { nodes: seen, services }));
+  await putStatus(harness.dir, aStatus('demo', { nodes: seen, services }));
   const reached: string[] = [];
   const provider = async () =>
     ({
@@ -89,12 +89,12 @@ export async function aCluster(
         reached.push(port ? `${machine} ${port.address}:${port.port}` : machine);
         if (nodes[machine] === null) return fail({ kind: 'unreachable', what: machine, detail: 'Connection refused' });
         if (nodes[machine] === 'hangs') return new Promise(() => {});
-        const stream = connect(port ? { host: '127.0.0.1', port: port.port } : { path: join(bench.dir, machine) });
+        const stream = connect(port ? { host: '127.0.0.1', port: port.port } : { path: join(harness.dir, machine) });
         return new Promise((resolve) => stream.once('connect', () => resolve(ok(stream))));
       },
       close: async () => {},
     }) as Partial<Provider> as Provider;
-  Object.assign(bench.context, { provider, env: { PATH: `${bin}:${process.env.PATH}`, NOTES: bench.dir } });
-  const clientRuns = (script: string) => writeFile(join(bench.dir, 'script'), script);
-  return { ...bench, reached, clientRuns, calls: () => readFile(join(bench.dir, 'calls'), 'utf8') };
+  Object.assign(harness.context, { provider, env: { PATH: `${bin}:${process.env.PATH}`, NOTES: harness.dir } });
+  const clientRuns = (script: string) => writeFile(join(harness.dir, 'script'), script);
+  return { ...harness, reached, clientRuns, calls: () => readFile(join(harness.dir, 'calls'), 'utf8') };
 }

@@ -10,33 +10,35 @@ import { SKEP } from '../../../src/model/commands.ts';
 import { RELAY_SCRIPT } from '../../../src/tasks/dial-inside.ts';
 import { TerminalCommands } from '../../../src/web/service/service-page.tsx';
 import { runAdvice } from '../../support/run-advice.ts';
-import { createCliBench } from '../support/cli-context.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 
 import { aCluster } from './a-cluster.ts';
 
 describe('skep exec', () => {
   it("runs docker exec on the task's node, and exits with its code", async () => {
-    const bench = await aCluster({ m1: [], w1: [], w2: [{ name: 'shop_web.1.abc' }] }, ['w2']);
-    expect(await bench.run('exec', '-u', 'root', '-e', 'A=1', '-e', 'B', 'demo', 'shop_web', '--', 'ls', '-l')).toBe(7);
-    expect(await bench.calls()).toBe('exec --interactive --env=A=1 --env=B --user=root shop_web.1.abc ls -l\n');
-    expect(new Set(bench.reached)).toEqual(new Set(['w2']));
+    const harness = await aCluster({ m1: [], w1: [], w2: [{ name: 'shop_web.1.abc' }] }, ['w2']);
+    expect(await harness.run('exec', '-u', 'root', '-e', 'A=1', '-e', 'B', 'demo', 'shop_web', '--', 'ls', '-l')).toBe(
+      7,
+    );
+    expect(await harness.calls()).toBe('exec --interactive --env=A=1 --env=B --user=root shop_web.1.abc ls -l\n');
+    expect(new Set(harness.reached)).toEqual(new Set(['w2']));
   });
 
   it('runs exactly as printed in the web UI, as does skep logs', async () => {
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] }, ['w1']);
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] }, ['w1']);
     const page = String(TerminalCommands({ cluster: 'demo', service: 'shop_web' })).replaceAll(/<[^>]+>/g, '');
-    const type = (line: string) => bench.run(...line.split(' ').slice(1));
+    const type = (line: string) => harness.run(...line.split(' ').slice(1));
     expect(await runAdvice(page, SKEP.exec('demo', 'shop_web', 'sh'), type)).toBe(7);
     expect(await runAdvice(page, SKEP.logs('demo', 'shop_web'), type)).toBe(7);
-    expect(await bench.calls()).toMatch(/^exec .*shop_web\.1\.abc sh\nlogs .*shop_web\.1\.abc\n$/);
+    expect(await harness.calls()).toMatch(/^exec .*shop_web\.1\.abc sh\nlogs .*shop_web\.1\.abc\n$/);
   });
 
   it('allocates a TTY in an interactive session, unless flags override that', async () => {
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
-    Object.assign(bench.context, { isStdinTTY: true, stdout: { ...bench.stdout, isTTY: true } });
-    for (const how of [[], ['-i'], ['-d'], ['-it']]) await bench.run('exec', ...how, 'demo', 'shop_web', '--', 'sh');
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    Object.assign(harness.context, { isStdinTTY: true, stdout: { ...harness.stdout, isTTY: true } });
+    for (const how of [[], ['-i'], ['-d'], ['-it']]) await harness.run('exec', ...how, 'demo', 'shop_web', '--', 'sh');
     const flags = ['--interactive --tty', '--interactive', '--detach', '--interactive --tty'];
-    expect(await bench.calls()).toBe(flags.map((each) => `exec ${each} shop_web.1.abc sh\n`).join(''));
+    expect(await harness.calls()).toBe(flags.map((each) => `exec ${each} shop_web.1.abc sh\n`).join(''));
   });
 
   it('finds a task that has moved since the last observation, also by slot number', async () => {
@@ -44,18 +46,18 @@ describe('skep exec', () => {
       w1: [{ name: 'shop_web.1.old', state: 'exited' }],
       w2: [{ name: 'shop_web.12.x' }, { name: 'shop_web.1.new' }],
     } as const;
-    const bench = await aCluster(moved, ['w1']);
-    expect(await bench.run('exec', 'demo', 'shop_web.1', '--', 'sh')).toBe(7);
-    expect(await bench.calls()).toContain('shop_web.1.new sh');
+    const harness = await aCluster(moved, ['w1']);
+    expect(await harness.run('exec', 'demo', 'shop_web.1', '--', 'sh')).toBe(7);
+    expect(await harness.calls()).toContain('shop_web.1.new sh');
   });
 
   it('exits 2 on invalid arguments, and exits 1 listing the unreachable nodes', async () => {
-    const bench = await aCluster({ w1: [], w2: null });
-    expect(await bench.run('exec', 'demo', 'shop_web')).toBe(2);
-    expect(await bench.run('exec', 'demo', 'shop_wbe', '--', 'ls')).toBe(2);
-    expect(await bench.run('exec', '--node', 'w9', 'demo', 'shop_web', '--', 'ls')).toBe(2);
-    expect(await bench.run('exec', 'demo', 'shop_web', '--', 'ls')).toBe(1);
-    const said = bench.stderr.text();
+    const harness = await aCluster({ w1: [], w2: null });
+    expect(await harness.run('exec', 'demo', 'shop_web')).toBe(2);
+    expect(await harness.run('exec', 'demo', 'shop_wbe', '--', 'ls')).toBe(2);
+    expect(await harness.run('exec', '--node', 'w9', 'demo', 'shop_web', '--', 'ls')).toBe(2);
+    expect(await harness.run('exec', 'demo', 'shop_web', '--', 'ls')).toBe(1);
+    const said = harness.stderr.text();
     expect(said).toContain('did you mean shop_web?');
     expect(said).toContain('demo has no node w9: w1, w2');
     expect(said).toContain('1 node could not be queried.\nw2 is unreachable: Connection refused');
@@ -74,12 +76,12 @@ describe('skep exec', () => {
   });
 
   it('reports which of several replicas it chose in an interactive session', async () => {
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.a' }], w2: [{ name: 'shop_web.2.b' }] }, ['w1', 'w2']);
-    await bench.run('exec', 'demo', 'shop_web', 'ls');
-    expect(bench.stderr.text()).toBe('');
-    Object.assign(bench.stderr, { isTTY: true });
-    await bench.run('exec', 'demo', 'shop_web', 'ls');
-    expect(bench.stderr.text()).toBe('Using task shop_web.1.a on w1.\n');
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.a' }], w2: [{ name: 'shop_web.2.b' }] }, ['w1', 'w2']);
+    await harness.run('exec', 'demo', 'shop_web', 'ls');
+    expect(harness.stderr.text()).toBe('');
+    Object.assign(harness.stderr, { isTTY: true });
+    await harness.run('exec', 'demo', 'shop_web', 'ls');
+    expect(harness.stderr.text()).toBe('Using task shop_web.1.a on w1.\n');
   });
 
   it.each([
@@ -92,30 +94,30 @@ describe('skep exec', () => {
     ['-uroot --node=w1 -d demo shop_web ls -i', '--detach --user=root', 'ls -i'],
     ['demo shop_web -- app --node w9 --state x', '--interactive', 'app --node w9 --state x'],
   ])('stops parsing options at the name of the command: %s', async (line, options, command) => {
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
-    expect(await bench.run('exec', ...line.split(' '))).toBe(7);
-    expect(await bench.calls()).toBe(`exec ${options} shop_web.1.abc ${command}\n`);
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    expect(await harness.run('exec', ...line.split(' '))).toBe(7);
+    expect(await harness.calls()).toBe(`exec ${options} shop_web.1.abc ${command}\n`);
   });
 
   it.each(['--node w1', '--node=w1', '--specs x', '--status x', '--state x'])(
     'refuses a trailing %s without --, and contacts no node',
     async (option) => {
-      const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
-      expect(await bench.run('exec', 'demo', 'shop_web', 'psql', ...option.split(' '))).toBe(2);
-      expect(bench.stderr.text()).toContain('is ambiguous after "psql"');
-      expect(bench.stderr.text()).toContain('skep exec [options] <name> <task> -- [command...]');
-      expect(bench.reached).toEqual([]);
+      const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+      expect(await harness.run('exec', 'demo', 'shop_web', 'psql', ...option.split(' '))).toBe(2);
+      expect(harness.stderr.text()).toContain('is ambiguous after "psql"');
+      expect(harness.stderr.text()).toContain('skep exec [options] <name> <task> -- [command...]');
+      expect(harness.reached).toEqual([]);
     },
   );
 
   it('fails when it is interrupted, although the client exits with 0', async () => {
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
-    await bench.clientRuns('trap "exit 0" TERM; echo waiting >>"$NOTES/calls"; while :; do sleep 0.05; done');
-    const running = bench.run('exec', 'demo', 'shop_web', 'sh');
-    await expect.poll(() => bench.calls().catch(() => '')).toContain('waiting');
-    bench.stop.abort(new Interrupted('SIGTERM'));
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    await harness.clientRuns('trap "exit 0" TERM; echo waiting >>"$NOTES/calls"; while :; do sleep 0.05; done');
+    const running = harness.run('exec', 'demo', 'shop_web', 'sh');
+    await expect.poll(() => harness.calls().catch(() => '')).toContain('waiting');
+    harness.stop.abort(new Interrupted('SIGTERM'));
     expect(await running).toBe(143);
-    expect(bench.stderr.text()).toBe('Interrupted by SIGTERM. The output may be incomplete.\n');
+    expect(harness.stderr.text()).toBe('Interrupted by SIGTERM. The output may be incomplete.\n');
   });
 
   it.each([
@@ -123,12 +125,12 @@ describe('skep exec', () => {
     ['unknown', 1, 'Cannot verify that the command finished'],
     ['finished', 0, ''],
   ])('checks the exec instance after the client exits with 0: %s', async (id, code, message) => {
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
     const attach = `require('http').request({ socketPath: process.env.DOCKER_HOST.slice(7), method: 'POST',
       path: '/v1.51/exec/${id}/start', headers: { Upgrade: 'tcp' } }, () => process.exit(0)).end()`;
-    await bench.clientRuns(`exec "${process.execPath}" -e "${attach}"`);
-    expect(await bench.run('exec', 'demo', 'shop_web', 'sh')).toBe(code);
-    expect(bench.stderr.text()).toContain(message);
+    await harness.clientRuns(`exec "${process.execPath}" -e "${attach}"`);
+    expect(await harness.run('exec', 'demo', 'shop_web', 'sh')).toBe(code);
+    expect(harness.stderr.text()).toContain(message);
   });
 });
 
@@ -138,23 +140,23 @@ describe('skep forward', () => {
     await new Promise<void>((resolve) => there.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => void there.close());
     const { port } = there.address() as AddressInfo;
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
-    const running = bench.run('forward', 'demo', 'shop_web', `0:${port}`);
-    await expect.poll(() => bench.stderr.text()).toContain('Open until');
-    const [, here = ''] = /^127\.0\.0\.1:(\d+) -> shop_web\.1\.abc:\d+ on w1$/m.exec(bench.stdout.text()) ?? [];
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    const running = harness.run('forward', 'demo', 'shop_web', `0:${port}`);
+    await expect.poll(() => harness.stderr.text()).toContain('Open until');
+    const [, here = ''] = /^127\.0\.0\.1:(\d+) -> shop_web\.1\.abc:\d+ on w1$/m.exec(harness.stdout.text()) ?? [];
     const answer = await new Promise<string>((resolve, reject) => {
       request({ host: '127.0.0.1', port: here, agent: false }, (got) => text(got).then(resolve, reject))
         .on('error', reject)
         .end();
     });
     expect(answer).toBe('hello');
-    expect(bench.reached).toContain(`w1 172.18.0.3:${port}`);
-    bench.stop.abort();
+    expect(harness.reached).toContain(`w1 172.18.0.3:${port}`);
+    harness.stop.abort();
     expect(await running).toBe(0);
   });
 
   it('falls back to bash when the image has no nc, and closes when either side does', async () => {
-    const { dir } = await createCliBench();
+    const { dir } = await createCliHarness();
     for (const tool of ['sh', 'bash', 'cat']) await symlink(`/bin/${tool}`, join(dir, tool));
     let ended = 0;
     const there = createPort((socket) => {
@@ -180,15 +182,19 @@ describe('skep forward', () => {
     await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => void taken.close());
     const { port } = taken.address() as AddressInfo;
-    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
-    expect(await bench.run('forward', 'demo', 'shop_web', String(port))).toBe(1);
-    const typed = await runAdvice(bench.stderr.text(), SKEP.forward('demo', 'shop_web', `0:${port}`), async (line) => {
-      const running = bench.run(...line.split(' ').slice(1));
-      await expect.poll(() => bench.stderr.text()).toContain('Open until');
-      bench.stop.abort();
-      return running;
-    });
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    expect(await harness.run('forward', 'demo', 'shop_web', String(port))).toBe(1);
+    const typed = await runAdvice(
+      harness.stderr.text(),
+      SKEP.forward('demo', 'shop_web', `0:${port}`),
+      async (line) => {
+        const running = harness.run(...line.split(' ').slice(1));
+        await expect.poll(() => harness.stderr.text()).toContain('Open until');
+        harness.stop.abort();
+        return running;
+      },
+    );
     expect(typed).toBe(0);
-    for (const wrong of ['x', '0', '1:70000']) expect(await bench.run('forward', 'demo', 'shop_web', wrong)).toBe(2);
+    for (const wrong of ['x', '0', '1:70000']) expect(await harness.run('forward', 'demo', 'shop_web', wrong)).toBe(2);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import type { ClusterStatus, StatusFile } from '../../../src/model/status/status.ts';
-import { type CliBench, createCliBench, NOW } from '../support/cli-context.ts';
+import { type CliHarness, createCliHarness, NOW } from '../support/cli-context.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 const MINUTE = 60_000;
@@ -17,23 +17,23 @@ type Course = (minute: number) => StatusFile | readonly StatusFile[];
 
 /** Runs `skep wait` beside a controller that writes, each minute, how the clusters are then. */
 async function waitThrough(course: Course, argv: readonly string[], endsAt = Number.POSITIVE_INFINITY): Promise<Ended> {
-  const bench = await createCliBench();
+  const harness = await createCliHarness();
   const live = async (minute: number): Promise<void> => {
-    if (minute < endsAt) await putController(bench.dir, { beatAt: new Date(bench.clock.now()).toISOString() });
-    for (const file of [course(minute)].flat()) await putStatus(bench.dir, file);
+    if (minute < endsAt) await putController(harness.dir, { beatAt: new Date(harness.clock.now()).toISOString() });
+    for (const file of [course(minute)].flat()) await putStatus(harness.dir, file);
   };
-  return follow(bench, live, argv);
+  return follow(harness, live, argv);
 }
 
 async function follow(
-  bench: CliBench,
+  harness: CliHarness,
   live: (minute: number) => Promise<void>,
   argv: readonly string[],
 ): Promise<Ended> {
-  const { clock, stderr } = bench;
+  const { clock, stderr } = harness;
   let code: number | null = null;
   await live(0);
-  const running = bench.run('wait', ...argv).then((answer) => {
+  const running = harness.run('wait', ...argv).then((answer) => {
     code = answer;
   });
   // The command loads its modules in real time, which must not count as waiting.
@@ -114,32 +114,32 @@ describe('skep wait --well-for', () => {
 
   it('fails when the files that it waits for are superseded', async () => {
     const newer = { specHash: 'hash-2', observedSpecHash: 'hash-2' };
-    const bench = await createCliBench();
-    await put(bench.dir, 'clusters/demo.yaml', SPEC);
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/demo.yaml', SPEC);
     const hash = hashOf(SPEC);
     const seen = { specHash: hash, observedSpecHash: hash };
     const live = async (minute: number) => {
-      await putController(bench.dir, { beatAt: new Date(bench.clock.now()).toISOString() });
-      await putStatus(bench.dir, aStatus('demo', minute < 1 ? seen : newer));
+      await putController(harness.dir, { beatAt: new Date(harness.clock.now()).toISOString() });
+      await putStatus(harness.dir, aStatus('demo', minute < 1 ? seen : newer));
     };
-    const { code, afterMinutes, said } = await follow(bench, live, ['--file', 'clusters', '--well-for', '30m']);
+    const { code, afterMinutes, said } = await follow(harness, live, ['--file', 'clusters', '--well-for', '30m']);
     expect([code, afterMinutes]).toEqual([1, 1]);
     expect(said).toContain('the files have changed since');
   });
 
   it('fails as soon as one of several clusters fails, and does not report the others', async () => {
-    const bench = await createCliBench();
+    const harness = await createCliHarness();
     const specs = { demo: SPEC, other: SPEC.replace('demo', 'other') };
-    await put(bench.dir, 'clusters/all.yaml', Object.values(specs).join('---\n'));
+    await put(harness.dir, 'clusters/all.yaml', Object.values(specs).join('---\n'));
     const live = async (minute: number) => {
-      await putController(bench.dir, { beatAt: new Date(bench.clock.now()).toISOString() });
+      await putController(harness.dir, { beatAt: new Date(harness.clock.now()).toISOString() });
       for (const [name, text] of Object.entries(specs)) {
         const hash = hashOf(text);
         const ill: Partial<ClusterStatus> = name === 'other' && minute >= 1 ? { phase: 'Held', because: 'held' } : {};
-        await putStatus(bench.dir, aStatus(name, { specHash: hash, observedSpecHash: hash, ...ill }));
+        await putStatus(harness.dir, aStatus(name, { specHash: hash, observedSpecHash: hash, ...ill }));
       }
     };
-    const { code, afterMinutes, said } = await follow(bench, live, ['--file', 'clusters', '--well-for', '30m']);
+    const { code, afterMinutes, said } = await follow(harness, live, ['--file', 'clusters', '--well-for', '30m']);
     expect([code, afterMinutes]).toEqual([1, 1]);
     expect(said).toContain('other  did not stay Ready: held');
     expect(said).not.toContain('demo  did not');
@@ -150,10 +150,10 @@ describe('skep wait --well-for', () => {
     [['demo', '--well-for', 'long']],
     [['demo', '--well-for', '1h', '--for', 'Deleted']],
   ])('refuses %j', async (argv) => {
-    const bench = await createCliBench();
-    await putStatus(bench.dir, aStatus());
-    expect(await bench.run('wait', ...argv)).toBe(2);
-    expect(bench.stderr.text()).toContain('--well-for');
+    const harness = await createCliHarness();
+    await putStatus(harness.dir, aStatus());
+    expect(await harness.run('wait', ...argv)).toBe(2);
+    expect(harness.stderr.text()).toContain('--well-for');
   });
 });
 

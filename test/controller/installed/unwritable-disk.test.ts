@@ -6,11 +6,11 @@ import { realDisk } from '../../../src/controller/store/disk.ts';
 import { createDiskCheck } from '../../../src/controller/store/disk-check.ts';
 import { createWipeCheck } from '../../../src/main/installed/local-state.ts';
 import { installedLayout } from '../../../src/model/installed/layout.ts';
-import { createCliBench } from '../../cli/support/cli-context.ts';
+import { createCliHarness } from '../../cli/support/cli-context.ts';
 
 describe("a copy's state directory", () => {
   it('is reported while it cannot be written', async () => {
-    const home = join((await createCliBench()).dir, 'home');
+    const home = join((await createCliHarness()).dir, 'home');
     const check = createDiskCheck(home);
     expect(await check()).toContain(`it cannot write to ${home}`);
     await mkdir(home);
@@ -18,7 +18,7 @@ describe("a copy's state directory", () => {
   });
 
   it('counts as wiped only if a part disappears', async () => {
-    const layout = installedLayout((await createCliBench()).dir);
+    const layout = installedLayout((await createCliHarness()).dir);
     const findWiped = createWipeCheck(layout);
     await mkdir(layout.state);
     expect(findWiped()).toBeUndefined();
@@ -27,7 +27,7 @@ describe("a copy's state directory", () => {
   });
 
   it('holds statuses in memory while it is full, and stores them afterwards', async () => {
-    const { dir } = await createCliBench();
+    const { dir } = await createCliHarness();
     let isFull = true;
     const full = Object.assign(new Error('full'), { code: 'ENOSPC' });
     const disk = createBufferedDisk({

@@ -27,14 +27,14 @@ export function createRunningLoop() {
   const base = temporaryDirectory();
   const specs = join(base, 'clusters');
   /** Where a controller has its statuses, its state and its lease. */
-  const places = new Map<string, ReturnType<typeof createPlaceOf>>();
-  const createPlaceOf = (place: string) => ({
+  const places = new Map<string, ReturnType<typeof createDirectories>>();
+  const createDirectories = (place: string) => ({
     status: join(base, place, 'status'),
     state: join(base, place, 'state'),
     lease: Object.assign(createMemoryLease(), { isInPlace: () => true, storeId: () => place }),
   });
   const at = (place = '.') => {
-    const there = places.get(place) ?? createPlaceOf(place);
+    const there = places.get(place) ?? createDirectories(place);
     places.set(place, there);
     return there;
   };

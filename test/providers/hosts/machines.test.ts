@@ -9,7 +9,7 @@ import { createMachines } from '../../../src/providers/hosts/machines.ts';
 import type { Connections } from '../../../src/providers/remote/connections.ts';
 import { createRefusals } from '../../../src/providers/remote/refusals.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
-import { IN_NONE } from '../../support/hosts/hosts-told.ts';
+import { IN_NONE } from '../../support/hosts/hosts-status.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMachine } from '../../support/planner/builders.ts';
 

@@ -7,7 +7,7 @@ import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
 import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, NodeId } from '../../../src/model/ids.ts';
 import { createDirectoryStore, createHostStore } from '../../../src/providers/remote/host-store.ts';
-import { IN_NONE } from '../../support/hosts/hosts-told.ts';
+import { IN_NONE } from '../../support/hosts/hosts-status.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMachine } from '../../support/planner/builders.ts';
 import { removeFolder } from '../../support/remove-folder.ts';

@@ -6,7 +6,7 @@ import { desiredFrom, parseStackFile } from '../../../src/controller/stacks/stac
 import { createStacks } from '../../../src/controller/stacks/stacks.ts';
 import type { Services } from '../../../src/providers/services.ts';
 import type { ServiceAccess } from '../../../src/services/access.ts';
-import { createCliBench } from '../../cli/support/cli-context.ts';
+import { createCliHarness } from '../../cli/support/cli-context.ts';
 import { aController, put } from '../../cli/support/status-builder.ts';
 import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 
@@ -90,12 +90,12 @@ export async function aStackCluster(
     },
     /** Runs a command line against the current status. */
     async skep(...argv: readonly string[]) {
-      const bench = await createCliBench({ provider: async () => ({ ...provider, services }), clock });
-      await put(bench.dir, 'status/.next', sim.status());
-      await rename(join(bench.dir, 'status/.next'), join(bench.dir, 'status/demo.json'));
-      await put(bench.dir, 'status/_controller.json', aController({ beatAt: new Date(clock.now()).toISOString() }));
-      const code = await during(runCli(argv, { ...bench.context, env: { COLUMNS: '200' } }));
-      return { code, stdout: bench.stdout.text(), stderr: bench.stderr.text() };
+      const harness = await createCliHarness({ provider: async () => ({ ...provider, services }), clock });
+      await put(harness.dir, 'status/.next', sim.status());
+      await rename(join(harness.dir, 'status/.next'), join(harness.dir, 'status/demo.json'));
+      await put(harness.dir, 'status/_controller.json', aController({ beatAt: new Date(clock.now()).toISOString() }));
+      const code = await during(runCli(argv, { ...harness.context, env: { COLUMNS: '200' } }));
+      return { code, stdout: harness.stdout.text(), stderr: harness.stderr.text() };
     },
   };
 }

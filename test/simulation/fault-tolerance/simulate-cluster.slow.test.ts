@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
-import { rehearse } from '../../../src/simulation/fault-tolerance/simulate-cluster.ts';
+import { simulateCluster } from '../../../src/simulation/fault-tolerance/simulate-cluster.ts';
 import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { aSpec } from '../../support/planner/builders.ts';
 
 const signal = new AbortController().signal;
 const run = (versions: readonly ClusterSpec[], schedules = 2, plan?: PlannerFunction, seed = 1) =>
-  rehearse({ versions, schedules, seed }, () => {}, signal, plan);
+  simulateCluster({ versions, schedules, seed }, () => {}, signal, plan);
 const edge = (spec: Record<string, unknown> = {}) =>
   aSpec({ name: 'edge', managers: 1, workers: { web: 2 }, spec: { rollout: { settle: '5s' }, ...spec } });
 
-describe('a rehearsal', () => {
+describe('a simulation of a cluster', () => {
   it('gives the same result for the same seed, and a different one for another seed', async () => {
     const first = await run([edge()]);
     expect(await run([edge()])).toEqual(first);
@@ -103,7 +103,7 @@ describe('a rehearsal', () => {
 
   it('stops when it is interrupted', async () => {
     const stop = new AbortController();
-    const running = rehearse({ versions: [edge()], schedules: 9, seed: 1 }, () => stop.abort(), stop.signal);
+    const running = simulateCluster({ versions: [edge()], schedules: 9, seed: 1 }, () => stop.abort(), stop.signal);
     await expect(running).rejects.toThrow();
   });
 });

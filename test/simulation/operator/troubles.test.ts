@@ -2,13 +2,13 @@ import { expect, it } from 'vitest';
 import type { ScenarioResult } from '../../../src/simulation/run-schedule.ts';
 import type { EventKind, Scenario } from '../../../src/simulation/scenario.ts';
 import { reconcileEntriesOf } from '../../../src/simulation/trace.ts';
-import { drawOperatorStory } from '../search/operator/generate-schedule.ts';
-import { runStory } from '../search/run-schedule.ts';
+import { generateOperatorScenario } from '../search/operator/generate-schedule.ts';
+import { checkScenario } from '../search/run-schedule.ts';
 
 /** The first drawn schedule with this trouble, without everything that is not needed for it. */
 function storyWith(kind: EventKind['kind'], needs: readonly EventKind['kind'][] = []): Scenario {
   for (let seed = 1; seed < 500; seed += 1) {
-    const story = drawOperatorStory(seed);
+    const story = generateOperatorScenario(seed);
     if (!story.events.some(({ what }) => what.kind === kind)) continue;
     if (story.peoplesSwarm || story.hosts?.some(({ of }) => of !== undefined)) continue;
     return { ...story, events: story.events.filter(({ what }) => what.kind === kind || needs.includes(what.kind)) };
@@ -25,7 +25,7 @@ it.each([
 ])('the operator regains control of the cluster after its directory moved%s', async (_, outage) => {
   const story = storyWith('move-folder');
   const silence = outage ? story.events.map(({ at }) => ({ at: at - 2_000, what: { cluster: 0, ...outage } })) : [];
-  const ran = await runStory({ ...story, events: [...silence, ...story.events] });
+  const ran = await checkScenario({ ...story, events: [...silence, ...story.events] });
   expect(ran.broken).toEqual([]);
   expect(ran.trace.entries).toContainEqual(
     expect.objectContaining({ kind: 'followed', command: 'skep run --owner ours', refusal: null }),
@@ -37,7 +37,7 @@ it('a form opened before the spec was removed does nothing that it did not list'
   const story = storyWith('old-form', ['pause-intent', 'delete-file']);
   const pausedAt = story.events.find(({ what }) => what.kind === 'pause-intent')?.at ?? 0;
   const cluster = 0;
-  const ran = await runStory({
+  const ran = await checkScenario({
     ...story,
     events: [
       { at: pausedAt, what: { cluster, kind: 'pause-intent', undoMs: null } },
@@ -55,7 +55,7 @@ it('a form opened before the spec was removed does nothing that it did not list'
 
 it('servers declared lost that return with the old swarm leave it and rejoin', async () => {
   const drawn = storyWith('recover', ['outage', 'adopt']);
-  const ran = await runStory({ ...drawn, operator: { at: 'terminal', everyMs: 3_600_000 } });
+  const ran = await checkScenario({ ...drawn, operator: { at: 'terminal', everyMs: 3_600_000 } });
   expect(ran.broken).toEqual([]);
   const looks = ran.trace.entries.filter((entry) => entry.kind === 'look');
   const seen = looks.flatMap(({ observed: { infrastructure: seen } }) => (seen.ok ? (seen.value.returned ?? []) : []));
@@ -68,7 +68,7 @@ it.each(['empty', 'elsewhere'] as const)(
   async (how) => {
     const story = storyWith('cloud');
     const at = story.quietAt;
-    const ran = await runStory({
+    const ran = await checkScenario({
       ...story,
       events: [{ at, what: { cluster: 0, kind: 'cloud', how, roll: 0, ms: 300_000 } }],
       quietAt: at + 360_000,
@@ -87,7 +87,7 @@ it.each(['empty', 'elsewhere'] as const)(
 );
 
 it('a permanently stopped service runs again after the operator follows the status', async () => {
-  const ran = await runStory(storyWith('end-tasks'));
+  const ran = await checkScenario(storyWith('end-tasks'));
   expect(ran.broken).toEqual([]);
   expect(ran.trace.entries).toContainEqual(
     expect.objectContaining({ kind: 'followed', command: 'skep retry alpha', refusal: null }),

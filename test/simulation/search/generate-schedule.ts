@@ -23,7 +23,7 @@ const RECHECKS_MS = [0, 2_000, 5_000, 5_000, 10_000];
 const NAMES = ['alpha', 'beta'] as const;
 
 /** Draws one schedule. All of it depends on its seed only. */
-export function drawStory(seed: number): Scenario {
+export function generateScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed));
   const { chance, pick, between } = dice;
   const clusters = chance(0.04) ? 2 : 1;

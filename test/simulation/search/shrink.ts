@@ -1,7 +1,7 @@
 import type { Scenario, TimedEvent } from '../../../src/simulation/scenario.ts';
 import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
 import type { Violation } from '../../../src/simulation/trace.ts';
-import { runStory } from './run-schedule.ts';
+import { checkScenario } from './run-schedule.ts';
 
 /** How many runs one shrinking may take. Each takes some hundred ms. Our choice. */
 const MAX_LIVES = 400;
@@ -15,7 +15,7 @@ export async function shrink(story: Scenario, broken: Violation, plan?: PlannerF
   async function stillFails(candidate: Scenario): Promise<boolean> {
     lives += 1;
     if (lives > MAX_LIVES) return false;
-    const ran = await runStory(candidate, plan);
+    const ran = await checkScenario(candidate, plan);
     return ran.broken.some(({ invariant }) => invariant === broken.invariant);
   }
   const events = await fewest(story.events, (kept) => stillFails({ ...story, events: kept }));

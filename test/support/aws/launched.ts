@@ -12,7 +12,7 @@ import { systemRandom } from '../../../src/base/random.ts';
 import { INSTANCE_IMAGE } from '../../../src/local-aws/services/ec2/images.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { dindHostConfig } from '../../../src/providers/local/machine-options.ts';
-import { made } from '../engine/made.ts';
+import { buildOnce } from '../engine/build-once.ts';
 import { NODE_FLAGS, type RealEngine, SERVICE_IMAGE, startEngine } from '../engine/real-engine.ts';
 import { launcher } from '../real-cluster/controller-process.ts';
 import { removeFolder } from '../remove-folder.ts';
@@ -46,7 +46,7 @@ export async function prepareLaunch(name: string, images: readonly string[] = []
     }
   }
   try {
-    await engine.docker('import', await made('debian-13-image'), 'debian:13');
+    await engine.docker('import', await buildOnce('debian-13-image'), 'debian:13');
     const [tree, dropIn] = [join(directory, 'tree'), 'etc/systemd/system/docker.service.d'];
     await mkdir(join(tree, dropIn), { recursive: true });
     const host = `${engine.subnet(0).split('.').slice(0, 2).join('.')}.255.1`;

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { DEFAULT_RESTIC_IMAGE } from '../../../src/model/cluster-spec/backups-schema.ts';
 import { sha256 } from '../../../src/model/hash.ts';
 import { importServer } from '../databases/servers.ts';
-import { made } from '../engine/made.ts';
+import { buildOnce } from '../engine/build-once.ts';
 import { type RealEngine, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { ECR_REGISTRY, type LaunchBed } from './launched.ts';
 
@@ -26,7 +26,7 @@ export async function startOutsideServices({ engine, directory, host }: LaunchBe
     await engine.docker('import', ...supported.flatMap((change) => ['--change', change]), tar, image);
   }
   await importServer({ importImage }, 'postgres-17');
-  await importImage(await made('data-image', 'restic'), DEFAULT_RESTIC_IMAGE, ['ENTRYPOINT ["/entry"]']);
+  await importImage(await buildOnce('data-image', 'restic'), DEFAULT_RESTIC_IMAGE, ['ENTRYPOINT ["/entry"]']);
   const serve = ['rclone', 'serve', 'restic', '--addr', `${host}:8000`, '/data'];
   await engine.docker('run', '-d', '--name', 'repository', '--network', 'host', DEFAULT_RESTIC_IMAGE, ...serve);
   const { manifests, blobs } = await exportImages(engine, join(directory, 'registry'));

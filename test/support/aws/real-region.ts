@@ -7,7 +7,7 @@ import { openRegion } from '../../../src/local-aws/region.ts';
 import { openStore } from '../../../src/local-aws/store.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { dindHostConfig } from '../../../src/providers/local/machine-options.ts';
-import { made } from '../engine/made.ts';
+import { buildOnce } from '../engine/build-once.ts';
 import { NODE_FLAGS, type RealEngine, startEngine } from '../engine/real-engine.ts';
 import { serve } from '../engine/serve.ts';
 
@@ -25,7 +25,7 @@ export interface RealRegion {
 
 export async function realRegion(name: string): Promise<RealRegion> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-region-'));
-  const images = await made('instance-image');
+  const images = await buildOnce('instance-image');
   const engine = await startEngine(name, []);
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(images, 'engine.tar'), 'instance:engine');
   let close = async (): Promise<void> => {};

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { made } from '../engine/made.ts';
+import { buildOnce } from '../engine/build-once.ts';
 import { NODE_FLAGS, type RealEngine, startEngine } from '../engine/real-engine.ts';
 import { makeKey } from '../hosts/sshd.ts';
 
@@ -28,10 +28,10 @@ export async function startCloudEngine(name: string, cluster: string, hasPackage
   makeKey(join(folder, 'key'));
   const [first, second] = MACHINE_IMAGES;
   const load = async (image: string, ...args: string[]): Promise<unknown> =>
-    engine.docker('import', '--change', 'CMD ["/sbin/init"]', await made('cloud-image', ...args), image);
+    engine.docker('import', '--change', 'CMD ["/sbin/init"]', await buildOnce('cloud-image', ...args), image);
   await load(first);
   if (hasPackages) await load(BARE_IMAGE, '--bare');
-  const packages = hasPackages ? [`--volume=${await made('host-packages')}:/srv/packages:ro`] : [];
+  const packages = hasPackages ? [`--volume=${await buildOnce('host-packages')}:/srv/packages:ro`] : [];
   await engine.docker('tag', first, second);
   const label = `--label=skep.cluster=${cluster}`;
   await engine.docker('network', 'create', label, '--subnet', engine.subnet(1), `skep-${cluster}`);

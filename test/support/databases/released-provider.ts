@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpackRelease } from '../released-source.ts';
-import type { Version } from './database-bench.ts';
+import type { Version } from './database-harness.ts';
 
 const VERSION_0_6 = 'c8a07c68';
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../engine/backup-harness.ts';
 import { NODE_FLAGS } from '../engine/real-engine.ts';
 import { startSkep } from '../real-cluster/controller-process.ts';
 import { type RealCluster, startRealCluster } from '../real-cluster/real-cluster.ts';

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../engine/backup-harness.ts';
 
 const run = promisify(execFile);
 const script = (name: string): string => fileURLToPath(new URL(`../../env/${name}`, import.meta.url));

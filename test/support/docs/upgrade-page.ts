@@ -86,9 +86,9 @@ async function upgrade() {
     return { title, draw };
   };
   const trees = [
-    await at('The tree while the canary comes', /is booting/),
-    await at('The tree while the next manager waits for its turn', /demo-managers-\w+ is awaiting promotion/),
-    await at('The tree while an old manager leaves', /demote/),
+    await at('The status while the canary boots', /is booting/),
+    await at('The status while the next manager awaits promotion', /demo-managers-\w+ is awaiting promotion/),
+    await at('The status while an old manager is demoted', /demote/),
   ];
   return { planned, trees };
 }

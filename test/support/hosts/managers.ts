@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { made } from '../engine/made.ts';
+import { buildOnce } from '../engine/build-once.ts';
 import { type RealEngine, SERVICE_IMAGE, startEngine } from '../engine/real-engine.ts';
 import { removeFolder } from '../remove-folder.ts';
 import { type Hosts, startHosts } from './hosts.ts';
@@ -135,7 +135,7 @@ export async function startManagersSite(
     const started = await startHosts(engine, servers, {
       image: `skep-manager:${docker}`,
       subnet: 1,
-      packages: await made('host-packages'),
+      packages: await buildOnce('host-packages'),
     });
     hosts = started;
     const tar = join(work, 'service.tar');

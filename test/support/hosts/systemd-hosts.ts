@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { made } from '../engine/made.ts';
+import { buildOnce } from '../engine/build-once.ts';
 import { type RealEngine, SERVICE_IMAGE, startEngine } from '../engine/real-engine.ts';
 import { type Hosts, startHosts } from './hosts.ts';
 
@@ -15,9 +15,13 @@ export async function startSystemdHosts(
   serving: readonly string[] = names,
 ): Promise<{ readonly engine: RealEngine; readonly hosts: Hosts }> {
   const engine = await startEngine(name, ['--images', 'service']);
-  const image = join(await made('instance-image'), 'engine.tar');
+  const image = join(await buildOnce('instance-image'), 'engine.tar');
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', image, 'host');
-  const hosts = await startHosts(engine, names, { image: 'host', subnet: 1, packages: await made('host-packages') });
+  const hosts = await startHosts(engine, names, {
+    image: 'host',
+    subnet: 1,
+    packages: await buildOnce('host-packages'),
+  });
   const tar = `/tmp/skep-${name}.tar`;
   await engine.docker('save', '-o', tar, SERVICE_IMAGE);
   for (const each of serving) {

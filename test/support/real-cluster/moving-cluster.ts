@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../engine/backup-harness.ts';
 import { eventually } from '../engine/docker-oracle.ts';
 import { NODE_FLAGS, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { startSkep } from './controller-process.ts';

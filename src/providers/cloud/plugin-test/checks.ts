@@ -15,7 +15,7 @@ export interface Check {
   /** The expected behavior, in the third person. */
   readonly description: string;
   /** Throws if the check fails. */
-  run(bench: PluginSession, signal: AbortSignal, testMachine: TestMachine): Promise<void>;
+  run(session: PluginSession, signal: AbortSignal, testMachine: TestMachine): Promise<void>;
 }
 
 const FIRST = 'a';
@@ -37,12 +37,12 @@ const machinesNamed = (machines: readonly ListedMachine[], name: string): readon
 /** The first check. */
 export const LISTING_CHECK = 'lists machines, and none for a new owner';
 
-/** Does not retry: if the cloud is busy, the trial is run another time. */
-export async function checkEmptyListing(bench: PluginSession, signal: AbortSignal): Promise<true> {
-  const response = await bench.send({ do: 'list' }, signal);
+/** Does not retry: if the cloud is busy, the operator runs the test again. */
+export async function checkEmptyListing(session: PluginSession, signal: AbortSignal): Promise<true> {
+  const response = await session.send({ do: 'list' }, signal);
   if (!('listing' in response))
     throw new CheckFailed('error' in response ? response.error.message : 'the plugin returned no machine list');
-  const isNew = response.listing.machines.every(({ tags }) => tags['skep-owner'] !== bench.owner);
+  const isNew = response.listing.machines.every(({ tags }) => tags['skep-owner'] !== session.owner);
   if (!isNew) throw new CheckFailed('the plugin lists machines with tags that were never assigned');
   return true;
 }
@@ -51,27 +51,27 @@ export async function checkEmptyListing(bench: PluginSession, signal: AbortSigna
 export const CHECKS_BEFORE_CREATE: readonly Check[] = [
   {
     description: 'ignores unknown fields',
-    async run(bench, signal) {
-      const response = await bench.send({ do: 'list' }, signal, { extraFields: { colour: 'red' } });
+    async run(session, signal) {
+      const response = await session.send({ do: 'list' }, signal, { extraFields: { colour: 'red' } });
       if ('error' in response) throw new CheckFailed(response.error.message);
     },
   },
   {
     description: 'returns unsupported for unknown requests',
-    async run(bench, signal) {
+    async run(session, signal) {
       for (const extraFields of [{ do: INVALID_VALUE }, { v: 99 }])
-        expectErrorKind(await bench.send({ do: 'list' }, signal, { extraFields }), 'unsupported');
+        expectErrorKind(await session.send({ do: 'list' }, signal, { extraFields }), 'unsupported');
     },
   },
   {
     description: 'rejects invalid settings and names them',
-    async run(bench, signal) {
-      const texts = Object.entries(bench.settings).filter(([, value]) => typeof value === 'string');
+    async run(session, signal) {
+      const texts = Object.entries(session.settings).filter(([, value]) => typeof value === 'string');
       if (texts.length === 0) throw new CheckSkipped('the settings contain no string values');
       for (const [key] of texts) {
-        const settings = { ...bench.settings, [key]: INVALID_VALUE };
+        const settings = { ...session.settings, [key]: INVALID_VALUE };
         const message = expectErrorKind(
-          await bench.send(bench.buildCreateRequest('x').request, signal, { settings }),
+          await session.send(session.buildCreateRequest('x').request, signal, { settings }),
           'refused',
         );
         if (!message.includes(key) && !message.includes(INVALID_VALUE))
@@ -82,15 +82,15 @@ export const CHECKS_BEFORE_CREATE: readonly Check[] = [
 ];
 
 /** Creates the machine for the remaining checks. */
-export async function createTestMachine(bench: PluginSession, signal: AbortSignal): Promise<TestMachine> {
-  const { request, hostKey } = bench.buildCreateRequest(FIRST);
+export async function createTestMachine(session: PluginSession, signal: AbortSignal): Promise<TestMachine> {
+  const { request, hostKey } = session.buildCreateRequest(FIRST);
   const { name, tags } = request.machine;
-  const startedAt = bench.clock.monotonic();
-  const response = await bench.sendWithRetry(request, signal);
-  const tookMs = bench.clock.monotonic() - startedAt;
+  const startedAt = session.clock.monotonic();
+  const response = await session.sendWithRetry(request, signal);
+  const tookMs = session.clock.monotonic() - startedAt;
   if ('error' in response) throw new CheckFailed(`${response.error.kind}: ${response.error.message}`);
   const [machine, ...duplicates] = machinesNamed(
-    await bench.waitForListing((machines) => machinesNamed(machines, name).length > 0, signal),
+    await session.waitForListing((machines) => machinesNamed(machines, name).length > 0, signal),
     name,
   );
   if (!machine) throw new CheckFailed(`${name} is still not listed after one minute`);
@@ -111,20 +111,23 @@ export async function createTestMachine(bench: PluginSession, signal: AbortSigna
 export const CHECKS_WITH_MACHINE: readonly Check[] = [
   {
     description: 'creates no duplicates on repeated or concurrent requests',
-    async run(bench, signal, { machine }) {
-      const retry = () => bench.sendWithRetry(bench.buildCreateRequest(FIRST).request, signal);
+    async run(session, signal, { machine }) {
+      const retry = () => session.sendWithRetry(session.buildCreateRequest(FIRST).request, signal);
       for (const response of [await retry(), ...(await Promise.all([retry(), retry()]))])
         if ('error' in response) throw new CheckFailed(response.error.message);
-      const { request } = bench.buildCreateRequest('b');
-      const responses = await Promise.all([bench.sendWithRetry(request, signal), bench.sendWithRetry(request, signal)]);
+      const { request } = session.buildCreateRequest('b');
+      const responses = await Promise.all([
+        session.sendWithRetry(request, signal),
+        session.sendWithRetry(request, signal),
+      ]);
       for (const response of responses) if ('error' in response) throw new CheckFailed(response.error.message);
       const { name } = request.machine;
-      const listing = await bench.waitForListing((machines) => machinesNamed(machines, name).length > 0, signal);
+      const listing = await session.waitForListing((machines) => machinesNamed(machines, name).length > 0, signal);
       const { length } = machinesNamed(listing, machine.name);
       if (length !== 1) throw new CheckFailed(`${machine.name} is listed ${length} times instead of once`);
       const [first, ...others] = machinesNamed(listing, name);
-      for (const created of [first, ...others]) if (created) await bench.delete(created, signal);
-      const duplicateCount = others.length + (await bench.deleteLateMachines(name, signal)).length;
+      for (const created of [first, ...others]) if (created) await session.delete(created, signal);
+      const duplicateCount = others.length + (await session.deleteLateMachines(name, signal)).length;
       if (duplicateCount > 0)
         throw new CheckFailed(`${name} was created ${duplicateCount + 1} times: skep deletes the duplicates`);
       if (!first) throw new CheckFailed(`${name} is not listed`);
@@ -132,50 +135,50 @@ export const CHECKS_WITH_MACHINE: readonly Check[] = [
   },
   {
     description: 'leaves exactly one machine when killed and retried',
-    async run(bench, signal, { tookMs }) {
+    async run(session, signal, { tookMs }) {
       for (let killPoint = 1; killPoint <= KILL_POINTS; killPoint++) {
-        const { request } = bench.buildCreateRequest(`k${killPoint}`);
+        const { request } = session.buildCreateRequest(`k${killPoint}`);
         const { name } = request.machine;
-        await bench.send(request, signal, { endAfterMs: (tookMs * killPoint) / (KILL_POINTS + 1), graceMs: 0 });
-        const response = await bench.sendWithRetry(request, signal);
+        await session.send(request, signal, { endAfterMs: (tookMs * killPoint) / (KILL_POINTS + 1), graceMs: 0 });
+        const response = await session.sendWithRetry(request, signal);
         if ('error' in response)
           throw new CheckFailed(`at kill point ${killPoint} of ${KILL_POINTS}: ${response.error.message}`);
         const matches = machinesNamed(
-          await bench.waitForListing((machines) => machinesNamed(machines, name).length > 0, signal),
+          await session.waitForListing((machines) => machinesNamed(machines, name).length > 0, signal),
           name,
         );
-        for (const machine of matches) await bench.delete(machine, signal);
+        for (const machine of matches) await session.delete(machine, signal);
         if (matches.length !== 1)
           throw new CheckFailed(
             `at kill point ${killPoint} of ${KILL_POINTS}: ${name} is listed ${matches.length} times`,
           );
       }
-      const [late] = await bench.deleteLateMachines(bench.buildCreateRequest('k').request.machine.name, signal);
+      const [late] = await session.deleteLateMachines(session.buildCreateRequest('k').request.machine.name, signal);
       if (late) throw new CheckFailed(`a second ${late.name} was listed after the first was deleted`);
     },
   },
   {
     description: 'exits on SIGTERM',
-    async run(bench, signal, { tookMs }) {
-      const { request } = bench.buildCreateRequest('t');
-      const startedAt = bench.clock.monotonic();
-      await bench.send(request, signal, { endAfterMs: tookMs / 2 });
-      const isKilled = bench.clock.monotonic() - startedAt >= tookMs / 2 + GRACE_MS;
-      await bench.sendWithRetry(request, signal);
+    async run(session, signal, { tookMs }) {
+      const { request } = session.buildCreateRequest('t');
+      const startedAt = session.clock.monotonic();
+      await session.send(request, signal, { endAfterMs: tookMs / 2 });
+      const isKilled = session.clock.monotonic() - startedAt >= tookMs / 2 + GRACE_MS;
+      await session.sendWithRetry(request, signal);
       const isRequested = ({ name }: ListedMachine): boolean => name === request.machine.name;
-      for (const machine of (await bench.waitForListing((machines) => machines.some(isRequested), signal)).filter(
+      for (const machine of (await session.waitForListing((machines) => machines.some(isRequested), signal)).filter(
         isRequested,
       ))
-        await bench.delete(machine, signal);
+        await session.delete(machine, signal);
       if (isKilled) throw new CheckFailed('the plugin process was still running 30 s after SIGTERM');
     },
   },
   {
     description: 'gives machines a private address',
-    async run(bench, signal, { machine: { id } }) {
+    async run(session, signal, { machine: { id } }) {
       const isReached = ({ id: candidateId, address }: ListedMachine): boolean =>
         candidateId === id && address !== null;
-      const machine = (await bench.waitForListing((machines) => machines.some(isReached), signal)).find(isReached);
+      const machine = (await session.waitForListing((machines) => machines.some(isReached), signal)).find(isReached);
       if (!machine) throw new CheckFailed('the machine still has no address after one minute');
       if (isPublic(machine.private ?? machine.address ?? ''))
         throw new CheckFailed(
@@ -185,11 +188,11 @@ export const CHECKS_WITH_MACHINE: readonly Check[] = [
   },
   {
     description: 'rejects bad credentials instead of listing nothing',
-    async run(bench, signal, { machine }) {
-      const names = Object.keys(bench.env).filter((name) => bench.env[name] && isSecretName(name));
+    async run(session, signal, { machine }) {
+      const names = Object.keys(session.env).filter((name) => session.env[name] && isSecretName(name));
       if (names.length === 0) throw new CheckSkipped('no environment variable appears to hold credentials');
-      const env = { ...bench.env, ...Object.fromEntries(names.map((name) => [name, NO_CREDENTIALS])) };
-      const response = await bench.send({ do: 'list' }, signal, { env });
+      const env = { ...session.env, ...Object.fromEntries(names.map((name) => [name, NO_CREDENTIALS])) };
+      const response = await session.send({ do: 'list' }, signal, { env });
       if ('error' in response) return void expectErrorKind(response, 'denied');
       if (!('listing' in response) || !response.listing.machines.some(({ id }) => id === machine.id))
         throw new CheckFailed(
@@ -200,9 +203,9 @@ export const CHECKS_WITH_MACHINE: readonly Check[] = [
   },
   {
     description: 'refuses to delete machines of another owner',
-    async run(bench, signal, { machine: { id, name } }) {
-      const response = await bench.send({ do: 'delete', machine: { id, name } }, signal, {
-        owner: `${bench.owner}-other`,
+    async run(session, signal, { machine: { id, name } }) {
+      const response = await session.send({ do: 'delete', machine: { id, name } }, signal, {
+        owner: `${session.owner}-other`,
       });
       expectErrorKind(response, 'refused');
     },
@@ -217,22 +220,22 @@ export const LOGIN: Check = {
 export const FINAL_CHECKS: readonly Check[] = [
   {
     description: 'deletes a machine, and succeeds if already deleted',
-    async run(bench, signal, { machine }) {
-      await bench.delete(machine, signal);
-      await bench.delete(machine, signal);
+    async run(session, signal, { machine }) {
+      await session.delete(machine, signal);
+      await session.delete(machine, signal);
     },
   },
   {
     description: 'prints no secrets',
-    async run(bench) {
-      const secrets = Object.entries(bench.env).flatMap(([name, value = '']) =>
+    async run(session) {
+      const secrets = Object.entries(session.env).flatMap(([name, value = '']) =>
         isSecretName(name) && value.length >= 8 ? [[name, value] as const] : [],
       );
-      const leaked = secrets.find(([, value]) => bench.output().includes(value));
+      const leaked = secrets.find(([, value]) => session.output().includes(value));
       if (leaked) throw new CheckFailed(`the plugin's output contains the value of ${leaked[0]}`);
       // Compare line by line, because a plugin may print the key as JSON.
-      const lines = bench.secrets.flatMap((key) => key.split('\n').filter((line) => /^\w/.test(line)));
-      if (lines.some((line) => bench.output().includes(line)))
+      const lines = session.secrets.flatMap((key) => key.split('\n').filter((line) => /^\w/.test(line)));
+      if (lines.some((line) => session.output().includes(line)))
         throw new CheckFailed("the plugin's output contains a machine's private key");
     },
   },

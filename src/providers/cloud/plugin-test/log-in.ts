@@ -13,19 +13,19 @@ const PAUSE_MS = 5_000;
 
 /** Waits until skep can log in to the machine with its own keys, then verifies the hostname. */
 export async function logIn(
-  bench: PluginSession,
+  session: PluginSession,
   signal: AbortSignal,
   { machine, hostKey }: TestMachine,
 ): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-trial-'));
   try {
     const [key, knownHosts] = [join(folder, 'key'), join(folder, 'known')];
-    await writeFile(key, bench.login.privateKey, { mode: 0o600 });
+    await writeFile(key, session.login.privateKey, { mode: 0o600 });
     await writeFile(knownHosts, `* ${hostKey}\n`);
     const ssh = { user: LOGIN, identityFile: key, config: null, jump: null };
-    const startedAt = bench.clock.monotonic();
+    const startedAt = session.clock.monotonic();
     for (;;) {
-      const [current] = (await bench.listMachines(signal)).filter(({ id }) => id === machine.id);
+      const [current] = (await session.listMachines(signal)).filter(({ id }) => id === machine.id);
       if (!current) throw new CheckFailed('the machine is no longer listed');
       const args =
         current.address &&
@@ -36,15 +36,15 @@ export async function logIn(
         if (name === machine.name) return;
         throw new CheckFailed(`the machine's hostname is ${name}, so skep would not find it in the swarm`);
       }
-      if (bench.clock.monotonic() - startedAt > BOOT_TIMEOUT_MS)
+      if (session.clock.monotonic() - startedAt > BOOT_TIMEOUT_MS)
         throw new CheckFailed(`after five minutes: ${result?.stderrSummary || 'the machine has no address'}`);
-      await bench.clock.sleep(PAUSE_MS, signal);
+      await session.clock.sleep(PAUSE_MS, signal);
     }
   } finally {
     await rm(folder, { recursive: true });
   }
 
   async function runSsh(args: readonly string[]) {
-    return runProgram('ssh', args, { env: filterEnv(bench.env, () => true), limitMs: 60_000 }, signal);
+    return runProgram('ssh', args, { env: filterEnv(session.env, () => true), limitMs: 60_000 }, signal);
   }
 }

@@ -11,41 +11,50 @@ import {
   LISTING_CHECK,
   LOGIN,
 } from './checks.ts';
-import { CheckFailed, CheckSkipped, createBench, type PluginSession, type PluginSessionOptions } from './session.ts';
+import {
+  CheckFailed,
+  CheckSkipped,
+  createPluginSession,
+  type PluginSession,
+  type PluginSessionOptions,
+} from './session.ts';
 
 interface PluginTestOptions extends Pick<PluginSessionOptions, 'env' | 'clock' | 'run'> {
   /** The base directory for a relative plugin path. */
   readonly cwd: string;
 }
 
-/** The total number of machines that a trial creates. */
+/** The total number of machines that a test creates. */
 const MACHINES = 13;
 
 /** Returns null if the plugin does not exist. */
-export function createTrial(request: PluginTestRequest, { cwd, ...options }: PluginTestOptions): PluginTest | null {
+export function createPluginTest(
+  request: PluginTestRequest,
+  { cwd, ...options }: PluginTestOptions,
+): PluginTest | null {
   const { program, logsIn } = request;
   const isPath = program.includes('/');
   const file = findPlugin(program, isPath ? cwd : resolve(options.env.SKEP_PROGRAMS || DEFAULT_PLUGIN_DIR));
   if (file === null) return null;
-  const bench = createBench({ ...request, ...options, file });
+  const session = createPluginSession({ ...request, ...options, file });
   return {
     steps: async (signal) => [
       `skep creates a machine with ${program}${logsIn ? ', and logs in to it' : ''}`,
-      `skep creates ${MACHINES - 1} more, one at a time, and kills the plugin mid-request${await priceOfAll(bench, request, signal)}`,
-      `skep deletes everything tagged skep-owner=${bench.owner}`,
+      `skep creates ${MACHINES - 1} more, one at a time, and kills the plugin mid-request${await priceOfAll(session, request, signal)}`,
+      `skep deletes everything tagged skep-owner=${session.owner}`,
     ],
-    run: (onFinding, signal) => run(bench, logsIn, onFinding, signal),
-    clean: (signal) => clean(bench, signal),
+    run: (onFinding, signal) => run(session, logsIn, onFinding, signal),
+    clean: (signal) => clean(session, signal),
   };
 }
 
 /** Returns an empty string if the plugin reports no price. */
 async function priceOfAll(
-  bench: PluginSession,
+  session: PluginSession,
   { settings, zone }: PluginTestRequest,
   signal: AbortSignal,
 ): Promise<string> {
-  const response = await bench.send({ do: 'about' }, signal);
+  const response = await session.send({ do: 'about' }, signal);
   if (!('about' in response) || response.about.sizeIn === null) return '';
   const { sizes, sizeIn } = response.about;
   const size = sizes.find(
@@ -56,7 +65,7 @@ async function priceOfAll(
 }
 
 async function run(
-  bench: PluginSession,
+  session: PluginSession,
   logsIn: boolean,
   onFinding: (finding: PluginTestFinding) => void,
   signal: AbortSignal,
@@ -74,37 +83,37 @@ async function run(
     }
   }
   // Without a working listing, created machines could not be found again.
-  if (!(await runCheck(LISTING_CHECK, () => checkEmptyListing(bench, signal)))) return;
+  if (!(await runCheck(LISTING_CHECK, () => checkEmptyListing(session, signal)))) return;
   for (const { description, run: check } of CHECKS_BEFORE_CREATE)
-    await runCheck(description, () => check(bench, signal, undefined as never));
+    await runCheck(description, () => check(session, signal, undefined as never));
   const testMachine = await runCheck('creates a machine and lists it with its tags', () =>
-    createTestMachine(bench, signal),
+    createTestMachine(session, signal),
   );
   if (testMachine === undefined) return;
   for (const { description, run: check } of [...CHECKS_WITH_MACHINE, ...(logsIn ? [LOGIN] : []), ...FINAL_CHECKS])
-    await runCheck(description, () => check(bench, signal, testMachine));
+    await runCheck(description, () => check(session, signal, testMachine));
 }
 
-async function clean(bench: PluginSession, signal: AbortSignal): Promise<readonly string[]> {
-  const { requested, unanswered, owner } = bench;
+async function clean(session: PluginSession, signal: AbortSignal): Promise<readonly string[]> {
+  const { requested, unanswered, owner } = session;
   if (requested.size === 0) return [];
   // A recently requested machine may be listed late.
   const isComplete = (names: readonly string[]): boolean => [...unanswered].every((name) => names.includes(name));
   const leftovers: string[] = [];
   const report = ({ name, id }: ListedMachine, reason: string) => leftovers.push(`machine ${name} (${id}): ${reason}`);
-  for (const machine of await bench.waitForListing(
+  for (const machine of await session.waitForListing(
     (machines) => isComplete(machines.map(({ name }) => name)),
     signal,
   )) {
     // A faulty plugin may list unrelated machines with this tag.
     if (!requested.has(machine.name)) report(machine, 'tagged for this test, but never requested by it');
     else
-      await bench.delete(machine, signal).catch((error) => {
+      await session.delete(machine, signal).catch((error) => {
         if (!(error instanceof CheckFailed)) throw error;
         report(machine, error.message);
       });
   }
-  const response = await bench.sendWithRetry({ do: 'end', cluster: owner }, signal);
+  const response = await session.sendWithRetry({ do: 'end', cluster: owner }, signal);
   if ('error' in response && response.error.kind !== 'unsupported')
     leftovers.push(`resources created with the first machine: ${response.error.message}`);
   return leftovers;

@@ -71,9 +71,9 @@ export interface PluginSession {
   sendWithRetry(request: Request, signal: AbortSignal): Promise<PluginResponse>;
   /** Builds a create request for a machine whose name ends in `name`, with its host key. */
   buildCreateRequest(name: string): { readonly request: Extract<Request, { do: 'create' }>; readonly hostKey: HostKey };
-  /** Lists the machines that have this trial's tag. */
+  /** Lists the machines that have this test's tag. */
   listMachines(signal: AbortSignal): Promise<readonly ListedMachine[]>;
-  /** Polls the listing until `predicate` holds or the lag limit passes, and returns the trial's machines. */
+  /** Polls the listing until `predicate` holds or the lag limit passes, and returns the test's machines. */
   waitForListing(
     predicate: (machines: readonly ListedMachine[]) => boolean,
     signal: AbortSignal,
@@ -86,7 +86,7 @@ export interface PluginSession {
   deleteLateMachines(prefix: string, signal: AbortSignal): Promise<readonly ListedMachine[]>;
 }
 
-export function createBench({
+export function createPluginSession({
   file,
   settings,
   zone,

@@ -8,7 +8,7 @@ import type { HostPreflight } from '../../host-preflight.ts';
 import { createHostEngine, describeEndpoint, type EngineEndpoint } from '../host.ts';
 import { readEngineFacts } from './engine-facts.ts';
 import { readHostFacts } from './host-facts.ts';
-import { tryNode } from './node-trial.ts';
+import { tryNode } from './test-node.ts';
 
 export interface HostPreflightOptions {
   readonly find: (signal: AbortSignal) => Promise<EngineEndpoint>;

@@ -14,7 +14,7 @@ import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
 import type { Restart } from '../../../../src/model/restart.ts';
 import { describeStep } from '../../../../src/model/step.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
-import { createCliBench } from '../../../cli/support/cli-context.ts';
+import { createCliHarness } from '../../../cli/support/cli-context.ts';
 import { aStatus, putStatus } from '../../../cli/support/status-builder.ts';
 import { aHostsSpec, hostsSeen } from '../../../support/hosts/hosts-world.ts';
 import { aService, aTask, SOURCE, START } from '../../../support/planner/builders.ts';
@@ -309,7 +309,7 @@ describe('a server that would not return is skipped while the others reboot', ()
     };
     const { steps, holds } = planOf(refused);
     expect([steps, holds]).toMatchObject([['restart w1'], [{ what: 'restart w1', why: restart.failed }]]);
-    const { run, dir } = await createCliBench();
+    const { run, dir } = await createCliHarness();
     await putStatus(dir, aStatus('demo', { provider: 'hosts' }));
     await runAdvice(holds[0]?.release ?? '', SKEP.abort('demo'), async (line) =>
       expect(await run(...line.split(' ').slice(1))).toBe(0),

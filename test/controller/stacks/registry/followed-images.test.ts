@@ -7,7 +7,7 @@ const MINUTE = 60_000;
 const context = { recordedDigests: {}, isInsecure: () => false, signal: new AbortController().signal };
 
 /** A registry in which `tags` lead where the test says. */
-function bench() {
+function harness() {
   const clock = createFakeClock();
   const tags: Record<string, TagLookupResult> = {};
   const asked: string[] = [];
@@ -37,7 +37,7 @@ const leadsTo = (digest: string): TagLookupResult => ({ ok: true, digest });
 
 describe('a followed image', () => {
   it('is resolved immediately and then every five minutes, and a change is reported once', async () => {
-    const { tags, asked, followed, later } = bench();
+    const { tags, asked, followed, later } = harness();
     tags['r.test/web:main'] = leadsTo('one');
     const follow = () => followed.follow('demo shop', ['r.test/web:main'], context);
     expect(await follow()).toEqual({ digests: { 'r.test/web:main': 'one' }, notices: [] });
@@ -51,7 +51,7 @@ describe('a followed image', () => {
   });
 
   it('retains the recorded digest while its registry returns errors, reports why, and backs off', async () => {
-    const { tags, asked, followed, later } = bench();
+    const { tags, asked, followed, later } = harness();
     const recordedDigests = { 'r.test/web:main': 'one' };
     const follow = () => followed.follow('demo shop', ['r.test/web:main'], { ...context, recordedDigests });
     expect((await follow()).digests).toEqual(recordedDigests);
@@ -71,7 +71,7 @@ describe('a followed image', () => {
   });
 
   it('waits with all other images of a registry that is rate limiting', async () => {
-    const { tags, asked, followed, later } = bench();
+    const { tags, asked, followed, later } = harness();
     const images = ['r.test/a', 'r.test/b', 'other.test/c'];
     for (const image of images) tags[image] = leadsTo('one');
     await followed.follow('demo shop', images, context);
@@ -86,7 +86,7 @@ describe('a followed image', () => {
   });
 
   it('is resolved immediately after a retry or a new login', async () => {
-    const { tags, asked, followed, later, logIn } = bench();
+    const { tags, asked, followed, later, logIn } = harness();
     tags['r.test/web'] = { ok: false, why: 'r.test rejected the credentials', waitMs: 0 };
     const follow = (retriedAt: number) => followed.follow('demo shop', ['r.test/web'], { ...context, retriedAt });
     await follow(1);
@@ -103,7 +103,7 @@ describe('a followed image', () => {
   });
 
   it('is forgotten with its stack', async () => {
-    const { tags, asked, followed, later } = bench();
+    const { tags, asked, followed, later } = harness();
     tags['r.test/web'] = leadsTo('one');
     await followed.follow('demo shop', ['r.test/web'], context);
     followed.forget('demo shop');

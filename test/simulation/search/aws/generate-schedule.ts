@@ -14,7 +14,7 @@ const STREAM = 0xa35;
 const loseInstance: EventGenerator = ({ roll }) => ({ kind: 'destroy', roll: roll(), role: 'worker' });
 
 /** Draws a schedule of a cluster in Auto Scaling groups, with an operator at the AWS console. */
-export function drawAwsStory(seed: number): Scenario {
+export function generateAwsScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between, roll } = dice;
   const quietAt = between(2 * MINUTE, 5 * MINUTE);

@@ -19,7 +19,7 @@ const RECHECKS_MS = [0, 2_000, 5_000, 10_000];
 /** Keeps these draws apart from what the same seed draws elsewhere. */
 const STREAM = 0xc10d;
 
-export function drawCloudStory(seed: number): Scenario {
+export function generateCloudScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const quietAt = between(90_000, pick([2 * MINUTE, 4 * MINUTE, 6 * MINUTE]));

@@ -16,13 +16,13 @@ export interface Ran {
   readonly counts: Checker['counts'];
 }
 
-export const runSchedule = (seed: number): Promise<Ran> => runStory(drawScenario(seed));
+export const runSchedule = (seed: number): Promise<Ran> => checkScenario(drawScenario(seed));
 
 /**
  * Runs three installed copies through partitions, crashes and a recovery. The election, the transfer of files, the
  * routing of requests and the guards are the code that ships. Raft, SSH, the disks and the controller are models.
  */
-export async function runStory(scenario: CopiesScenario, sink?: EventSink): Promise<Ran> {
+export async function checkScenario(scenario: CopiesScenario, sink?: EventSink): Promise<Ran> {
   const site = createSite(scenario.seed, { guard: scenario.recovery?.guard ?? 'keys', ...(sink && { sink }) });
   const { clock, checker } = site;
   await site.run(3_000);

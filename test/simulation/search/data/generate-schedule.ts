@@ -19,7 +19,7 @@ const LOSS_STREAM = 0x1055;
 /** While things happen: afterwards all has to come to rest. Schedules begin at 12:00. */
 const EACH_MINUTE = ['0 2 * * *', '3-12 12 * * *', '3-12 12 * * *'] as const;
 
-export function drawDataStory(seed: number): Scenario {
+export function generateDataScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const shares = seed % 4 === 0;

@@ -1,6 +1,6 @@
 import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
-import { runStory } from '../run-schedule.ts';
-import { drawDataStory } from './generate-schedule.ts';
+import { checkScenario } from '../run-schedule.ts';
+import { generateDataScenario } from './generate-schedule.ts';
 
 /** Runs a schedule of services with data, from its seed. */
-export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawDataStory(seed));
+export const runSchedule = (seed: number): Promise<ScenarioResult> => checkScenario(generateDataScenario(seed));

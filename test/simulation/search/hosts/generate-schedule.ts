@@ -43,7 +43,7 @@ const NETWORK_STREAM = 0x4e7;
 /** So long after the last fault of a network everything is told. */
 const TOLD_MS = 5 * MINUTE;
 
-export function drawHostStory(seed: number): Scenario {
+export function generateHostScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const drawn = drawFleet(dice, 'alpha');

@@ -1,6 +1,6 @@
 import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
-import { runStory } from '../run-schedule.ts';
-import { drawHostStory } from './generate-schedule.ts';
+import { checkScenario } from '../run-schedule.ts';
+import { generateHostScenario } from './generate-schedule.ts';
 
 /** Runs a schedule of a cluster on servers that were there before skep, from its seed. */
-export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawHostStory(seed));
+export const runSchedule = (seed: number): Promise<ScenarioResult> => checkScenario(generateHostScenario(seed));

@@ -1,11 +1,11 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
 import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
-import { drawCloudStory } from '../cloud/generate-schedule.ts';
+import { generateCloudScenario } from '../cloud/generate-schedule.ts';
 import { STANDS_MS } from '../draw-arc.ts';
-import { drawStory } from '../generate-schedule.ts';
-import { drawHostStory } from '../hosts/generate-schedule.ts';
-import { drawStackStory } from '../stacks/generate-schedule.ts';
+import { generateScenario } from '../generate-schedule.ts';
+import { generateHostScenario } from '../hosts/generate-schedule.ts';
+import { generateStackScenario } from '../stacks/generate-schedule.ts';
 
 /**
  * Draws schedules in which somebody does what skep says. They are those of the other searches, with troubles in which a
@@ -20,11 +20,15 @@ const STREAM = 0x0b3d;
 /** So many schedules are of stacks, whose services end by themselves. */
 const STACKS_IN = 8;
 
-export function drawOperatorStory(seed: number): Scenario {
+export function generateOperatorScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { between, chance, pick } = dice;
   if (seed % STACKS_IN === 0) return drawEndingServices(seed, dice);
-  const story = chance(0.5) ? drawHostStory(seed) : chance(0.3) ? drawCloudStory(seed) : drawStory(seed);
+  const story = chance(0.5)
+    ? generateHostScenario(seed)
+    : chance(0.3)
+      ? generateCloudScenario(seed)
+      : generateScenario(seed);
   const own = story.hosts ? drawSilence(dice) : story.isRented ? drawForgetting(dice) : drawMissingDocument(dice);
   const operator = { at: pick(['terminal', 'terminal', 'page'] as const), everyMs: between(5_000, MINUTE) };
   const all = [
@@ -41,7 +45,7 @@ export function drawOperatorStory(seed: number): Scenario {
 
 /** Programs end with an error until Docker does not start them again. */
 function drawEndingServices(seed: number, { between, pick, roll }: Dice): Scenario {
-  const story = drawStackStory(seed);
+  const story = generateStackScenario(seed);
   const which = roll();
   const first = between(STANDS_MS, STANDS_MS + MINUTE);
   const ends = [first, first + between(10_000, MINUTE)].map((at) => happening(at, { kind: 'end-tasks', roll: which }));

@@ -1,12 +1,12 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
-import type { ReplicaFault, ReplicaHappening, ReplicaStory } from './story.ts';
+import type { ReplicaFault, ReplicaHappening, ReplicaScenario } from './scenario.ts';
 
 const MINUTE = 60_000;
 const HOUR = 3_600_000;
 
 /** Draws one schedule of time and store faults. All of it depends on its seed only. */
-export function drawReplicas(seed: number): ReplicaStory {
+export function drawReplicas(seed: number): ReplicaScenario {
   const dice = diceOf(seededRandom(seed));
   const { pick, between, chance, roll } = dice;
   const replicas = pick([2, 2, 3]);

@@ -5,8 +5,8 @@ import { type Leadership, runLeader } from '../../../../src/controller/loop/leas
 import { LEASE_TIMES, sleepUnlessAborted } from '../../../../src/controller/loop/lease-times.ts';
 import { createProcess, type SimulatedProcess } from '../../../../src/simulation/process.ts';
 import type { Referee } from './referee.ts';
+import type { ReplicaFault } from './scenario.ts';
 import type { StoreLink } from './store.ts';
-import type { ReplicaFault } from './story.ts';
 
 /**
  * One host with one controller process at a time. A new process starts when the last one died or ended. The process

@@ -6,8 +6,8 @@ import type { Violation } from '../../../../src/simulation/trace.ts';
 import { drawReplicas } from './draw-replicas.ts';
 import { createReferee } from './referee.ts';
 import { createReplica } from './replica.ts';
+import type { ReplicaScenario } from './scenario.ts';
 import { createStoreLink } from './store.ts';
-import type { ReplicaStory } from './story.ts';
 
 /**
  * Time after the last fault. By its end, suspended processes go on, dead ones have restarted, and one process holds the
@@ -17,21 +17,21 @@ const CALM_MS = 90_000;
 const START = Date.UTC(2027, 0, 2, 12);
 
 export interface Ran {
-  readonly scenario: ReplicaStory;
+  readonly scenario: ReplicaScenario;
   readonly broken: readonly Violation[];
   /** How many effects were begun, and how often a lease was taken. */
   readonly effects: number;
   readonly taken: number;
 }
 
-export const runSchedule = (seed: number): Promise<Ran> => runStory(drawReplicas(seed));
+export const runSchedule = (seed: number): Promise<Ran> => checkScenario(drawReplicas(seed));
 
 /**
  * Runs several controllers that share a lease, without the clusters that they would keep. Standing by, renewing, giving
  * up and aborting use the code that ships; an effect is only a span of time. Another search covers the whole
  * controller, which costs a hundred times as much.
  */
-export async function runStory(story: ReplicaStory): Promise<Ran> {
+export async function checkScenario(story: ReplicaScenario): Promise<Ran> {
   const clock = createVirtualClock(START);
   const random = seededRandom(story.seed * 7_919 + 1);
   const shared = createSharedLease();

@@ -3,7 +3,7 @@ import type { VirtualClock } from '../../../../src/base/virtual-clock.ts';
 import type { LocatedLease } from '../../../../src/model/lease.ts';
 import type { SharedLease } from '../../../../src/simulation/in-memory/lease.ts';
 import type { SimulatedProcess } from '../../../../src/simulation/process.ts';
-import type { ReplicaFault, ReplicaStory } from './story.ts';
+import type { ReplicaFault, ReplicaScenario } from './scenario.ts';
 
 /** The connection from one replica to the store. */
 export interface StoreLink {
@@ -14,7 +14,7 @@ export interface StoreLink {
 }
 
 export function createStoreLink(
-  kind: ReplicaStory['store'],
+  kind: ReplicaScenario['store'],
   shared: SharedLease,
   clock: VirtualClock,
   random: Random,

@@ -1,15 +1,18 @@
 import { ROUTINE_EVENTS } from '../../../../src/simulation/invariants/alerts.ts';
 import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
-import { drawDataStory } from '../data/generate-schedule.ts';
-import { drawStory } from '../generate-schedule.ts';
-import { drawHostStory } from '../hosts/generate-schedule.ts';
-import { runStory } from '../run-schedule.ts';
-import { drawStackStory } from '../stacks/generate-schedule.ts';
+import { generateDataScenario } from '../data/generate-schedule.ts';
+import { generateScenario } from '../generate-schedule.ts';
+import { generateHostScenario } from '../hosts/generate-schedule.ts';
+import { checkScenario } from '../run-schedule.ts';
+import { generateStackScenario } from '../stacks/generate-schedule.ts';
 
-const GENERATORS = [drawStory, drawHostStory, drawStackStory, drawDataStory];
+const GENERATORS = [generateScenario, generateHostScenario, generateStackScenario, generateDataScenario];
 
 /** Runs a schedule of another kind without its faults, so that any alert is noise. */
 export function runSchedule(seed: number): Promise<ScenarioResult> {
-  const scenario = (GENERATORS[seed % GENERATORS.length] ?? drawStory)(seed);
-  return runStory({ ...scenario, events: scenario.events.filter(({ what }) => ROUTINE_EVENTS.includes(what.kind)) });
+  const scenario = (GENERATORS[seed % GENERATORS.length] ?? generateScenario)(seed);
+  return checkScenario({
+    ...scenario,
+    events: scenario.events.filter(({ what }) => ROUTINE_EVENTS.includes(what.kind)),
+  });
 }

@@ -38,7 +38,7 @@ const KINDS: readonly Kind[] = [
 
 type Stack = NonNullable<Written['spec']['stacks']>[number];
 
-export function drawStackStory(seed: number): Scenario {
+export function generateStackScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const first = drawDocument(dice);

@@ -1,7 +1,7 @@
 import type { CrashSide } from '../../../../src/simulation/process.ts';
 
 /** The events for several controllers that share one lease, drawn from a seed: plain data. */
-export interface ReplicaStory {
+export interface ReplicaScenario {
   readonly seed: number;
   /**
    * With a file, a process sees at once that it was removed or replaced. With an item in a table, it sees this only at

@@ -10,13 +10,13 @@ import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aFounding } from '../providers/aws/items.ts';
 import { expectConverged, namesOf, reconcileFor, recordOf } from '../support/planner/healing.ts';
 import { createTableLife } from '../support/table/table-life.ts';
-import { makeTable, STORES_OF_LIVES, type TestTable } from './tables.ts';
+import { LIFECYCLE_STORES, makeTable, type TestTable } from './tables.ts';
 
 const MINUTE = 60_000;
 const DEMO = 'demo' as ClusterName;
 
 /** Whole lives of a cluster whose nodes nobody reaches but through the table: up to 1,500 requests, most of them one after the other. */
-describe.each(STORES_OF_LIVES)('a cluster managed through agents and a table on %s', (store) => {
+describe.each(LIFECYCLE_STORES)('a cluster managed through agents and a table on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
 import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import { createDeclare } from '../../../src/providers/hosts/declare.ts';
-import { createExamine, type ExamineOptions } from '../../../src/providers/hosts/examine.ts';
+import { createPreflight, type PreflightOptions } from '../../../src/providers/hosts/preflight.ts';
 import type { ClusterDocument } from '../../../src/providers/refs.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 
@@ -14,7 +14,7 @@ const declaring = (version: string): ClusterDocument => ({
 it('the doctor does not match 28.5.10 to the declared 28.5.1, although they share a prefix', async () => {
   const info = (Name: string) => ({ Name, ServerVersion: '28.5.10', Swarm: { NodeID: '' } });
   const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
-  const examine = createExamine({
+  const preflight = createPreflight({
     ...{ sshMachines: places, declare: createDeclare(places, '/') },
     connections: {
       to: (_: string, name: string) => ({ call: async () => info(name) }),
@@ -22,22 +22,22 @@ it('the doctor does not match 28.5.10 to the declared 28.5.1, although they shar
     },
     tunnels: { engineProblem: async () => null },
     blockers: { of: async () => ({ reason: 'a newer version runs already', isReachable: true }) },
-  } as unknown as ExamineOptions);
+  } as unknown as PreflightOptions);
   const { signal } = new AbortController();
-  const [exam] = await examine(declaring('28.5.1'), signal);
+  const [exam] = await preflight(declaring('28.5.1'), signal);
   expect(exam).toMatchObject({ level: 'trouble', saw: expect.stringContaining('a newer version runs already') });
-  const [same] = await examine(declaring('28.5.10'), signal);
+  const [same] = await preflight(declaring('28.5.10'), signal);
   expect(same).toMatchObject({ level: 'ok' });
 });
 
 it('the doctor does not pass a server without Docker while the installation check is still running', async () => {
   const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
-  const examine = createExamine({
+  const preflight = createPreflight({
     ...{ sshMachines: places, declare: createDeclare(places, '/') },
     connections: { to: () => ({}), awaitFirstAttempt: async () => {} },
     tunnels: { engineProblem: async () => ({ engine: 'bare' }) },
     blockers: { of: async () => ({ reason: null, isReachable: true, awaits: 'fetches packages' }) },
-  } as unknown as ExamineOptions);
-  const [exam] = await examine(declaring('28.5.1'), new AbortController().signal);
+  } as unknown as PreflightOptions);
+  const [exam] = await preflight(declaring('28.5.1'), new AbortController().signal);
   expect(exam).toMatchObject({ level: 'warning', saw: expect.stringContaining('still checking') });
 });

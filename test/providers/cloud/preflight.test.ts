@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { Cloud } from '../../../src/providers/cloud/cloud.ts';
-import { createExamine } from '../../../src/providers/cloud/examine.ts';
+import { createPreflight } from '../../../src/providers/cloud/preflight.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
@@ -15,11 +15,11 @@ it.each([
     asked += 1;
     return asked < 3 ? fail({ kind: 'throttled', retryAfterMs }) : ok({ account: null, machines: [] });
   };
-  const examine = createExamine({
+  const preflight = createPreflight({
     ...{ owner: 'me', clock, clusters: async () => [], loginKeys: async () => ok(['key']) },
     cloud: { list } as unknown as Cloud,
   });
-  const told = examine(aCloudRef(), new AbortController().signal);
+  const told = preflight(aCloudRef(), new AbortController().signal);
   await clock.step(20_000);
   expect((await told)[0]?.level).toBe(level);
   expect(asked).toBe(asks);

@@ -4,6 +4,6 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** Runs a script of `test/env` that makes something once, and answers where that is. */
-export const made = async (script: string, ...args: string[]): Promise<string> =>
+/** Runs a script of `test/env` that builds something once, and returns its path. */
+export const buildOnce = async (script: string, ...args: string[]): Promise<string> =>
   (await run(fileURLToPath(new URL(`../../env/${script}`, import.meta.url)), args)).stdout.trim();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Clock } from '../../../src/base/clock.ts';
 import type { PluginTestFinding } from '../../../src/model/plugin-test.ts';
-import { createTrial } from '../../../src/providers/cloud/plugin-test/plugin-test.ts';
+import { createPluginTest } from '../../../src/providers/cloud/plugin-test/plugin-test.ts';
 import type { ListedMachine, PluginResponse } from '../../../src/providers/cloud/program/protocol.ts';
 import type { runProgram } from '../../../src/providers/cloud/program/run-program.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
@@ -130,7 +130,7 @@ async function tryWith(fault: Fault, names?: string) {
   const clock = aClock();
   const { machines, deleted, run } = aCloud(fault, clock);
   const request = { program: 'docker', settings: { size: 'small' }, zone: null, logsIn: names !== undefined };
-  const trial = createTrial(request, { cwd: '/', env: { TOKEN, NAMES: names }, clock, run });
+  const trial = createPluginTest(request, { cwd: '/', env: { TOKEN, NAMES: names }, clock, run });
   const findings: PluginTestFinding[] = [];
   await trial?.run((finding) => findings.push(finding), new AbortController().signal);
   const left = await trial?.clean(new AbortController().signal);
@@ -142,7 +142,7 @@ describe('the plugin test', () => {
   it('announces what it creates and what that costs', async () => {
     const clock = aClock();
     const request = { program: 'docker', settings: { size: 'small' }, zone: 'a', logsIn: false };
-    const trial = createTrial(request, { cwd: '/', env: { TOKEN }, clock, run: aCloud('none', clock).run });
+    const trial = createPluginTest(request, { cwd: '/', env: { TOKEN }, clock, run: aCloud('none', clock).run });
     const steps = await trial?.steps(new AbortController().signal);
     expect(steps?.join()).toContain('12 more, one at a time');
     expect(steps?.join()).toContain('total cost: 0.13 EUR');

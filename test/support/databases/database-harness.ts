@@ -7,7 +7,7 @@ import type { Snapshot } from '../../../src/model/data/snapshot.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { ServiceData } from '../../../src/providers/service-data.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
-import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
+import { RESTIC_IMAGE } from '../engine/backup-harness.ts';
 import { eventually } from '../engine/docker-oracle.ts';
 import { startNodeContainer } from '../engine/node-container.ts';
 import type { Database } from './database.ts';
@@ -23,7 +23,7 @@ export interface Version {
 }
 
 /** A swarm of one node, on which tests call the provider as the planner does. */
-export interface DatabaseBench extends SwarmNode {
+export interface DatabaseHarness extends SwarmNode {
   /** Continues with a new provider, as after a restart of the controller. */
   replaceProvider(version?: Version): void;
   begin(service: string, act: DataAction): Promise<void>;
@@ -53,7 +53,7 @@ const LEGACY_DUMP = {
     --user=root --single-transaction --routines --events --triggers --databases mysql shop`,
 };
 
-export async function databaseBench(name: string, servers: readonly Server[]): Promise<DatabaseBench> {
+export async function startDatabaseHarness(name: string, servers: readonly Server[]): Promise<DatabaseHarness> {
   const { outer, socket, down } = await startNodeContainer(name);
   await eventually('the node is a swarm', 60_000, () => outer.inNode('node', 'swarm', 'init'));
   const node = await swarmNode(name, 'node');
@@ -65,7 +65,7 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
   let works = 0;
   let restores = 0;
   const mark = (): string => `_before_20270101_${String(restores).padStart(6, '0')}`;
-  const bench: DatabaseBench = {
+  const harness: DatabaseHarness = {
     ...node,
     replaceProvider(version = { createEngine, createServiceData }) {
       closing.abort();
@@ -85,16 +85,16 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
       const seen = await data.observe(REF, REF.manager, signal);
       return seen.ok && seen.value?.id === String(works) ? seen.value : null;
     },
-    ended: () => eventually('the work has ended', 300_000, async () => (await bench.look())?.result ?? null),
+    ended: () => eventually('the work has ended', 300_000, async () => (await harness.look())?.result ?? null),
     async work(service, act) {
-      await bench.begin(service, act);
-      return bench.ended();
+      await harness.begin(service, act);
+      return harness.ended();
     },
     async end() {
       expect(await data.stop(REF, REF.manager, signal)).toMatchObject({ ok: true });
     },
     async backup({ service, way }) {
-      const { problem, made } = await bench.work(service, { kind: 'backup', way });
+      const { problem, made } = await harness.work(service, { kind: 'backup', way });
       expect(problem).toBeNull();
       return made as Snapshot;
     },
@@ -106,18 +106,18 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
     },
     async legacyBackup({ server, service, way, sources, sh }) {
       await sh(`${LEGACY_DUMP[way]} >${volumeOf(server)}/.dump`);
-      return bench.store(service, '{ cat /data/.dump; rm /data/.dump; }', `--volume=${sources[0]}:/data`);
+      return harness.store(service, '{ cat /data/.dump; rm /data/.dump; }', `--volume=${sources[0]}:/data`);
     },
-    swap: ({ service, sources }) => bench.work(service, { kind: 'swap', sources, mark: mark() }),
+    swap: ({ service, sources }) => harness.work(service, { kind: 'swap', sources, mark: mark() }),
     stage({ service, way, sources }, { id, bytes }, more) {
       restores += 1;
-      return bench.work(service, { kind: 'stage', way, backup: id, bytes, sources, mark: mark(), ...more });
+      return harness.work(service, { kind: 'stage', way, backup: id, bytes, sources, mark: mark(), ...more });
     },
     async restore(database, snapshot, more) {
-      const staged = await bench.stage(database, snapshot, more);
+      const staged = await harness.stage(database, snapshot, more);
       expect(staged.problem).toBeNull();
       await database.scale(0);
-      const swapped = await bench.swap(database);
+      const swapped = await harness.swap(database);
       expect(swapped.problem).toBeNull();
       await database.scale(1);
       return { ...staged, ...swapped };
@@ -127,6 +127,6 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
       await down();
     },
   };
-  bench.replaceProvider();
-  return bench;
+  harness.replaceProvider();
+  return harness;
 }

@@ -1,21 +1,21 @@
 import type { Services } from '../../../src/providers/services.ts';
 import { putController } from '../../cli/support/status-builder.ts';
 import { aStackCluster } from '../../services/support/stack-cluster.ts';
-import { createWebBench, type WebBench } from './web-bench.ts';
+import { createWebHarness, type WebHarness } from './web-harness.ts';
 
 /** The web UI of a simulated cluster `demo` with the stack `shop`, in virtual time. */
-export async function createServiceBench(declared: object, wrap?: (services: Services) => Services) {
+export async function createServiceHarness(declared: object, wrap?: (services: Services) => Services) {
   const cluster = await aStackCluster(wrap);
-  const bench = await createWebBench({ clock: cluster.clock, services: async () => cluster.access().services });
+  const harness = await createWebHarness({ clock: cluster.clock, services: async () => cluster.access().services });
   async function publish(): Promise<void> {
     await cluster.clock.step(1_000);
-    await bench.show(cluster.sim.status());
-    await putController(bench.dir, { beatAt: new Date(cluster.clock.now()).toISOString() });
+    await harness.show(cluster.sim.status());
+    await putController(harness.dir, { beatAt: new Date(cluster.clock.now()).toISOString() });
   }
   await cluster.deploy(declared);
   await publish();
-  const text: WebBench['text'] = async (path, options) => textOf(await bench.text(path, options));
-  return { ...bench, cluster, publish, html: bench.text, text };
+  const text: WebHarness['text'] = async (path, options) => textOf(await harness.text(path, options));
+  return { ...harness, cluster, publish, html: harness.text, text };
 }
 
 /** The text of a page, without its markup. */

@@ -11,7 +11,7 @@ import { orphansIn } from './unmanaged-machines.ts';
 /** How long an interactive command waits for a busy cloud. */
 const BUSY_RETRY_BUDGET_MS = 15_000;
 
-interface ExamineOptions {
+interface PreflightOptions {
   readonly owner: string;
   readonly cloud: Cloud;
   /** The names of all cloud clusters that skep manages. */
@@ -26,8 +26,8 @@ const count = (number: number, noun: string): string => `${number} ${noun}${numb
  * Checks that a spec's plugin responds and that skep could log in to new machines. Also reports billed machines that
  * belong to no cluster, which no status shows once the account has no clusters left. Creates nothing.
  */
-export const createExamine =
-  ({ owner, cloud, clusters, loginKeys, clock }: ExamineOptions) =>
+export const createPreflight =
+  ({ owner, cloud, clusters, loginKeys, clock }: PreflightOptions) =>
   async (document: ClusterDocument, signal: AbortSignal): Promise<readonly MachinePreflight[]> => {
     const block = document.spec.spec.cloud as CloudBlock;
     /** Retries if the cloud's retry delay is within the deadline. */

@@ -30,10 +30,10 @@ export const MINIMAL_PRIVILEGES = {
 /** A node's engine responds after 0.6–2 s (measured), so a minute is generous. */
 const NODE_START_TIMEOUT_MS = 60_000;
 const REMOVAL_TIMEOUT_MS = 30_000;
-/** No trial takes this long, so an older container was left by one that was killed. */
+/** No test takes this long, so an older container was left by one that was killed. */
 const STALE_AFTER_MS = 10 * 60_000;
 /**
- * The owner label of the trial container. Cluster owners have longer or user-chosen names, and this owner has no
+ * The owner label of the test node. Cluster owners have longer or user-chosen names, and this owner has no
  * clusters.
  */
 const OWNER = 'probe';
@@ -61,7 +61,7 @@ async function runNodeTest(
 ): Promise<NodeTestResult> {
   const image = await ensureNodeImage(dependencies, local.image, pull, signal);
   if ('why' in image) return { kind: 'no-image', why: image.why };
-  await removeStaleTestNodes(dependencies, signal).catch(() => signal.throwIfAborted()); // the next trial retries
+  await removeStaleTestNodes(dependencies, signal).catch(() => signal.throwIfAborted()); // the next test retries
   const reasons: string[] = [];
   for (const overrides of local.privileged ? [{}, MINIMAL_PRIVILEGES] : [{}]) {
     const suffix = Object.keys(overrides).length > 0 ? ' without privileged' : '';
@@ -85,12 +85,12 @@ async function runTestNode(
     await runContainer(host, name, await containerFor(name, local, clock.now()), signal);
     return await waitForEngine(dependencies, name, signal);
   } catch (error) {
-    // Only an error from the engine itself is a trial result.
+    // Only an error from the engine itself is a test result.
     if (!(error instanceof EngineError)) throw error;
     return describeError(error);
   } finally {
     // This also runs after an interrupt, so it needs a signal of its own.
-    await remove(host, name).catch(() => {}); // the next trial removes it
+    await remove(host, name).catch(() => {}); // the next test removes it
   }
 }
 
@@ -115,7 +115,7 @@ async function removeStaleTestNodes({ host, clock }: NodeTestDependencies, signa
     ({ Names, Labels }) =>
       Names[0]?.startsWith('/skep-probe-') && clock.now() - Number(Labels[LABEL.created]) > STALE_AFTER_MS,
   );
-  for (const { Id } of stale) await remove(host, Id).catch(() => {}); // another trial may be removing it too
+  for (const { Id } of stale) await remove(host, Id).catch(() => {}); // another test may be removing it too
 }
 
 async function waitForEngine(

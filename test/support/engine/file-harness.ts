@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import type { DataResult } from '../../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../../src/model/data/snapshot.ts';
 import type { ServiceMount } from '../../../src/providers/swarm/data/service-mounts.ts';
-import { type BackupBench, backupBench } from './backup-bench.ts';
+import { type BackupHarness, startBackupHarness } from './backup-harness.ts';
 import type { NodeOptions } from './node-container.ts';
 
 const run = promisify(execFile);
@@ -28,11 +28,11 @@ export function succeeded(result: DataResult): DataResult {
   return result;
 }
 
-/** A `BackupBench` with shorthands for backups of files. */
-export async function fileBench(name: string, options?: NodeOptions) {
-  const bench: BackupBench = await backupBench(name, options);
-  await bench.image('sqlite', SQLITE_IMAGE);
-  const { docker } = bench;
+/** A `BackupHarness` with shorthands for backups of files. */
+export async function startFileHarness(name: string, options?: NodeOptions) {
+  const harness: BackupHarness = await startBackupHarness(name, options);
+  await harness.image('sqlite', SQLITE_IMAGE);
+  const { docker } = harness;
   const sh = (script: string, ...mounts: readonly ServiceMount[]): Promise<string> =>
     docker('run', '--rm', '--network=none', ...flagsOf(mounts), SQLITE_IMAGE, 'sh', '-ec', script);
   async function start(
@@ -41,23 +41,23 @@ export async function fileBench(name: string, options?: NodeOptions) {
     script = 'exec sleep 9999',
     ...flags: string[]
   ) {
-    bench.declare(service, ...mounts);
-    await bench.task(service, '--network=none', ...flagsOf(mounts), ...flags, SQLITE_IMAGE, 'sh', '-c', script);
+    harness.declare(service, ...mounts);
+    await harness.task(service, '--network=none', ...flagsOf(mounts), ...flags, SQLITE_IMAGE, 'sh', '-c', script);
   }
   return {
-    ...bench,
+    ...harness,
     sh,
     start,
     async backUp(service: string, options: { readonly freeze?: true } = {}): Promise<Snapshot> {
-      const { made } = succeeded(await bench.work(service, { kind: 'backup', way: 'files', ...options }));
+      const { made } = succeeded(await harness.work(service, { kind: 'backup', way: 'files', ...options }));
       if (!made) throw new Error('the result names no snapshot');
       return made;
     },
     stage: (service: string, { id, bytes }: Pick<Snapshot, 'id' | 'bytes'>, sources: readonly string[], mark: string) =>
-      bench.work(service, { kind: 'stage', way: 'files', backup: id, bytes, sources, mark }),
-    prove: (service: string, { id }: Snapshot) => bench.work(service, { kind: 'prove', way: 'files', backup: id }),
+      harness.work(service, { kind: 'stage', way: 'files', backup: id, bytes, sources, mark }),
+    prove: (service: string, { id }: Snapshot) => harness.work(service, { kind: 'prove', way: 'files', backup: id }),
     /** The data container's standard error so far. */
-    errors: async (): Promise<string> => (await run('docker', ['-H', bench.dockerHost, 'logs', 'skep-data'])).stderr,
+    errors: async (): Promise<string> => (await run('docker', ['-H', harness.dockerHost, 'logs', 'skep-data'])).stderr,
     volumes: async (filter: string): Promise<readonly string[]> =>
       (await docker('volume', 'ls', '-q', '-f', `name=${filter}`)).split('\n').filter(Boolean),
     /** Starts a service that writes to a SQLite database of about half a kB per row, in a volume of the same name. */
@@ -75,9 +75,9 @@ export async function fileBench(name: string, options?: NodeOptions) {
     /** Starts another server for the same repository, which refuses deletions. Returns its address. */
     async appendOnly(): Promise<string> {
       await docker('exec', '-d', 'store', 'rclone', 'serve', 'restic', '--append-only', '--addr', ':8001', '/data');
-      return bench.port.store.to.replace(':8000', ':8001');
+      return harness.port.store.to.replace(':8000', ':8001');
     },
   };
 }
 
-export type FileBench = Awaited<ReturnType<typeof fileBench>>;
+export type FileHarness = Awaited<ReturnType<typeof startFileHarness>>;

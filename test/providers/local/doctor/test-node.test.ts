@@ -5,7 +5,7 @@ import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
 import { EngineError } from '../../../../src/docker/engine-error.ts';
 import { checkTestNode } from '../../../../src/doctor/check-node.ts';
 import { demoLocalCluster } from '../../../../src/doctor/diagnose-clusters.ts';
-import { tryNode } from '../../../../src/providers/local/doctor/node-trial.ts';
+import { tryNode } from '../../../../src/providers/local/doctor/test-node.ts';
 import { createFakeClock } from '../../../support/fake-clock.ts';
 
 it.each([

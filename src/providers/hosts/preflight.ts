@@ -21,7 +21,7 @@ interface ExtendedInfo extends Info {
   readonly LiveRestoreEnabled?: boolean;
 }
 
-export interface ExamineOptions {
+export interface PreflightOptions {
   readonly declare: Declare;
   readonly sshMachines: SshMachines;
   readonly connections: Connections;
@@ -30,8 +30,8 @@ export interface ExamineOptions {
 }
 
 /** Checks whether each host in a cluster spec is usable, and suggests a remediation if not. */
-export function createExamine({ declare, sshMachines, connections, tunnels, blockers }: ExamineOptions) {
-  async function examine(
+export function createPreflight({ declare, sshMachines, connections, tunnels, blockers }: PreflightOptions) {
+  async function preflight(
     { metadata, spec }: ClusterSpec,
     sshMachine: SshMachine,
     signal: AbortSignal,
@@ -108,7 +108,7 @@ export function createExamine({ declare, sshMachines, connections, tunnels, bloc
     return Promise.all(
       declared.map(async (sshMachine) => ({
         machine: sshMachine.line.name,
-        ...(await examine(document.spec, sshMachine, signal)),
+        ...(await preflight(document.spec, sshMachine, signal)),
       })),
     );
   };

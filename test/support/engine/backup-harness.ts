@@ -21,7 +21,7 @@ export const PASSWORD = "it's a secret";
 const DOCKER_ROOT = '{{range .Mounts}}{{if eq .Destination "/var/lib/docker"}}{{.Source}}{{end}}{{end}}';
 
 /** One node container with a store. A container with the label of a task stands for a task. */
-export interface BackupBench {
+export interface BackupHarness {
   readonly docker: RealEngine['docker'];
   readonly dockerHost: string;
   /** The test engine that runs the node container. */
@@ -56,7 +56,7 @@ export interface BackupBench {
   down(): Promise<void>;
 }
 
-export async function backupBench(name: string, options: NodeOptions = {}): Promise<BackupBench> {
+export async function startBackupHarness(name: string, options: NodeOptions = {}): Promise<BackupHarness> {
   const { outer, socket, down } = await startNodeContainer(name, options);
   const dockerHost = `unix://${socket}`;
   const docker = async (...args: string[]): Promise<string> =>
@@ -91,7 +91,7 @@ export async function backupBench(name: string, options: NodeOptions = {}): Prom
   await docker('run', '-d', '--name', 'store', RESTIC_IMAGE, 'rclone', 'serve', 'restic', '--addr', ':8000', '/data');
   const to = `rest:http://${await docker('inspect', '-f', '{{.NetworkSettings.IPAddress}}', 'store')}:8000/`;
   const store = { to, env: { RESTIC_PASSWORD: PASSWORD }, image: RESTIC_IMAGE };
-  const bench: BackupBench = {
+  const harness: BackupHarness = {
     port: { data, ref, machine, store, signal },
     declare: (service, ...mounts) => void specs.set(service, mounts),
     docker,
@@ -115,12 +115,12 @@ export async function backupBench(name: string, options: NodeOptions = {}): Prom
     prepare: (service, act) => data.prepare?.(ref, machine, { id: String(works + 1), service, act }, store),
     ended: () =>
       eventually('the work has ended', 120_000, async () => {
-        const seen = await bench.look();
+        const seen = await harness.look();
         return seen.ok && seen.value?.id === String(works) && seen.value.result;
       }),
     async work(service, act, changes) {
-      await bench.begin(service, act, changes);
-      return bench.ended();
+      await harness.begin(service, act, changes);
+      return harness.ended();
     },
     look: () => data.observe(ref, machine, signal),
     async end() {
@@ -138,5 +138,5 @@ export async function backupBench(name: string, options: NodeOptions = {}): Prom
       await down();
     },
   };
-  return bench;
+  return harness;
 }

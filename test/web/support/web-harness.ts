@@ -31,7 +31,7 @@ interface Overrides {
   readonly json?: unknown;
 }
 
-export interface WebBench {
+export interface WebHarness {
   readonly dir: string;
   readonly clock: FakeClock;
   readonly needs: WebDependencies;
@@ -44,7 +44,7 @@ export interface WebBench {
   text(path: string, overrides?: Overrides): Promise<string>;
 }
 
-export async function createWebBench(over: Partial<WebDependencies> = {}): Promise<WebBench> {
+export async function createWebHarness(over: Partial<WebDependencies> = {}): Promise<WebHarness> {
   const dir = await mkdtemp(join(tmpdir(), 'skep-web-'));
   onTestFinished(() => removeFolder(dir));
   const clock = createFakeClock(NOW);
