@@ -11,23 +11,24 @@ import { runAdvice } from '../support/run-advice.ts';
 
 type Backup = NonNullable<ClusterStatus['backups']>[number];
 
+let site: ShopSite;
+let rows: Awaited<ReturnType<ShopSite['rows']>>;
+
+async function skep(code: number, ...args: readonly string[]): Promise<string> {
+  const command = site.skep(...args, ...(args[0] === 'restore' ? ['--yes-i-know', 'prod'] : []));
+  expect(await command.ended, command.log()).toBe(code);
+  return command.log();
+}
+const until = async (what: string, check: (status: ClusterStatus) => boolean | undefined) =>
+  (await site.workspace.until('prod', what, ({ status }) => check(status) === true, 180_000)).status;
+const untilBackup = (service: string, what: string, check: (backup: Backup) => boolean | undefined) =>
+  until(`${service} ${what}`, ({ backups }) => backups?.some((one) => one.service === service && check(one)));
+const isOffered = ({ state, snapshot }: Backup) => state === 'AwaitingRestore' && snapshot !== undefined;
+const edit = (file: string, change: (text: string) => string) =>
+  site.workspace.commit(file, change(readFileSync(join(site.workspace.specs, file), 'utf8')));
+
 /** The cases build on each other. */
 describe('services whose data is missing', () => {
-  let site: ShopSite;
-  let rows: Awaited<ReturnType<ShopSite['rows']>>;
-
-  async function skep(code: number, ...args: readonly string[]): Promise<string> {
-    const command = site.skep(...args, ...(args[0] === 'restore' ? ['--yes-i-know', 'prod'] : []));
-    expect(await command.ended, command.log()).toBe(code);
-    return command.log();
-  }
-  const until = async (what: string, check: (status: ClusterStatus) => boolean | undefined) =>
-    (await site.workspace.until('prod', what, ({ status }) => check(status) === true, 180_000)).status;
-  const untilBackup = (service: string, what: string, check: (backup: Backup) => boolean | undefined) =>
-    until(`${service} ${what}`, ({ backups }) => backups?.some((one) => one.service === service && check(one)));
-  const isOffered = ({ state, snapshot }: Backup) => state === 'AwaitingRestore' && snapshot !== undefined;
-  const edit = (file: string, change: (text: string) => string) =>
-    site.workspace.commit(file, change(readFileSync(join(site.workspace.specs, file), 'utf8')));
   const workerId = () => site.hosts.docker('w1', 'info', '-f', '{{.Swarm.NodeID}}');
   const untilAdmitted = (previousId: string) =>
     eventually('w1 takes tasks as a new node', 180_000, async () => {
@@ -107,8 +108,13 @@ describe('services whose data is missing', () => {
     await untilBackup('shop_db', 'is backed up', ({ lastGoodAt }) => Date.parse(lastGoodAt ?? '') > restoredAt);
   });
 
-  it('keep the lost data as the default after --empty', async () => {
+  it('keep the lost data as the default after --empty, also through a mistyped repository', async () => {
     await untilBackup('shop_files', 'is not restored', ({ notRestored }) => notRestored !== undefined);
+    await edit('prod.yaml', (text) => text.replace(site.repository, `${site.repository}prd/`));
+    await untilBackup('shop_db', 'has no backup at this address', ({ snapshot }) => snapshot === undefined);
+    await edit('prod.yaml', (text) => text.replace('prd/', ''));
+    await skep(0, 'wait', 'prod', '--for', 'Deployed');
+    await untilBackup('shop_files', 'is still not restored', ({ notRestored }) => notRestored !== undefined);
     await skep(0, 'restore', 'prod', 'shop_files');
     expect((await site.rows()).files).toEqual(expect.arrayContaining([...rows.files]));
   });
@@ -139,5 +145,74 @@ describe('services whose data is missing', () => {
       skep(0, ...line.replace('SERVICE', 'store_db').split(' ').slice(1)),
     );
     expect(await site.exec('market_db', 'psql', '-U', 'postgres', '-Atc', 'select id from orders')).toMatch(/^-1$/m);
+  });
+});
+
+describe('a reinstalled server that an operator joins', () => {
+  beforeAll(async () => {
+    site = await startShopSite('joined-by-hand', ['m1', 'w1']);
+    await site.importImages('m1', []);
+    await openShop(site);
+    rows = await site.rows();
+    for (const service of ['shop_db', 'shop_files']) await skep(0, 'backup', 'prod', service);
+  });
+  afterAll(() => site?.down());
+
+  async function reinstallAndJoin(): Promise<void> {
+    const [token, manager] = await Promise.all([
+      site.hosts.docker('m1', 'swarm', 'join-token', '-q', 'worker'),
+      site.hosts.docker('m1', 'info', '-f', '{{.Swarm.NodeAddr}}'),
+    ]);
+    await site.hosts.reinstall('w1');
+    await site.importImages('w1', ['postgres-17']);
+    await site.hosts.docker('w1', 'swarm', 'join', '--token', token, `${manager}:2377`);
+  }
+
+  it('has its empty services reported if no controller ran, and a restore returns their data', async () => {
+    await site.controller?.kill();
+    await reinstallAndJoin();
+    await eventually('Docker starts the services empty', 120_000, async () => (await site.emptyStarts()).length === 4);
+    site.startController();
+    for (const service of ['shop_db', 'shop_files']) {
+      await untilBackup(service, 'is not restored', ({ notRestored }) => notRestored !== undefined);
+      expect(await skep(0, 'restore', 'prod', service)).not.toContain('attempt');
+    }
+    const restored = await site.rows();
+    expect(restored.db).toEqual(expect.arrayContaining([...rows.db]));
+    expect(restored.files).toEqual(expect.arrayContaining([...rows.files]));
+  });
+});
+
+describe('the size of a backup', () => {
+  const inVolume = (script: string) => site.exec('shop_uploads', 'sh', '-c', script);
+
+  beforeAll(async () => {
+    site = await startShopSite('backup-sizes', ['m1']);
+    const uploads = {
+      ...{ image: SHOP_IMAGES.restic, entrypoint: ['sleep', '9999'], stop_grace_period: '1s' },
+      volumes: ['uploads:/data'],
+      deploy: { labels: { 'skep.backup': 'files' }, update_config: { monitor: '1s' } },
+    };
+    await edit('stacks/shop.yaml', () => stringify({ services: { uploads }, volumes: { uploads: {} } }));
+    site.startController();
+    await skep(0, 'wait', 'prod', '--for', 'Deployed');
+  });
+  afterAll(() => site?.down());
+
+  it('may be zero for a volume that has never had a file', async () => {
+    await skep(0, 'backup', 'prod', 'shop_uploads');
+    await untilBackup('shop_uploads', 'is good', ({ state }) => state === 'Good');
+  });
+
+  it('is compared with the restored backup, which remains the default if the data is lost again', async () => {
+    await inVolume('head -c 1000000 /dev/urandom >/data/photo');
+    const checksum = await inVolume('sha256sum /data/photo');
+    await skep(0, 'backup', 'prod', 'shop_uploads');
+    await skep(0, 'restore', 'prod', 'shop_uploads');
+    await inVolume('echo lost >/data/photo');
+    await skep(1, 'backup', 'prod', 'shop_uploads');
+    await untilBackup('shop_uploads', 'has shrunk', ({ state }) => state === 'Shrank');
+    await skep(0, 'restore', 'prod', 'shop_uploads');
+    expect(await inVolume('sha256sum /data/photo')).toBe(checksum);
   });
 });
