@@ -1,7 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { defaultSnapshot } from '../../../../src/model/data/snapshot.ts';
 import { START } from '../../../support/planner/builders.ts';
-import { aBackedUpWorld, aBackupWorld, aSnapshot, BACKUPS, DAY, DB, FILES, MINUTE, waiting } from './support/backup-world.ts';
+import {
+  aBackedUpWorld,
+  aBackupWorld,
+  aSnapshot,
+  BACKUPS,
+  DAY,
+  DB,
+  FILES,
+  MINUTE,
+  waiting,
+} from './support/backup-world.ts';
 
 type World = ReturnType<typeof aBackupWorld>;
 
