@@ -150,7 +150,7 @@ describe('services whose data is missing', () => {
 
 describe('a reinstalled server that an operator joins', () => {
   beforeAll(async () => {
-    site = await startShopSite('joined-by-hand', ['m1', 'w1']);
+    site = await startShopSite('hand-joined', ['m1', 'w1']);
     await site.importImages('m1', []);
     await openShop(site);
     rows = await site.rows();
