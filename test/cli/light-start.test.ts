@@ -40,7 +40,7 @@ describe('CLI startup', () => {
       'main',
       'cli/run-exec',
       'cli/swarm/open-cluster',
-      'cli/tasks/find-task',
+      'tasks/find-task',
       'providers/hosts/connector',
     ])
       await loadedBy(fileURLToPath(new URL(`../../src/${file}.ts`, import.meta.url)), loaded);
