@@ -72,12 +72,13 @@ describe('a service whose node is lost', () => {
   };
   const count = (node: string, name: Database) =>
     eventually(`${name} answers`, 60_000, () => sql(node, name, `select count(*) from ${DATABASES[name].table}`));
-  const restic = (service: string, way: string, file: string): Promise<string> => {
+  const restic = (...which: readonly string[]): Promise<string> => {
     const env = ['-e', 'RESTIC_PASSWORD=secret', '-e', `RESTIC_REPOSITORY=${to}`];
-    const which = ['latest', '--host', service, '--tag', `cluster=prod,way=${way}`, file];
     const dump = ['restic', '--no-cache', 'dump', ...which];
     return engine.docker('run', '--rm', '--network', 'hosts-1', ...env, RESTIC_IMAGE, ...dump);
   };
+  const latestDump = (name: Database, way: string): Promise<string> =>
+    restic('latest', '--host', name, '--tag', `cluster=prod,way=${way}`, `/${name}.sql`);
 
   beforeAll(async () => {
     workspace = await createWorkspace();
@@ -148,11 +149,11 @@ describe('a service whose node is lost', () => {
   it.each(NAMES)(
     'gets its previous data back when a restore of %s is undone',
     async (name) => {
-      await sql('bravo', name, `delete from ${DATABASES[name].table} where i > 7`);
+      await sql('bravo', name, `delete from ${DATABASES[name].table} where i > 900`);
       await restore(name);
       expect(await count('bravo', name)).toBe('1000');
       await restore(name, '--undo');
-      expect(await count('bravo', name)).toBe('7');
+      expect(await count('bravo', name)).toBe('900');
     },
     600_000,
   );
@@ -170,6 +171,10 @@ describe('a service whose node is lost', () => {
   }, 600_000);
 
   it('is restored on another node, and restic itself reads the backups', async () => {
+    // A backup follows each undo and each restore, at a time that the test cannot control.
+    for (const name of NAMES) await skep('backup', 'prod', name);
+    const backups = (await workspace.statusOf('prod'))?.status.backups ?? [];
+    const rowsSnapshot = backups.find(({ service }) => service === 'rows')?.snapshot?.id ?? '';
     const before = await rows('bravo');
     await engine.docker('kill', 'bravo');
     await eventually('the swarm misses its node', 120_000, async () =>
@@ -179,10 +184,10 @@ describe('a service whose node is lost', () => {
     for (const name of [...NAMES, 'rows']) {
       await eventually('it runs there', 60_000, async () => /^charlie Running/m.test(await nodeOf(name)));
     }
-    for (const name of NAMES) expect(await count('charlie', name)).toBe('1000');
-    expect(await restic('pg', 'postgres', '/pg.sql')).toMatch(/^1000$/m);
-    expect(await restic('maria', 'mysql', '/maria.sql')).toContain('(1000)');
-    const kept = (await restic('rows', 'files', '/data/rows/rows')).split('\n');
+    for (const name of NAMES) expect(await count('charlie', name)).toBe('900');
+    expect(await latestDump('pg', 'postgres')).toMatch(/^900$/m);
+    expect(await latestDump('maria', 'mysql')).toContain('(900)');
+    const kept = (await restic(rowsSnapshot, '/data/rows/rows')).split('\n');
     expect(kept.length).toBeGreaterThan(3);
     expect(before.slice(0, kept.length)).toEqual(kept);
     expect((await rows('charlie')).slice(0, kept.length)).toEqual(kept);
