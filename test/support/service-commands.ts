@@ -30,7 +30,10 @@ export async function expectServiceCommands({ cluster, image, docker, skep, unti
   );
 
   expect(await skep('ps', cluster)).toMatch(/crash .*0\/1[\s\S]*steady .*2\/2/);
-  expect(await skep('ps', cluster, 'steady')).toMatch(/steady\.1 +\S+ +running .* [\d.]+% +(?!0\.0 )[\d.]+ MiB/);
+  // A busy node may not report the usage in time, and skep then shows it as unknown.
+  await expect
+    .poll(() => skep('ps', cluster, 'steady'), { interval: 1_000 })
+    .toMatch(/steady\.1 +\S+ +running .* [\d.]+% +(?!0\.0 )[\d.]+ MiB/);
   const diagnosis = await skep('explain', cluster, 'crash');
   expect(diagnosis).toMatch(/Cause .*code 3/);
   expect(diagnosis).toContain(`  ${CRASH_LINE}`);
