@@ -195,7 +195,8 @@ describe('a stack', () => {
     'is not redeployed by the next controller after a crash between the deployment and its recording',
     async () => {
       await c.controller.stop();
-      c.restart({ SKEP_TEST_FAILPOINTS: 'write-record:before@2' });
+      // The first write accompanies the image check, and the second one the deployment.
+      c.restart({ SKEP_TEST_FAILPOINTS: 'write-record:before@3' });
       await write('stacks/shop/compose.yaml', {
         services: { web: service({ environment: { V: '2' }, deploy: quick }) },
       });
@@ -343,6 +344,8 @@ describe('a stack', () => {
           deploy: { replicas: 3, ...quick, labels: { 'skep.drain': 'surge' }, placement: { max_replicas_per_node: 3 } },
         });
       await deployed({ services: { web: web('1') } });
+      // Earlier cases leave volumes on the workers, which would hold the removal.
+      for (const node of await c.nodes()) await c.swarm('node', 'update', '--label-add', 'skep.data=discard', node);
       const api = createSwarmApi(c.engine, c.name);
       const least = countLeast(api, 'shop_web');
       const before = (await c.workspace.statusOf('st'))?.status.stacks?.[0]?.hash;
