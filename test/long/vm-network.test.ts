@@ -155,7 +155,8 @@ describe('skep on real kernels', () => {
 
   it('names disabled forwarding, and a port that DOCKER-USER blocks', async () => {
     await Promise.all([plantPortRule('vm1'), plantNoForwarding('vm2'), plantNoForwarding('vm3', INGRESS)]);
-    const { status, advice } = await reported('PortFiltered vm1', 'ForwardingDisabled vm2', 'ForwardingDisabled vm3');
+    // The three faults together close the port on every server, so the rule is an outage, not only advice.
+    const { status, advice } = await reported('PortLost vm1', 'ForwardingDisabled vm2', 'ForwardingDisabled vm3');
     expect(status.endpoints).toContain('8080 (web) not answering on 10.77.0.11, 10.77.0.12, 10.77.0.13');
     expect(await Promise.all(GUESTS.map((guest) => responds(guest)))).toEqual([false, false, false]);
     await recordIfAsked('forwarding');
