@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,7 @@ import { removeFolder } from '../remove-folder.ts';
 import { addressOf, GUESTS, type Guest, startInLab } from './vm-lab.ts';
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
+const HAPROXY = pathOf('../../env/haproxy.sh');
 const BALANCER_URL = 'http://10.77.0.1/';
 const urlOf = (guest: Guest): string => `http://${addressOf(guest)}:8080/`;
 
@@ -59,7 +61,9 @@ export async function startLoad(): Promise<() => Promise<LoadResult>> {
   onTestFinished(() => removeFolder(directory));
   const config = join(directory, 'haproxy.cfg');
   writeFileSync(config, haproxyConfig());
-  const haproxy = spawnInLab(pathOf('../../env/haproxy.sh'), '-db', '-f', config);
+  // The first call downloads HAProxy, and the lab's network cannot reach a package mirror.
+  execFileSync(HAPROXY, ['-v']);
+  const haproxy = spawnInLab(HAPROXY, '-db', '-f', config);
   const changes: { readonly url: string; readonly at: number; readonly isUp: boolean }[] = [];
   createInterface(haproxy.stderr).on('line', (line) => {
     const [, guest, state] = /Server web\/(vm\d) is (UP|DOWN)/.exec(line) ?? [];
@@ -69,7 +73,8 @@ export async function startLoad(): Promise<() => Promise<LoadResult>> {
   const wasInService = (url: string, time: number): boolean =>
     changes.findLast((change) => change.url === url && change.at <= time)?.isUp ?? true;
   const curl = ['curl', '-fsS', '--noproxy', '*', '--retry', '30', '--retry-connrefused', '--retry-delay', '1'];
-  await once(spawnInLab(...curl, BALANCER_URL), 'exit');
+  const [code] = await once(spawnInLab(...curl, BALANCER_URL), 'exit');
+  if (code !== 0) throw new Error(`HAProxy does not answer: curl exited with ${code}`);
 
   const client = spawnInLab(process.execPath, pathOf('./http-client.mjs'), BALANCER_URL, ...GUESTS.map(urlOf));
   const outcomes: Outcome[] = [];
