@@ -180,7 +180,9 @@ it('the advice for an unreachable server diagnoses it, and a changed host key ca
   const ssh = `ssh -F ${hosts.sshConfig} ${hosts.addressOf('echo')}`;
   await expect(runAdvice(said, ON_CONTROLLER_HOST.checkEngine(ssh), terminal)).rejects.toThrow();
   await on('echo')('systemctl start ssh');
-  expect(await runAdvice(said, ON_CONTROLLER_HOST.checkEngine(ssh), terminal)).toContain('Server');
+  // systemctl returns before sshd listens.
+  const check = () => runAdvice(said, ON_CONTROLLER_HOST.checkEngine(ssh), terminal);
+  expect(await eventually('sshd accepts the login', LIMIT_MS, check)).toContain('Server');
 
   const key = join(workspace.state, 'new-key');
   makeKey(key);
