@@ -75,8 +75,11 @@ describe('after manual changes to a swarm', () => {
 
   it('a paused node is reported with the command that resumes it', async () => {
     await c.engine.docker('pause', worker);
-    const { status } = await c.until('told', (file) => file.status.because.includes(`${worker} is paused`), 30_000);
-    await runAdvice(status.because, REMEDIATION_COMMANDS.unpause(worker), paste);
+    // An observation that the pause interrupts reports Docker's own error, which also says "is paused".
+    const command = REMEDIATION_COMMANDS.unpause(worker);
+    const { status } = await c.until('told', (file) => file.status.because.includes(command), 30_000);
+    expect(status.because).toContain(`${worker} is paused`);
+    await runAdvice(status.because, command, paste);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
