@@ -79,7 +79,7 @@ describe('after manual changes to a swarm', () => {
     const command = REMEDIATION_COMMANDS.unpause(worker);
     const { status } = await c.until('told', (file) => file.status.because.includes(command), 30_000);
     expect(status.because).toContain(`${worker} is paused`);
-    await runAdvice(status.because, command, paste);
+    await runAdvice(status.because, REMEDIATION_COMMANDS.unpause(worker), paste);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
