@@ -88,16 +88,23 @@ describe('after manual changes to a swarm', () => {
     const member = aMember(worker);
     const swarm = { ok: true, value: aSwarm({ members: [member], withoutNetworks: [member.id] }) } as const;
     const [notice] = noticesOf(anObserved({ swarm }), aDesired({ spec: { provider: 'local' } }), null);
-    await runAdvice(notice?.cure ?? '', REMEDIATION_COMMANDS.restartNode(worker), paste);
+    // The status from before the restart is Ready too.
+    await Promise.all([
+      runAdvice(notice?.cure ?? '', REMEDIATION_COMMANDS.restartNode(worker), paste),
+      c.until('the restart is reported', (file) => file.status.phase !== 'Ready', 60_000),
+    ]);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
   it('a lost leader is reported within seconds, and the other managers elect a new one', async () => {
     const leader = (await c.members()).find(({ manager }) => manager === 'leader')?.hostname ?? '';
     await c.engine.docker('pause', leader);
-    const { status } = await c.until('told', (file) => file.status.phase !== 'Ready', 30_000);
-    expect(status.because).toContain('the managers are electing a leader');
-    await c.engine.docker('unpause', leader);
+    try {
+      const { status } = await c.until('told', (file) => file.status.phase !== 'Ready', 30_000);
+      expect(status.because).toContain('the managers are electing a leader');
+    } finally {
+      await c.engine.docker('unpause', leader);
+    }
     await c.until('well', (file) => file.status.phase === 'Ready', 120_000);
   });
 
