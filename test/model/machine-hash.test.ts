@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { isOutdated, machineHashInputs, machineHashV1, unknownHash } from '../../src/model/machine-hash.ts';
+import {
+  isOutdated,
+  machineHashInputs,
+  machineHashOf,
+  machineHashV1,
+  unknownHash,
+} from '../../src/model/machine-hash.ts';
 import { anAwsSpec } from '../support/aws/an-aws-spec.ts';
 import { aSpec } from '../support/planner/builders.ts';
 
@@ -70,4 +76,26 @@ describe('the machine hash inputs', () => {
       { ...ec2, enableCloudWatchLogs: true, engineConfig: config },
     ],
   ])('%s', (_, spec, expected) => expect(machineHashInputs(spec, {})).toEqual(expected));
+});
+
+describe('the machine hash of a pool', () => {
+  const specWith = (spec: Record<string, unknown>) => aSpec({ workers: { web: 1, db: 1 }, spec });
+  const cloud = { program: 'paper', machine: { type: 'small' }, pools: { db: { type: 'large' } } };
+  const onCloud = { provider: 'cloud', program: 'paper' };
+  const simulated = { machines: { managers: 'small', db: 'large' } };
+  const engine = { version: '28.5.2' };
+
+  it.each<[string, Record<string, unknown>, string, object]>([
+    ['the cloud settings', { provider: 'cloud', cloud }, 'web', { ...onCloud, machine: { type: 'small' } }],
+    ['its own cloud settings', { provider: 'cloud', cloud }, 'db', { ...onCloud, machine: { type: 'large' } }],
+    [
+      'the Docker version on a cloud',
+      { provider: 'cloud', cloud, engine },
+      'managers',
+      { ...onCloud, machine: { type: 'small' }, engineVersion: '28.5.2' },
+    ],
+    ['the simulated managers', { simulated }, 'managers', { provider: 'simulated', machine: 'small' }],
+    ['its own simulated machine', { simulated }, 'db', { provider: 'simulated', machine: 'large' }],
+    ['the simulated Docker version', { simulated, engine }, 'web', { provider: 'simulated', engineVersion: '28.5.2' }],
+  ])('covers %s', (_, spec, pool, inputs) => expect(machineHashOf(specWith(spec), pool)).toBe(machineHashV1(inputs)));
 });

@@ -113,3 +113,9 @@ it('one standby covers only one pool, even if it could serve any', () => {
     holds: [noOther('w2').replace(/web$/, 'db')],
   });
 });
+
+it('a pool with one host above its count loses only one of two lost hosts', () => {
+  const { steps, holds } = plan(aHostsSpec({ web: 1, more: HEALTH }), ['w1', 'w2']);
+  expect(steps).toEqual(['remove w1']);
+  expect(holds).toEqual([noOther('w2')]);
+});

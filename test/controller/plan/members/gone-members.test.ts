@@ -61,6 +61,11 @@ describe('a worker whose machine is gone', () => {
     expect(planned({ state: 'ready', availability: 'drain' })).toEqual([['remove-member', W2, true]]);
   });
 
+  it('is removed by force when only the disk of another machine has data', () => {
+    const leftDisks = [{ ...aDisk([{ kind: 'volume', name: 'db' }]), machine: W1 } as LeftDisk];
+    expect(planned({ state: 'ready' }, { leftDisks })).toEqual([['remove-member', W2, true, 'drained']]);
+  });
+
   it('is removed without force once the swarm reports it as down', () => {
     expect(planned({ state: 'down' })).toEqual([['remove-member', W2, false]]);
   });
@@ -148,6 +153,15 @@ describe('an unreachable worker that its cloud reports as powered off', () => {
     ['another node was just removed, which trips the circuit breaker', takenOutBefore],
   ])('is left to the swarm when %s', (_, change) => {
     expect(plannedOff({}, {}, [W2], change)).toEqual([]);
+  });
+
+  it('is left to the swarm when more are off than maxUnhealthy allows, even if surplus nodes keep the pool complete', () => {
+    const withSurplus = (at: Situation): Situation => ({
+      ...aSituation({ managers: 1, web: 5 }, {}),
+      record: at.record,
+    });
+    expect(plannedOff({}, {}, [W2], withSurplus)).toHaveLength(1);
+    expect(plannedOff({}, {}, [W1, W2], withSurplus)).toEqual([]);
   });
 
   it('is removed even if a service is pinned to its hostname, which it retains', () => {

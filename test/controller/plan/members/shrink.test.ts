@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { LeavingNode } from '../../../../src/controller/plan/leaving-nodes.ts';
 import { planDrainCancellations, planShrinking } from '../../../../src/controller/plan/members/removal.ts';
-import type { Desired } from '../../../../src/model/desired.ts';
+import { type Desired, expand } from '../../../../src/model/desired.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';
-import { aDesired, aMember, aService, aTask, START } from '../../../support/planner/builders.ts';
+import { aHostsSpec } from '../../../support/hosts/hosts-world.ts';
+import { aDesired, aMember, aService, aTask, SOURCE, START } from '../../../support/planner/builders.ts';
 import { engineOf, withMore } from '../../../support/planner/guard-rows.ts';
 import { plannersView } from '../../../support/planner/rollout-worlds.ts';
 import {
@@ -248,6 +249,19 @@ it('two replaced managers are both removed when only one slot is free, because o
   expect(out(5)).toMatch(/^(demo-managers-000. is removed once another manager has replaced it,?){2}$/);
 });
 
+it('a replaced manager on a listed server waits for its replacement only if an unused server is listed', () => {
+  const demoted = withMember(base, M3, { ...DEMOTED, ...DOWN });
+  const listing = (...ids: readonly string[]): Desired => {
+    const listed = expand(aHostsSpec({ managers: ids }), SOURCE);
+    const [managers, ...workers] = listed.pools;
+    return { ...listed, pools: [{ ...managers, listed: managers.listed.slice(3) }, ...workers] };
+  };
+  expect(leaving(demoted, M3, replaced, listing(M3))).toBe('remove-machine');
+  expect(leaving(demoted, M3, replaced, listing(M3, 'unused'))).toBe(
+    `${M3} is removed once another manager has replaced it`,
+  );
+});
+
 describe('a drain that is no longer needed', () => {
   const undone = (member: Partial<Member>, overrides = desired) =>
     planDrainCancellations(nodes(withMember(base, W1, member), overrides));
@@ -259,6 +273,12 @@ describe('a drain that is no longer needed', () => {
     ]);
     const [step] = undone({ availability: 'drain', labels });
     expect(step?.kind === 'set-node' && step.labels).toEqual({ ...ADMITTED('web'), mine: 'yes' });
+  });
+
+  it('stays while the engine of a listed server is down, which an upgrade may have stopped', () => {
+    const at = withMachine(withMember(base, W1, draining('web')), W1, { engine: null });
+    expect(planDrainCancellations(nodes(at, expand(aHostsSpec(), SOURCE)))).toEqual([]);
+    expect(planDrainCancellations(nodes(at))).toMatchObject([{ kind: 'set-node', availability: 'active' }]);
   });
 
   it.each<[string, Partial<Member>, Desired]>([

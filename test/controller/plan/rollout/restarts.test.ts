@@ -282,6 +282,49 @@ describe('no other server reboots', () => {
   });
 });
 
+describe('a drained manager', () => {
+  const m2 = only<Member>('m2', { availability: 'drain', labels: { ...labels, 'skep.pool': 'managers' } });
+  const m3 = only<Member>('m3', { manager: { leader: false, reachability: 'unreachable' } });
+  const stateOf = ({ written }: ReturnType<typeof planOf>, before: Restart['state']) => written[0]?.state ?? before;
+
+  it('is cleared for its reboot only while every other manager is reachable', () => {
+    const world = { asking: ['m2'], restarts: [note('m2', 'drains')] };
+    expect(stateOf(planOf({ ...world, member: m2 }), 'drains')).toBe('restarts');
+    const blocked = planOf({ ...world, member: (m) => ({ ...m2(m), ...m3(m) }) });
+    expect(stateOf(blocked, 'drains')).toBe('drains');
+    expect(blocked.waits).toContain('skep will not stop a manager until all managers are reachable');
+  });
+
+  it('is back from its reboot only once the other managers reach it', () => {
+    const machine = only<Machine>('m2', { restart: { at: START, is: 'over' } });
+    const world = { asking: [], restarts: [note('m2', 'restarts')], machine };
+    const apart = only<Member>('m2', { manager: { leader: false, reachability: 'unreachable' } });
+    expect(stateOf(planOf({ ...world, member: m2 }), 'restarts')).toBe('over');
+    expect(stateOf(planOf({ ...world, member: (m) => ({ ...m2(m), ...apart(m) }) }), 'restarts')).toBe('restarts');
+  });
+});
+
+it('a server is not cleared for its reboot while a task still runs on it', () => {
+  const running = { services: [aService('shop')], tasks: [aTask('shop', 'node-w1', { desired: 'shutdown' })] };
+  const { steps, written } = planOf({ asking: ['w1'], restarts: [note('w1', 'drains')], member: drained, ...running });
+  expect(steps).toEqual([]);
+  expect(written.map(({ state }) => state)).not.toContain('restarts');
+});
+
+it('the report of an earlier reboot does not complete the current one', () => {
+  const machine = only<Machine>('w1', { restart: { at: START - 30 * HOUR, is: 'over' } });
+  const { steps } = planOf({ asking: [], restarts: [note('w1', 'restarts')], member: drained, machine });
+  expect(steps).toEqual(['restart w1']);
+});
+
+it('a reboot request is served once', () => {
+  const world = { care: '', intents: [asked(['w1', 'w2'], START - 60_000)], restarts: [note('w1', 'over')] };
+  expect(planOf(world).written).toMatchObject([
+    { machine: 'w1', state: 'over' },
+    { machine: 'w2', state: 'drains', isAsked: true },
+  ]);
+});
+
 describe('a server that would not return is skipped while the others reboot', () => {
   it('when a host condition prevents its reboot', () => {
     const signs: readonly HostCondition[] = [needed, { sign: 'RebootBarred', what: 'docker does not start at boot' }];
