@@ -29,31 +29,35 @@ function deletesIn(absence: Absence, told: number | null, intents: readonly Inte
   return verdict.kind === 'wait' && verdict.wait.deletesAt !== undefined ? verdict.wait.deletesAt - START : Number.NaN;
 }
 
-it.each<[string, number, number]>([
-  ['as announced, when its spec has been missing for the grace period', deletesIn(LONG_GONE, 0), 0],
-  ['one grace period after the first observation', deletesIn(missedFor(100), null), GRACE - 100],
-  ['a full grace period after a late first observation', deletesIn(missedFor(9_000), null), GRACE],
-  ['a full grace period after another hold, such as other deletions', deletesIn(LONG_GONE, null), GRACE],
-  ['at the announced time', deletesIn(LONG_GONE, 12_000), 12_000],
-  ['no sooner than its absence is confirmed', deletesIn(missedFor(5_000), 12_000), GRACE - 5_000],
-  ['a full grace period after a pause', deletesIn(LONG_GONE, 0, [said('pause', -9_000), said('resume', -100)]), GRACE],
-  ['a full grace period after a pause that expired', deletesIn(LONG_GONE, 0, [said('pause', -9e5, -100)]), GRACE],
+it.each<[string, () => number, number]>([
+  ['as announced, when its spec has been missing for the grace period', () => deletesIn(LONG_GONE, 0), 0],
+  ['one grace period after the first observation', () => deletesIn(missedFor(100), null), GRACE - 100],
+  ['a full grace period after a late first observation', () => deletesIn(missedFor(9_000), null), GRACE],
+  ['a full grace period after another hold, such as other deletions', () => deletesIn(LONG_GONE, null), GRACE],
+  ['at the announced time', () => deletesIn(LONG_GONE, 12_000), 12_000],
+  ['no sooner than its absence is confirmed', () => deletesIn(missedFor(5_000), 12_000), GRACE - 5_000],
+  [
+    'a full grace period after a pause',
+    () => deletesIn(LONG_GONE, 0, [said('pause', -9_000), said('resume', -100)]),
+    GRACE,
+  ],
+  ['a full grace period after a pause that expired', () => deletesIn(LONG_GONE, 0, [said('pause', -9e5, -100)]), GRACE],
   [
     'as announced, when a pause ended before the announcement',
-    deletesIn(LONG_GONE, 0, [said('pause', -9e5, -GRACE)]),
+    () => deletesIn(LONG_GONE, 0, [said('pause', -9e5, -GRACE)]),
     0,
   ],
   [
     'immediately, when an operator has since confirmed it by name',
-    deletesIn(LONG_GONE, null, [said('resume', -200), said('confirm', -100)]),
+    () => deletesIn(LONG_GONE, null, [said('resume', -200), said('confirm', -100)]),
     0,
   ],
   [
     'without regard to an intent that a pause revoked',
-    deletesIn(LONG_GONE, null, [said('confirm', -9e5), said('pause', -9e4, -1)]),
+    () => deletesIn(LONG_GONE, null, [said('confirm', -9e5), said('pause', -9e4, -1)]),
     GRACE,
   ],
-])('a cluster is deleted %s', (_, deletesInMs, expected) => expect(deletesInMs).toBe(expected));
+])('a cluster is deleted %s', (_, deletesInMs, expected) => expect(deletesInMs()).toBe(expected));
 
 it('a cluster is deleted only on the basis of a listing taken after its grace period', () => {
   expect(deletesIn(LONG_GONE, -100, [], -5_000)).toBe(-100);
