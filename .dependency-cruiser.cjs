@@ -40,8 +40,8 @@ module.exports = {
     ),
     never(
       'services-are-shared',
-      '^src/services',
-      '^src/(?!base|model|report|services|providers/(provider|refs|swarm-control|services|swarm/engine-services)[.])',
+      '^src/operations/services',
+      '^src/(?!base|model|report|operations/services|providers/(provider|refs|swarm-control|services|swarm/engine-services)[.])',
       'commands and the web UI both use them',
     ),
     never(
@@ -58,7 +58,7 @@ module.exports = {
     ),
     never(
       'controller-reads-a-directory',
-      '^src/(controller|providers|simulation)',
+      '^src/(controller|operations/adopt/stacks|providers|simulation)',
       '^src/(delivery|installer)',
       'it does not know how its files arrive',
     ),
@@ -78,7 +78,7 @@ module.exports = {
     never(
       'cli-decides-nothing',
       '^src/cli',
-      '^src/(controller/(observe|execute|reconcile)[.]|controller/plan/(plan-cluster|pools/)|doctor/(swarm/)?check-|restore/(choose-snapshot|select-services)|docker/problems)',
+      '^src/(controller/(observe|execute|reconcile)[.]|controller/plan/(plan-cluster|pools/)|operations/doctor/(swarm/)?check-|operations/restore/(choose-snapshot|select-services)|docker/problems)',
       'src/cli only parses arguments and prints: it calls the entry point of a subject, and does not combine its parts',
     ),
     never(
@@ -106,7 +106,18 @@ module.exports = {
       '^src/(?!base|docker|model|local-aws)',
       'the AWS emulator knows nothing of clusters',
     ),
-    never('ports-only', '^src/controller', '^src/providers/[^/]+/', 'the controller imports provider interfaces only'),
+    never(
+      'operations-are-on-demand',
+      '^src/(controller|providers|simulation)',
+      '^src/operations',
+      'the controller does not depend on what an operator runs',
+    ),
+    never(
+      'ports-only',
+      '^src/(controller|operations/adopt)',
+      '^src/providers/[^/]+/',
+      'the controller imports provider interfaces only',
+    ),
     never(
       'interfaces-only',
       '^src/(cli|web)',
@@ -119,7 +130,12 @@ module.exports = {
       '^src/(?!base|model|providers/(refs|infrastructure|swarm-control|service-data|diagnostics|records|services|stacks)[.])',
       'provider interfaces import no implementation',
     ),
-    never('no-upward', '^src/providers', '^src/(controller|cli|notify|report|web)', 'providers do not know who calls'),
+    never(
+      'no-upward',
+      '^src/providers',
+      '^src/(controller|cli|notify|operations|report|web)',
+      'providers do not know who calls',
+    ),
     never(
       'providers-are-independent',
       '^src/providers/([^/]+)/',
@@ -144,12 +160,7 @@ module.exports = {
       '^src/(?!agent|base|docker|model|providers/(provider|refs|swarm|aws))',
       'the agent uses only its engine and the table',
     ),
-    never(
-      'agent-is-apart',
-      '^src/(controller|cli|docker|notify|report|web|providers|simulation)',
-      '^src/agent',
-      'the agent runs on the nodes',
-    ),
+    never('agent-is-apart', '^src/(?!agent|main)', '^src/agent', 'the agent runs on the nodes'),
     never('one-cloud', '^src/(?!providers/aws)', 'node_modules/@aws-sdk', 'the SDK stays behind the provider'),
     never('one-docker-client', '^src/(?!docker/engine)', 'node_modules/dockerode', 'dockerode stays behind engine.ts'),
     never(

@@ -11,7 +11,7 @@ import { expand } from '../src/model/desired.ts';
 import { PROVIDER_KINDS, perKind } from '../src/model/ids.ts';
 import { machineHashV1 } from '../src/model/machine-hash.ts';
 import { type StatusFile, statusFileSchema } from '../src/model/status/status.ts';
-import { readObserved } from '../src/preview/observe-cluster.ts';
+import { readObserved } from '../src/operations/preview/observe-cluster.ts';
 import { createSimulatedProvider } from '../src/providers/simulated/provider.ts';
 import { createWorldStore } from '../src/providers/simulated/world-store.ts';
 import { createFakeClock } from './support/fake-clock.ts';

@@ -1,6 +1,5 @@
 import type { Random } from '../base/random.ts';
 import type { Disk } from '../controller/store/disk.ts';
-import type { DoctorDeps } from '../doctor/deps.ts';
 import type { OpenRegionOptions, Region } from '../local-aws/client/region.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
@@ -8,6 +7,7 @@ import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
 import type { RunOptions } from '../model/run-options.ts';
 import type { InstanceRole } from '../model/self-test.ts';
 import type { SimulatedCluster, SimulationRequest } from '../model/status/simulation-report.ts';
+import type { DoctorDeps } from '../operations/doctor/deps.ts';
 import type { AwsAccount } from '../providers/aws-account.ts';
 import type { NodeConnector } from '../providers/provider.ts';
 import type { ClusterDocument } from '../providers/refs.ts';

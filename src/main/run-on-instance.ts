@@ -16,7 +16,7 @@ import type { ClusterName } from '../model/ids.ts';
 import { PUSHED_PATHS } from '../model/installed/routes.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { RunOptions } from '../model/run-options.ts';
-import { planWithoutExecuting } from '../preview/check-installed.ts';
+import { planWithoutExecuting } from '../operations/preview/check-installed.ts';
 import { openAwsAccount } from '../providers/aws/launcher/open-account.ts';
 import { formatValidationErrors, readSpecDirectory, specsNamed, validationErrorsIn } from '../spec-files/spec-files.ts';
 import { buildProvider } from './providers.ts';

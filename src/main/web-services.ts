@@ -8,7 +8,8 @@ export function servicesOnDemand(providerOf: (kind: ProviderKind) => Promise<Pro
   const opened = new Map<ProviderKind, Promise<Services & { close(): void }>>();
   return {
     services(kind: ProviderKind): Promise<Services> {
-      const open = async () => (await import('../services/access.ts')).openServices(await providerOf(kind), clock);
+      const open = async () =>
+        (await import('../operations/services/access.ts')).openServices(await providerOf(kind), clock);
       const services = opened.get(kind) ?? open();
       opened.set(kind, services);
       services.catch(() => opened.delete(kind));

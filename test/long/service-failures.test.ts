@@ -6,9 +6,9 @@ import { noFailpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { buildProvider } from '../../src/main/providers.ts';
 import { REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
-import { openServices } from '../../src/services/access.ts';
-import { followLogs } from '../../src/services/follow-logs.ts';
-import type { LogLine } from '../../src/services/logs.ts';
+import { openServices } from '../../src/operations/services/access.ts';
+import { followLogs } from '../../src/operations/services/follow-logs.ts';
+import type { LogLine } from '../../src/operations/services/logs.ts';
 import {
   APP_IMAGE,
   type FailingSite,

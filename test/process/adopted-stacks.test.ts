@@ -4,18 +4,18 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
 import { serviceDifferences } from '../../src/controller/plan/stacks/differences.ts';
-import { findStacks } from '../../src/controller/stacks/import/find-stacks.ts';
+import { dialFakeManager } from '../../src/docker/fake-manager.ts';
+import { openManagerSocket } from '../../src/docker/manager-socket.ts';
+import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
+import { findStacks } from '../../src/operations/adopt/stacks/find-stacks.ts';
 import type {
   LiveNetwork,
   LiveSecretOrConfig,
   LiveService,
   LiveSwarm,
-} from '../../src/controller/stacks/import/live-swarm.ts';
-import { dialFakeManager } from '../../src/docker/fake-manager.ts';
-import { openManagerSocket } from '../../src/docker/manager-socket.ts';
-import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
-import { readDeclaredStacks } from '../../src/preview/observe-cluster.ts';
-import { withTakeovers } from '../../src/preview/takeovers.ts';
+} from '../../src/operations/adopt/stacks/live-swarm.ts';
+import { readDeclaredStacks } from '../../src/operations/preview/observe-cluster.ts';
+import { withTakeovers } from '../../src/operations/preview/takeovers.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { ApiService } from '../../src/providers/swarm/api.ts';
 import { parseService } from '../../src/providers/swarm/service-view.ts';

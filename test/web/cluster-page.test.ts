@@ -5,7 +5,7 @@ import { withShortImages } from '../../src/web/cluster/deployments.tsx';
 import { taskIntervalsOf } from '../../src/web/cluster/task-intervals.ts';
 import { NOW } from '../cli/support/cli-context.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
-import { failing } from '../services/support/stack-cluster.ts';
+import { failing } from '../operations/services/support/stack-cluster.ts';
 import { createServiceHarness, textOf } from './support/service-harness.ts';
 import { createWebHarness } from './support/web-harness.ts';
 

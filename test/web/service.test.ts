@@ -4,7 +4,7 @@ import type { Services } from '../../src/providers/services.ts';
 import { MAX_LOG_READERS } from '../../src/web/service/api.ts';
 import { logsSchema, serviceSchema } from '../../src/web/service/api-schema.ts';
 import { put } from '../cli/support/status-builder.ts';
-import { failing } from '../services/support/stack-cluster.ts';
+import { failing } from '../operations/services/support/stack-cluster.ts';
 import { createServiceHarness } from './support/service-harness.ts';
 
 const WEB = { web: { image: 'web:1', deploy: { replicas: 2 } } };

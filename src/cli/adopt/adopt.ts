@@ -1,5 +1,4 @@
 import { dirname, join, relative } from 'node:path';
-import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from '../../adoption/swarm-labels.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
@@ -14,6 +13,7 @@ import type { Paths } from '../../model/paths.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { describeStep } from '../../model/step.ts';
+import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from '../../operations/adopt/swarm-labels.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';

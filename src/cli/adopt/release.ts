@@ -1,5 +1,3 @@
-import { changeRecord } from '../../adoption/change-record.ts';
-import { changeLabels, observeOrThrow, valueOrThrow } from '../../adoption/swarm-labels.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
@@ -7,6 +5,8 @@ import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSwarmLeasePlace, runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
+import { changeRecord } from '../../operations/adopt/change-record.ts';
+import { changeLabels, observeOrThrow, valueOrThrow } from '../../operations/adopt/swarm-labels.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { print } from '../command.ts';

@@ -1,10 +1,10 @@
 import { runProgram } from '../../base/run-program.ts';
-import { findStacks } from '../../controller/stacks/import/find-stacks.ts';
-import { fetchLiveSwarm } from '../../controller/stacks/import/live-swarm.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
+import { findStacks } from '../../operations/adopt/stacks/find-stacks.ts';
+import { fetchLiveSwarm } from '../../operations/adopt/stacks/live-swarm.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';

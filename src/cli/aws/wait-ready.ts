@@ -7,8 +7,8 @@ import { tableOf } from '../../model/aws-controller.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { specHashOf } from '../../model/desired.ts';
+import { evaluateWait } from '../../operations/wait/evaluate-wait.ts';
 import { headlineOf } from '../../report/headline.ts';
-import { evaluateWait } from '../../wait/evaluate-wait.ts';
 
 /**
  * Resolves once a running controller reports this version of the spec as Ready. Unlike `skep wait`, it also stops at a

@@ -41,8 +41,8 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
       const [{ withCluster }, { chooseManager, assertCanStop }, { readKey }, { takeBackup }, { isoTime }] =
         await Promise.all([
           import('../intents/with-cluster.ts'),
-          import('../../swarm-backup/choose-manager.ts'),
-          import('../../swarm-backup/key.ts'),
+          import('../../operations/swarm-backup/choose-manager.ts'),
+          import('../../operations/swarm-backup/key.ts'),
           import('../backup/take.ts'),
           import('../../model/iso-time.ts'),
         ]);

@@ -81,7 +81,7 @@ async function diagnoseSwarm(
   context: CliContext,
 ): Promise<DoctorResult> {
   const [{ diagnoseSwarm }, { asFindings, swarmText }] = await Promise.all([
-    import('../../doctor/diagnose-swarm.ts'),
+    import('../../operations/doctor/diagnose-swarm.ts'),
     import('../render/swarm-text.ts'),
   ]);
   const report = await diagnoseSwarm(target, pathsOf(flags, context), context);
@@ -95,7 +95,7 @@ async function diagnoseSwarm(
 /** Checks the swarm, and then skep's assumptions about AWS, which may be why the swarm does not respond. */
 async function diagnoseAws(document: ClusterDocument, flags: Flags, context: CliContext): Promise<DoctorResult> {
   const [{ runSelfTest }, { doctorText }] = await Promise.all([
-    import('../../doctor/self-test.ts'),
+    import('../../operations/doctor/self-test.ts'),
     import('../render/doctor-text.ts'),
   ]);
   const cluster = document.spec.metadata.name;
@@ -121,7 +121,7 @@ async function diagnoseAws(document: ClusterDocument, flags: Flags, context: Cli
 /** Checks whether these servers could form a swarm. */
 async function diagnoseServers(servers: readonly string[], flags: Flags, context: CliContext): Promise<DoctorResult> {
   const [{ diagnoseServers }, { doctorText }] = await Promise.all([
-    import('../../doctor/diagnose-servers.ts'),
+    import('../../operations/doctor/diagnose-servers.ts'),
     import('../render/doctor-text.ts'),
   ]);
   const findings = await diagnoseServers(servers, sshSettingsOf(flags, context.cwd), pathsOf(flags, context), context);
@@ -164,7 +164,7 @@ async function diagnoseLocalClusters(
   const declared =
     files?.flatMap(({ path, documents }) => documents.flatMap(({ spec }) => (spec ? { spec, path } : []))) ?? null;
   const [{ diagnoseClusters }, { doctorText }] = await Promise.all([
-    import('../../doctor/diagnose-clusters.ts'),
+    import('../../operations/doctor/diagnose-clusters.ts'),
     import('../render/doctor-text.ts'),
   ]);
   const findings = await diagnoseClusters(declared, pathsOf(flags, context), context);

@@ -35,7 +35,7 @@ export const addExec: AddCommand = ({ program, context, action }) => {
       if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, task, 'sh')}`);
       const [{ openNodes }, { logInEarly }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
-        import('../../tasks/log-in-early.ts'),
+        import('../../operations/containers/log-in-early.ts'),
       ]);
       const { isStdinTTY, stdout } = context;
       const hasNoModeFlags = !flags.interactive && !flags.tty && !flags.detach;
@@ -47,7 +47,7 @@ export const addExec: AddCommand = ({ program, context, action }) => {
         const selector = { task, node: flags.node };
         await logInEarly(selector, connection, context.signal);
         const [{ findTask }, { runDockerOnNode }] = await Promise.all([
-          import('../../tasks/find-task.ts'),
+          import('../../operations/containers/find-task.ts'),
           import('../tasks/docker-on-node.ts'),
         ]);
         const { machine, container } = await findTask(selector, connection, context);

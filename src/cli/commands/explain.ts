@@ -42,7 +42,7 @@ async function diagnoseService(cluster: string, service: string, paths: Paths, c
   const [{ withService }, { explainService }, { readFailureOutput }] = await Promise.all([
     import('../services/with-service.ts'),
     import('../services/explain-service.ts'),
-    import('../../services/logs.ts'),
+    import('../../operations/services/logs.ts'),
   ]);
   const { stdout, env, clock, signal } = context;
   return withService({ cluster, service, paths }, context, async (details, access) => {

@@ -18,8 +18,8 @@ export const addForward: AddCommand = ({ program, context, action }) => {
     action(async (name: string, task: string, ports: readonly string[], flags: PathFlags & { node?: string }) => {
       const [{ openNodes }, { forwardPort, PortUnavailableError, parsePair }, { createTaskDial }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
-        import('../../tasks/forward-ports.ts'),
-        import('../../tasks/dial-task.ts'),
+        import('../../operations/containers/forward-ports.ts'),
+        import('../../operations/containers/dial-task.ts'),
       ]);
       const pairs = ports.map(parsePair);
       const connection = await openNodes(name, pathsOf(flags, context), context);

@@ -38,7 +38,7 @@ export const addInstalled: AddCommand = ({ program, context, action }) => {
     .action(
       action(async () => {
         const { cluster } = await call({ kind: 'report' }, context);
-        const { checkInstalled } = await import('../../preview/check-installed.ts');
+        const { checkInstalled } = await import('../../operations/preview/check-installed.ts');
         await checkInstalled(cluster, pathsOf({}, context), context);
         print(context, `skep ${context.version} can manage ${cluster}.`);
         return EXIT.success;

@@ -1,5 +1,5 @@
 import { badInput, EXIT } from '../../base/exit.ts';
-import { isPending, type Planned } from '../../preview/planned.ts';
+import { isPending, type Planned } from '../../operations/preview/planned.ts';
 import { formatValidationErrors } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -34,7 +34,7 @@ export const addPlan: AddCommand = ({ program, context, action }) => {
         const { showSpecs } = await import('../plan/show-spec.ts');
         return showSpecs(files.length === 0 ? [paths.specs] : files, flags.output, context);
       }
-      const { collectPlans } = await import('../../preview/collect.ts');
+      const { collectPlans } = await import('../../operations/preview/collect.ts');
       const { observed = null, changeSets = false } = flags;
       if (observed !== null && changeSets)
         throw badInput('--change-sets cannot be used with --observed, which does not query the provider');

@@ -63,7 +63,7 @@ async function listTasks(
 ): Promise<number> {
   const [{ withService }, { readUsage }, { tasksTable }] = await Promise.all([
     import('../services/with-service.ts'),
-    import('../../services/details.ts'),
+    import('../../operations/services/details.ts'),
     import('../services/tables.ts'),
   ]);
   const { stdout, env, clock, signal } = context;

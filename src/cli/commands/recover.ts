@@ -72,10 +72,10 @@ async function runRecovery(session: ClusterSession, flags: Flags, context: CliCo
     import('../../controller/plan/recovery/propose.ts'),
     import('../recover/confirm-lost.ts'),
     import('../recover/execute.ts'),
-    import('../../swarm-backup/open-backup.ts'),
+    import('../../operations/swarm-backup/open-backup.ts'),
     import('../recover/unlock.ts'),
-    import('../../swarm-backup/key.ts'),
-    import('../../swarm-backup/choose-manager.ts'),
+    import('../../operations/swarm-backup/key.ts'),
+    import('../../operations/swarm-backup/choose-manager.ts'),
     import('../../controller/plan/recovery/older-engine.ts'),
   ]);
   const { name, view } = session;

@@ -108,7 +108,7 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
   const { name, spec } = located.document;
   if (!name || !spec?.spec.stacks) return { errors: [], warnings: [] };
   const [{ readDeclaredStacks }, { NO_CLIENT }] = await Promise.all([
-    import('../../preview/observe-cluster.ts'),
+    import('../../operations/preview/observe-cluster.ts'),
     import('../../base/run-program.ts'),
   ]);
   const ref = { cluster: name as ClusterName, spec, path: located.file.path };

@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import { filesHashOf } from '../../model/stack.ts';
+import type { WaitTarget } from '../../operations/wait/evaluate-wait.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import {
@@ -12,7 +13,6 @@ import {
   specsNamed,
   validationErrorsIn,
 } from '../../spec-files/spec-files.ts';
-import type { WaitTarget } from '../../wait/evaluate-wait.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -87,7 +87,7 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   };
   const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';
   if (!hasStacks || !name || !spec) return { name: name ?? '', target };
-  const { readDeclaredStacks } = await import('../../preview/observe-cluster.ts');
+  const { readDeclaredStacks } = await import('../../operations/preview/observe-cluster.ts');
   const declaredStacks = await readDeclaredStacks(
     { cluster: name, spec, path: file.path },
     {},

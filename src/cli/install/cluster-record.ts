@@ -1,11 +1,11 @@
-import { changeRecord } from '../../adoption/change-record.ts';
-import { valueOrThrow } from '../../adoption/swarm-labels.ts';
 import { CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSwarmLeasePlace } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ClusterRecord } from '../../model/record.ts';
+import { changeRecord } from '../../operations/adopt/change-record.ts';
+import { valueOrThrow } from '../../operations/adopt/swarm-labels.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';

@@ -7,7 +7,7 @@ import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
-import { observeForCommand } from '../../preview/observe-cluster.ts';
+import { observeForCommand } from '../../operations/preview/observe-cluster.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';

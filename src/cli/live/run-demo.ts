@@ -1,9 +1,9 @@
 import { join, relative } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
-import { writeDemo } from '../../demo/demo.ts';
-import { findExistingClusters } from '../../demo/existing-clusters.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { RunOptions } from '../../model/run-options.ts';
+import { writeDemo } from '../../operations/demo/demo.ts';
+import { findExistingClusters } from '../../operations/demo/existing-clusters.ts';
 import { printable } from '../../report/printable.ts';
 import { readFleet } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
@@ -16,7 +16,7 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
   const { stdout, env, clock, signal, cwd } = context;
   const { specs, status } = options.paths;
   const probe = async () => {
-    const { chooseDemoEnvironment } = await import('../../demo/choose-environment.ts');
+    const { chooseDemoEnvironment } = await import('../../operations/demo/choose-environment.ts');
     return chooseDemoEnvironment(options.paths, context);
   };
   const findExisting = () => findExistingClusters(options, context);

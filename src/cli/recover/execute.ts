@@ -3,7 +3,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { Recovery } from '../../model/recovery.ts';
-import type { EncryptedBackup } from '../../swarm-backup/encrypted-backup.ts';
+import type { EncryptedBackup } from '../../operations/swarm-backup/encrypted-backup.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { submitIntent } from '../intents/submit-intent.ts';

@@ -1,7 +1,7 @@
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { PlanList } from '../../model/status/plan-list.ts';
 import { describeStepPresent } from '../../model/step.ts';
-import { isPending, type Planned } from '../../preview/planned.ts';
+import { isPending, type Planned } from '../../operations/preview/planned.ts';
 import { summarize, sumSummaries } from './summary.ts';
 
 export function planJson(plans: readonly Planned[]): PlanList {

@@ -3,7 +3,7 @@ import { holdPage } from '../../model/hold.ts';
 import type { Forecast } from '../../model/plan.ts';
 import { plannedCostText } from '../../model/planned-cost.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import type { Planned } from '../../preview/planned.ts';
+import type { Planned } from '../../operations/preview/planned.ts';
 import { SIMULATED } from '../../report/cluster-branch.ts';
 import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';

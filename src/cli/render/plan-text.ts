@@ -3,7 +3,7 @@ import type { Difference, ForecastHold, ForecastStep } from '../../model/plan.ts
 import { plannedCostText } from '../../model/planned-cost.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { describeStepPresent, type Step } from '../../model/step.ts';
-import type { Planned } from '../../preview/planned.ts';
+import type { Planned } from '../../operations/preview/planned.ts';
 import { SIMULATED } from '../../report/cluster-branch.ts';
 import type { Paint, Tone } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';

@@ -1,7 +1,7 @@
 import { never } from '../../base/result.ts';
 import type { Forecast } from '../../model/plan.ts';
 import type { Step } from '../../model/step.ts';
-import { isPending, type Planned } from '../../preview/planned.ts';
+import { isPending, type Planned } from '../../operations/preview/planned.ts';
 
 /** How many nodes and stack services a forecast creates, changes and removes. */
 export interface Summary {

@@ -1,9 +1,9 @@
-import type { SwarmDiagnosis } from '../../doctor/diagnose-swarm.ts';
-import type { SwarmFinding } from '../../doctor/swarm/finding.ts';
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { onManager, SKEP, withName } from '../../model/commands.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
+import type { SwarmDiagnosis } from '../../operations/doctor/diagnose-swarm.ts';
+import type { SwarmFinding } from '../../operations/doctor/swarm/finding.ts';
 import type { Paint } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';

@@ -1,4 +1,4 @@
-import type { RestoreQuery } from '../../restore/plan-restores.ts';
+import type { RestoreQuery } from '../../operations/restore/plan-restores.ts';
 import type { WaitFlags } from '../backup/wait-flags.ts';
 
 export interface RestoreFlags extends WaitFlags, RestoreQuery {

@@ -1,10 +1,10 @@
 import { formatByteSize } from '../../model/bytes.ts';
 import { SKEP } from '../../model/commands.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
+import type { RestoredMounts } from '../../operations/restore/mounts.ts';
+import type { PlannedRestore } from '../../operations/restore/plan-restores.ts';
 import type { ServiceBackup } from '../../report/service-backup.ts';
 import { ago } from '../../report/time.ts';
-import type { RestoredMounts } from '../../restore/mounts.ts';
-import type { PlannedRestore } from '../../restore/plan-restores.ts';
 import type { RestoreFlags } from './flags.ts';
 
 /** The steps that `skep restore` shows before it asks for confirmation. Pure. */

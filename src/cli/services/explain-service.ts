@@ -2,14 +2,14 @@ import { SKEP } from '../../model/commands.ts';
 import type { Cause } from '../../model/service/diagnosis.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { TaskDetail } from '../../model/service/inspection.ts';
+import type { ServiceDetails } from '../../operations/services/details.ts';
+import type { FailureOutput } from '../../operations/services/logs.ts';
 import type { Paint } from '../../report/paint.ts';
 import { printable, printableDeep } from '../../report/printable.ts';
 import { describeCommit, isSameImage, SERVICE_STYLE, UPDATE_NOTES } from '../../report/services.ts';
 import { ago } from '../../report/time.ts';
 import { nameList } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
-import type { ServiceDetails } from '../../services/details.ts';
-import type { FailureOutput } from '../../services/logs.ts';
 import { tasksTable } from './tables.ts';
 
 export interface Layout {

@@ -1,12 +1,17 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import { clusterOf, type ServiceAccess } from '../../operations/services/access.ts';
+import { readFailureOutput } from '../../operations/services/logs.ts';
+import {
+  awaitRestart,
+  type RestartProgress,
+  startRestart,
+  TEMPORARY_SETTINGS_REMAIN,
+} from '../../operations/services/restart.ts';
 import { paintFor, widthOf } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList, plural } from '../../report/words.ts';
-import { clusterOf, type ServiceAccess } from '../../services/access.ts';
-import { readFailureOutput } from '../../services/logs.ts';
-import { awaitRestart, type RestartProgress, startRestart, TEMPORARY_SETTINGS_REMAIN } from '../../services/restart.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { explainFailure } from './explain-service.ts';

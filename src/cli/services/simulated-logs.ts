@@ -1,8 +1,8 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeProblem } from '../../model/problem.ts';
-import type { ServiceAccess } from '../../services/access.ts';
-import { followLogs } from '../../services/follow-logs.ts';
-import { type LogLine, MAX_LOG_LINES, readLogs } from '../../services/logs.ts';
+import type { ServiceAccess } from '../../operations/services/access.ts';
+import { followLogs } from '../../operations/services/follow-logs.ts';
+import { type LogLine, MAX_LOG_LINES, readLogs } from '../../operations/services/logs.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 

@@ -2,8 +2,8 @@ import { badInput, type CliError } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import { suggestService } from '../../model/service/suggest-service.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import { openServices, type ServiceAccess } from '../../services/access.ts';
-import { readServiceDetails, type ServiceDetails, serviceNamesOf } from '../../services/details.ts';
+import { openServices, type ServiceAccess } from '../../operations/services/access.ts';
+import { readServiceDetails, type ServiceDetails, serviceNamesOf } from '../../operations/services/details.ts';
 import type { CliContext } from '../context.ts';
 import { openProvider } from '../swarm/open-cluster.ts';
 

@@ -5,9 +5,9 @@ import type { Paths } from '../../model/paths.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { isReleased } from '../../model/status/summary.ts';
+import type { OpenCluster } from '../../operations/containers/open-cluster.ts';
 import type { NodeConnector } from '../../providers/provider.ts';
 import { readStatus } from '../../report/status-files.ts';
-import type { OpenCluster } from '../../tasks/open-cluster.ts';
 import type { CliContext } from '../context.ts';
 import { installedClusters } from '../remote/installed-clusters.ts';
 

@@ -5,7 +5,7 @@ import type { Result } from '../../base/result.ts';
 import { dockerEnvFor } from '../../docker/client-env.ts';
 import { openManagerSocket } from '../../docker/manager-socket.ts';
 import type { Problem } from '../../model/problem.ts';
-import { attachedExecOf, verifyExecExited } from '../../tasks/verify-exec.ts';
+import { attachedExecOf, verifyExecExited } from '../../operations/containers/verify-exec.ts';
 import type { CliContext } from '../context.ts';
 
 export interface DockerTarget {

@@ -1,5 +1,5 @@
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { OpenCluster } from '../../tasks/open-cluster.ts';
+import type { OpenCluster } from '../../operations/containers/open-cluster.ts';
 import type { CliContext } from '../context.ts';
 import { runDocker } from '../swarm/run-docker.ts';
 

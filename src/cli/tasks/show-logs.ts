@@ -1,9 +1,9 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeProblem } from '../../model/problem.ts';
+import { findLogs, type LogsSelector } from '../../operations/containers/find-logs.ts';
+import type { OpenCluster } from '../../operations/containers/open-cluster.ts';
+import type { TaskContainer } from '../../operations/containers/task-containers.ts';
 import { printable } from '../../report/printable.ts';
-import { findLogs, type LogsSelector } from '../../tasks/find-logs.ts';
-import type { OpenCluster } from '../../tasks/open-cluster.ts';
-import type { TaskContainer } from '../../tasks/task-containers.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { runDockerOnNode } from './docker-on-node.ts';

@@ -3,20 +3,20 @@ import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { headlineProblemOf } from '../../model/status/health.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { assertFleetComplete } from '../../report/complete-fleet.ts';
-import { headlineOf } from '../../report/headline.ts';
-import { printable } from '../../report/printable.ts';
-import { startControllerAdvice } from '../../report/start-controller.ts';
-import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
-import { dayAndTime, timeOfDay } from '../../report/time.ts';
-import { evaluateStability, INITIAL_STABILITY } from '../../wait/evaluate-stability.ts';
+import { evaluateStability, INITIAL_STABILITY } from '../../operations/wait/evaluate-stability.ts';
 import {
   evaluateWait,
   type WaitResult,
   type WaitTarget,
   waiting,
   withDeliveryProblem,
-} from '../../wait/evaluate-wait.ts';
+} from '../../operations/wait/evaluate-wait.ts';
+import { assertFleetComplete } from '../../report/complete-fleet.ts';
+import { headlineOf } from '../../report/headline.ts';
+import { printable } from '../../report/printable.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
+import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
+import { dayAndTime, timeOfDay } from '../../report/time.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 

@@ -5,8 +5,8 @@ import { z } from 'zod';
 import { describeError } from '../../base/events.ts';
 import { withTimeout } from '../../base/limit.ts';
 import { describeProblem } from '../../model/problem.ts';
-import type { ServiceAccess } from '../../services/access.ts';
-import { type LogRequest, readLogs } from '../../services/logs.ts';
+import type { ServiceAccess } from '../../operations/services/access.ts';
+import { type LogRequest, readLogs } from '../../operations/services/logs.ts';
 import { FORM } from '../api.ts';
 import type { WebDependencies, WebEnv } from '../dependencies.ts';
 import {

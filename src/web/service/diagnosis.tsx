@@ -1,8 +1,8 @@
 import type { Child } from 'hono/jsx';
 import { isUnhealthy } from '../../model/service/health.ts';
+import type { ServiceDetails } from '../../operations/services/details.ts';
+import { type FailureOutput, hasLog } from '../../operations/services/logs.ts';
 import { SERVICE_STYLE } from '../../report/services.ts';
-import type { ServiceDetails } from '../../services/details.ts';
-import { type FailureOutput, hasLog } from '../../services/logs.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
 import { Sentence } from '../sentence.tsx';
 import { Relative } from '../time.tsx';

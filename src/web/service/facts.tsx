@@ -1,9 +1,9 @@
 import type { Child } from 'hono/jsx';
 import { formatByteSize } from '../../model/bytes.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import type { ServiceDetails } from '../../operations/services/details.ts';
 import { isSameImage } from '../../report/services.ts';
 import { styleOfJob } from '../../report/words.ts';
-import type { ServiceDetails } from '../../services/details.ts';
 import { backupStateOf, RestoreTest } from '../cluster/data-tables.tsx';
 import { withShortImages } from '../cluster/deployments.tsx';
 import { EndpointList } from '../endpoints.tsx';

@@ -3,16 +3,16 @@ import { withTimeout } from '../../base/limit.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { TaskDetail, TaskUsage } from '../../model/service/inspection.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import { readStatus } from '../../report/status-files.ts';
-import type { ServiceAccess } from '../../services/access.ts';
+import type { ServiceAccess } from '../../operations/services/access.ts';
 import {
   lastKnownDetails,
   readServiceDetails,
   readUsage,
   type ServiceDetails,
   serviceNamesOf,
-} from '../../services/details.ts';
-import { type FailureOutput, readFailureOutput } from '../../services/logs.ts';
+} from '../../operations/services/details.ts';
+import { type FailureOutput, readFailureOutput } from '../../operations/services/logs.ts';
+import { readStatus } from '../../report/status-files.ts';
 import { CLUSTER_NAME } from '../api-schema.ts';
 import type { WebDependencies } from '../dependencies.ts';
 import { createRecentValues, type ReadOptions } from './recent-values.ts';

@@ -3,9 +3,9 @@ import { streamSSE } from 'hono/streaming';
 import { describeError } from '../../base/events.ts';
 import { withTimeout } from '../../base/limit.ts';
 import { describeProblem } from '../../model/problem.ts';
-import type { ServiceAccess } from '../../services/access.ts';
-import { followLogs } from '../../services/follow-logs.ts';
-import type { LogLine, LogRequest } from '../../services/logs.ts';
+import type { ServiceAccess } from '../../operations/services/access.ts';
+import { followLogs } from '../../operations/services/follow-logs.ts';
+import type { LogLine, LogRequest } from '../../operations/services/logs.ts';
 import type { WebEnv } from '../dependencies.ts';
 import { toLogsResponse } from './api-schema.ts';
 

@@ -1,4 +1,4 @@
-import type { ServiceDetails } from '../../services/details.ts';
+import type { ServiceDetails } from '../../operations/services/details.ts';
 import { asFullSentence } from '../hold-card.tsx';
 import { Frame } from '../parts.tsx';
 import { servicePath } from '../table.tsx';

@@ -1,14 +1,14 @@
 import { describeError } from '../../base/events.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
-import { plural } from '../../report/words.ts';
-import { clusterOf, type ServiceAccess } from '../../services/access.ts';
+import { clusterOf, type ServiceAccess } from '../../operations/services/access.ts';
 import {
   awaitRestart,
   type RestartOutcome,
   type StartedRestart,
   startRestart,
   TEMPORARY_SETTINGS_REMAIN,
-} from '../../services/restart.ts';
+} from '../../operations/services/restart.ts';
+import { plural } from '../../report/words.ts';
 import type { WebDependencies } from '../dependencies.ts';
 
 /** A restart that was requested through this process. */

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import type { Context, Hono } from 'hono';
+import { lastKnownDetails, type ServiceDetails } from '../../operations/services/details.ts';
+import type { FailureOutput } from '../../operations/services/logs.ts';
 import { printable, printableDeep } from '../../report/printable.ts';
 import { serviceRowsOf } from '../../report/services.ts';
-import { lastKnownDetails, type ServiceDetails } from '../../services/details.ts';
-import type { FailureOutput } from '../../services/logs.ts';
 import { constantTimeEquals } from '../access.ts';
 import type { WebDependencies, WebEnv } from '../dependencies.ts';
 import { htmlOf, NoSuchPage } from '../parts.tsx';

@@ -1,9 +1,9 @@
 import { SKEP } from '../../model/commands.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import type { ServiceDetails } from '../../operations/services/details.ts';
+import type { FailureOutput } from '../../operations/services/logs.ts';
 import { SERVICE_STYLE, UPDATE_NOTES } from '../../report/services.ts';
 import { plural } from '../../report/words.ts';
-import type { ServiceDetails } from '../../services/details.ts';
-import type { FailureOutput } from '../../services/logs.ts';
 import { BackupCharts } from '../backup-charts.tsx';
 import { Badge, Frame, type Viewer } from '../parts.tsx';
 import { Sentence } from '../sentence.tsx';

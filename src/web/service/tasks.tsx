@@ -1,10 +1,10 @@
 import { formatMemory } from '../../model/service/diagnosis.ts';
 import { hasExited, isServing, type TaskDetail } from '../../model/service/inspection.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import type { ServiceDetails } from '../../operations/services/details.ts';
+import { hasLog } from '../../operations/services/logs.ts';
 import { describeTaskError } from '../../report/services.ts';
 import { plural } from '../../report/words.ts';
-import type { ServiceDetails } from '../../services/details.ts';
-import { hasLog } from '../../services/logs.ts';
 import { Panel, State, type StateProps, Table } from '../table.tsx';
 import { formatAge, Relative } from '../time.tsx';
 import type { UsageByTask } from './live-services.ts';

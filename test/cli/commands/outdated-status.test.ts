@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { evaluateWait } from '../../../src/wait/evaluate-wait.ts';
+import { evaluateWait } from '../../../src/operations/wait/evaluate-wait.ts';
 import { createCliHarness } from '../support/cli-context.ts';
 import { aStatus, put, putStatus } from '../support/status-builder.ts';
 

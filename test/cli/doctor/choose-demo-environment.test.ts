@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
-import { chooseDemoEnvironment } from '../../../src/demo/choose-environment.ts';
 import type { NodeTestResult } from '../../../src/model/hosts/host-facts.ts';
+import { chooseDemoEnvironment } from '../../../src/operations/demo/choose-environment.ts';
 import { createCliHarness } from '../support/cli-context.ts';
 import { aHost, anEngine, anExam, type RecordedExam } from '../support/host-exam.ts';
 

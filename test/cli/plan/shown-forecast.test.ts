@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Forecast, ForecastStep } from '../../../src/model/plan.ts';
 import { OBSERVATION_ONLY_REASON, type Step } from '../../../src/model/step.ts';
-import { isPending, type Planned } from '../../../src/preview/planned.ts';
+import { isPending, type Planned } from '../../../src/operations/preview/planned.ts';
 import { visibleForecast } from '../../../src/report/shown-forecast.ts';
 import { aRecord } from '../../support/planner/builders.ts';
 

@@ -5,7 +5,7 @@ import { planText } from '../../../src/cli/render/plan-text.ts';
 import type { NodeId } from '../../../src/model/ids.ts';
 import type { Forecast, ForecastEstimate, ForecastStep, StepImpact } from '../../../src/model/plan.ts';
 import { OBSERVATION_ONLY_REASON } from '../../../src/model/step.ts';
-import type { Planned } from '../../../src/preview/planned.ts';
+import type { Planned } from '../../../src/operations/preview/planned.ts';
 import { noPaint } from '../../../src/report/paint.ts';
 import { dayAndTime, timeOfDay } from '../../../src/report/time.ts';
 import { aStatus } from '../support/status-builder.ts';

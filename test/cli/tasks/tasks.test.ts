@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Interrupted } from '../../../src/base/exit.ts';
 import { SKEP } from '../../../src/model/commands.ts';
-import { RELAY_SCRIPT } from '../../../src/tasks/dial-inside.ts';
+import { RELAY_SCRIPT } from '../../../src/operations/containers/dial-inside.ts';
 import { TerminalCommands } from '../../../src/web/service/service-page.tsx';
 import { runAdvice } from '../../support/run-advice.ts';
 import { createCliHarness } from '../support/cli-context.ts';

@@ -11,7 +11,7 @@ import type { ClusterRecord } from '../../../src/model/record.ts';
 import { type StatusFile, statusFileSchema } from '../../../src/model/status/status.ts';
 import { PLAIN_SERVICE, type SwarmView } from '../../../src/model/swarm/swarm-view.ts';
 import { aController, aStatus } from '../../cli/support/status-builder.ts';
-import { aStackCluster, failing } from '../../services/support/stack-cluster.ts';
+import { aStackCluster, failing } from '../../operations/services/support/stack-cluster.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
 const MINUTE_MS = 60_000;

@@ -5,7 +5,7 @@ import { observe } from '../../../src/controller/observe.ts';
 import { makeForecast } from '../../../src/controller/plan/forecast/forecast.ts';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import { type Planner, reconcile } from '../../../src/controller/reconcile.ts';
-import type { Planned } from '../../../src/preview/planned.ts';
+import type { Planned } from '../../../src/operations/preview/planned.ts';
 import { drawTree } from '../../../src/report/branch.ts';
 import { fleetTree } from '../../../src/report/fleet-tree.ts';
 import { noPaint } from '../../../src/report/paint.ts';

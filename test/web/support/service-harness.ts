@@ -1,6 +1,6 @@
 import type { Services } from '../../../src/providers/services.ts';
 import { putController } from '../../cli/support/status-builder.ts';
-import { aStackCluster } from '../../services/support/stack-cluster.ts';
+import { aStackCluster } from '../../operations/services/support/stack-cluster.ts';
 import { createWebHarness, type WebHarness } from './web-harness.ts';
 
 /** The web UI of a simulated cluster `demo` with the stack `shop`, in virtual time. */

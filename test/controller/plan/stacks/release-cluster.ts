@@ -1,5 +1,5 @@
 import type { Intent } from '../../../../src/model/record.ts';
-import { aStackCluster } from '../../../services/support/stack-cluster.ts';
+import { aStackCluster } from '../../../operations/services/support/stack-cluster.ts';
 
 /** A migration as a Docker job. The tag `fails` makes it fail. */
 export const migration = (tag: string, more: object = {}) => ({

@@ -3,8 +3,8 @@ import { RequestTimeoutError } from '../../../../src/base/limit.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
 import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
 import { EngineError } from '../../../../src/docker/engine-error.ts';
-import { checkTestNode } from '../../../../src/doctor/check-node.ts';
-import { demoLocalCluster } from '../../../../src/doctor/diagnose-clusters.ts';
+import { checkTestNode } from '../../../../src/operations/doctor/check-node.ts';
+import { demoLocalCluster } from '../../../../src/operations/doctor/diagnose-clusters.ts';
 import { tryNode } from '../../../../src/providers/local/doctor/test-node.ts';
 import { createFakeClock } from '../../../support/fake-clock.ts';
 

@@ -1,0 +1,32 @@
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
+import type { SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
+import { checkBackups } from './check-backups.ts';
+import { checkClientAccess } from './check-client-access.ts';
+import { checkMembers } from './check-members.ts';
+import { checkSwarmNetwork } from './check-network.ts';
+import { checkServers } from './check-servers.ts';
+import { checkServices } from './check-services.ts';
+import type { SwarmFinding } from './finding.ts';
+
+/**
+ * Runs all swarm checks and sorts the findings by severity. Pure.
+ *
+ * @param spec the cluster spec if this skep manages the swarm. Remediations for nodes are then omitted, since the
+ *   controller handles those
+ */
+export function checkSwarm(
+  inspection: SwarmInspection,
+  now: number,
+  spec: ClusterSpec | null = null,
+): readonly SwarmFinding[] {
+  const findings = [
+    ...checkSwarmNetwork(inspection),
+    ...checkMembers(inspection.swarm).map((finding) => (spec ? { ...finding, cures: [] } : finding)),
+    ...checkServices(inspection),
+    ...checkClientAccess(inspection),
+    ...checkBackups(inspection, spec),
+    ...checkServers(inspection, now),
+  ];
+  const levels = ['trouble', 'warning', 'ok'] as const;
+  return levels.flatMap((level) => findings.filter((finding) => finding.level === level));
+}

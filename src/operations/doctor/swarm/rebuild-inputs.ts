@@ -1,0 +1,60 @@
+import { dirname, relative, resolve } from 'node:path';
+import type { Caller } from '../../../base/caller.ts';
+import { mapLimit } from '../../../base/concurrency.ts';
+import { isTracked, runGit } from '../../../base/git.ts';
+import { runProgram } from '../../../base/run-program.ts';
+import { createRenderer, envFilesIn } from '../../../controller/stacks/render.ts';
+import { createSopsDecryptor } from '../../../controller/stacks/sops.ts';
+import { filesIn, type StackFile } from '../../../controller/stacks/stack-file.ts';
+import type { ClusterDocument } from '../../../providers/refs.ts';
+
+/** What a rebuild of a cluster needs from its files. */
+export interface RebuildInputs {
+  /** Secrets and configs that stacks use but do not create, as `secret NAME` or `config NAME`. */
+  readonly external: readonly string[];
+  /** Files that git does not track, relative to the directory of the spec. Null if git could not be queried. */
+  readonly untracked: readonly string[] | null;
+  /** For each stack that could not be read, the reason. */
+  readonly unread: readonly string[];
+}
+
+export async function readRebuildInputs(
+  { spec: { spec }, path }: ClusterDocument,
+  specs: string,
+  context: Caller,
+): Promise<RebuildInputs> {
+  const specFile = resolve(specs, path);
+  const directory = dirname(specFile);
+  const renderer = createRenderer(specs, runProgram, createSopsDecryptor(runProgram, context.env));
+  const files = [specFile, ...(spec.backups ? [spec.backups.env] : [])];
+  const external: string[] = [];
+  const unread: string[] = [];
+  for (const stack of spec.stacks ?? []) {
+    files.push(...stack.compose, ...(stack.env === null ? [] : [stack.env]));
+    const rendered = await renderer.render(stack.name, stack, specFile, context.signal);
+    if (!rendered.ok) {
+      unread.push(`stack ${stack.name}: ${rendered.problem}`);
+      continue;
+    }
+    const { file } = rendered.value;
+    const base = dirname(resolve(directory, stack.compose[0] ?? ''));
+    files.push(...filesIn(file), ...envFilesIn(file).map((envFile) => resolve(base, envFile)));
+    external.push(...externalIn('secret', file.secrets), ...externalIn('config', file.configs));
+  }
+  const names = [...new Set(files.map((file) => relative(directory, resolve(directory, file))))].sort();
+  return { external: [...new Set(external)], untracked: await untrackedOf(names, directory, context), unread };
+}
+
+const externalIn = (kind: string, declared: StackFile['secrets'] = {}): readonly string[] =>
+  Object.entries(declared).flatMap(([key, { external, name = key }]) => (external ? `${kind} ${name}` : []));
+
+/** Includes ignored files. Null if `directory` is not in a git repository, or git is not installed. */
+async function untrackedOf(
+  names: readonly string[],
+  directory: string,
+  caller: Caller,
+): Promise<readonly string[] | null> {
+  if ((await runGit(directory, ['rev-parse', '--git-dir'], caller)).code !== 0) return null;
+  const tracked = await mapLimit(names, 4, (name) => isTracked(resolve(directory, name), caller));
+  return names.filter((_, i) => !tracked[i]);
+}

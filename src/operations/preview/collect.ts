@@ -1,0 +1,222 @@
+import { resolve, sep } from 'node:path';
+import { badInput } from '../../base/exit.ts';
+import type { PlanFacts } from '../../controller/plan/situation.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { Declared } from '../../model/declared.ts';
+import type { ClusterName } from '../../model/ids.ts';
+import type { Observed } from '../../model/observed.ts';
+import type { Paths } from '../../model/paths.ts';
+import { describeProblem } from '../../model/problem.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
+import { pendingDeletionMessage } from '../../model/status/pending-deletion.ts';
+import type { SpecValidationError } from '../../model/validation-error.ts';
+import { assertFleetComplete } from '../../report/complete-fleet.ts';
+import { readFleet } from '../../report/status-files.ts';
+import {
+  allLocatedSpecs,
+  describeSpecLocation,
+  duplicateNameErrors,
+  type LocatedSpec,
+  readSpecArgument,
+  readSpecDirectory,
+  type SpecFile,
+  validationErrorsIn,
+} from '../../spec-files/spec-files.ts';
+import { declaredAsAbsent } from './absent-spec.ts';
+import type { PreviewDeps } from './deps.ts';
+import { createLiveSource, createSavedSource, type ObservationSource, type PlanSubject } from './observation-source.ts';
+import { observationErrors, recordOf } from './observe-cluster.ts';
+import type { Planned } from './planned.ts';
+import { readSavedObservations } from './saved-observations.ts';
+
+export interface PlanOptions {
+  /** Files or directories. If empty, plans the whole specs directory and the clusters whose spec was removed. */
+  readonly files: readonly string[];
+  /** Read the observed state from this status file, or directory of status files, instead of observing the clusters. */
+  readonly observed: string | null;
+  /** Ask the provider to preview its changes, which creates and deletes change sets. */
+  readonly changeSets?: boolean;
+}
+
+export interface CollectedPlans {
+  readonly plans: readonly Planned[];
+  readonly complaints: readonly SpecValidationError[];
+}
+
+/** Plans all requested clusters. Read-only. */
+export async function collectPlans(options: PlanOptions, paths: Paths, deps: PreviewDeps): Promise<CollectedPlans> {
+  const files = await readAll(options.files, paths, deps);
+  const locatedSpecs = [...allLocatedSpecs(files), ...(await findDuplicateSpecs(files, options.files, paths))];
+  const subjects = subjectsOf(locatedSpecs);
+  const saved = options.observed === null ? null : await readSavedObservations(resolve(deps.cwd, options.observed));
+  if (options.files.length === 0) {
+    // Deletions come first, because they cannot be undone.
+    subjects.unshift(
+      ...undeclaredClusters(
+        locatedSpecs,
+        saved?.isDirectory ? [...saved.observations.keys()] : await existingClusterNames(paths),
+      ),
+    );
+  }
+  const selected =
+    saved === null || saved.isDirectory ? subjects : subjects.filter(({ name }) => saved.observations.has(name));
+  if (saved !== null && !saved.isDirectory && selected.length === 0) {
+    throw badInput(
+      `${options.observed} is the status of ${[...saved.observations.keys()]}, but none of the given specs declares that cluster`,
+    );
+  }
+  const errors = [...files.flatMap(validationErrorsIn), ...duplicateNameErrors(locatedSpecs)];
+  const source = saved === null ? createLiveSource(paths, deps) : createSavedSource(saved, paths, deps);
+  try {
+    const plans: Planned[] = [];
+    for (const subject of selected) {
+      const plan = await planOne(subject, source, options, deps);
+      if (plan !== null) plans.push(plan);
+    }
+    return { plans, complaints: errors };
+  } finally {
+    await source.close();
+  }
+}
+
+async function readAll(
+  requestedPaths: readonly string[],
+  { specs }: Paths,
+  { cwd }: PreviewDeps,
+): Promise<readonly SpecFile[]> {
+  if (requestedPaths.length === 0) return readSpecArgument(specs, cwd, specs);
+  const files: SpecFile[] = [];
+  for (const path of requestedPaths) {
+    const isInSpecsDir = resolve(cwd, path).startsWith(specs + sep);
+    files.push(...(await readSpecArgument(path, cwd, isInSpecsDir ? specs : cwd)));
+  }
+  return files;
+}
+
+/**
+ * For requested specs in the specs directory, finds other specs there with the same name. The controller applies none
+ * of such duplicates. A file outside the directory is treated as the next version of the spec instead.
+ */
+async function findDuplicateSpecs(
+  files: readonly SpecFile[],
+  requestedPaths: readonly string[],
+  { specs }: Paths,
+): Promise<readonly LocatedSpec[]> {
+  const inside = files.filter(({ path }) => path.startsWith(specs + sep));
+  if (requestedPaths.length === 0 || inside.length === 0) return [];
+  const names = new Set(allLocatedSpecs(inside).map(({ document }) => document.name));
+  const knownPaths = new Set(inside.map(({ path }) => path));
+  const others = (await readSpecDirectory(specs)).filter(({ path }) => !knownPaths.has(path));
+  return allLocatedSpecs(others).filter(({ document }) => document.name !== null && names.has(document.name));
+}
+
+/** One subject for each name that has a valid spec. */
+function subjectsOf(locatedSpecs: readonly LocatedSpec[]): PlanSubject[] {
+  const byName = new Map<string, LocatedSpec[]>();
+  for (const located of locatedSpecs) {
+    const { name } = located.document;
+    if (name !== null) byName.set(name, [...(byName.get(name) ?? []), located]);
+  }
+  return [...byName].flatMap(([name, candidates]) => {
+    const located = candidates.find(({ document }) => document.spec !== null);
+    return located
+      ? [{ name: name as ClusterName, located, duplicates: candidates.filter((other) => other !== located) }]
+      : [];
+  });
+}
+
+/** Existing clusters that no spec declares any more. */
+function undeclaredClusters(locatedSpecs: readonly LocatedSpec[], existing: readonly string[]): readonly PlanSubject[] {
+  const declaredNames = new Set(locatedSpecs.map(({ document }) => document.name as string | null));
+  return existing
+    .filter((name) => !declaredNames.has(name))
+    .map((name) => ({ name: name as ClusterName, located: null }));
+}
+
+async function existingClusterNames({ status }: Paths): Promise<readonly string[]> {
+  const fleet = await readFleet(status);
+  // Otherwise the plan could miss the deletion of a cluster.
+  assertFleetComplete(fleet, status);
+  return fleet.clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
+}
+
+async function planOne(
+  subject: PlanSubject,
+  source: ObservationSource,
+  { changeSets = false }: PlanOptions,
+  deps: PreviewDeps,
+): Promise<Planned | null> {
+  const [{ makeForecast }, { asAdopted }, { expand }, { plannedCost }] = await Promise.all([
+    import('../../controller/plan/forecast/forecast.ts'),
+    import('../../controller/plan/lifecycle/adoption.ts'),
+    import('../../model/desired.ts'),
+    import('../../model/planned-cost.ts'),
+  ]);
+  const input = await source.observe(subject);
+  if (input === null) return null;
+  const { observed, owner, status = null, unmanaged = null } = input;
+  const { name, located, duplicates = [] } = subject;
+  const spec = located?.document.spec ?? recordOf(observed)?.spec;
+  if (!spec) return null;
+  const declared: Declared = !located?.document.spec
+    ? declaredAsAbsent(status)
+    : duplicates.length > 0
+      ? { kind: 'conflict', places: [located, ...duplicates].map(sourceOf) }
+      : { kind: 'document', desired: expand(located.document.spec, sourceOf(located)) };
+  const facts = factsOf(observed, owner, deps);
+  const adopted = unmanaged && declared.kind === 'document' ? asAdopted(declared.desired, unmanaged, facts) : null;
+  const forecast = makeForecast(declared, adopted ?? observed, facts);
+  const deletesSwarm =
+    located === null && usesExistingMachines(spec.spec.provider) && forecast.batches.flat().some(isRemoval);
+  const deletionWarnings = [
+    ...(deletesSwarm ? [swarmDeletionWarning(name)] : []),
+    pendingDeletionMessage(status),
+  ].filter((text) => text !== null);
+  const changes = changeSets && located !== null ? await source.preview?.(subject, observed, deps.signal) : null;
+  const { infrastructure } = observed;
+  const cost = infrastructure.ok ? plannedCost(forecast, infrastructure.value, spec.spec.cloud) : null;
+  return {
+    name,
+    provider: spec.spec.provider,
+    location: located === null ? null : [located, ...duplicates].map(describeSpecLocation).join(', '),
+    warnings: [
+      ...(adopted ? [notAdoptedWarning(observed)] : []),
+      ...(located?.document.warnings ?? deletionWarnings),
+      ...stackNoticesOf(observed),
+    ],
+    forecast,
+    ...(cost && { cost }),
+    ...(changes?.ok && { changeSets: changes.value }),
+    observedAt: observed.now,
+    observationErrors: [
+      ...observationErrors(observed),
+      ...(changes?.ok === false ? [describeProblem(changes.problem)] : []),
+    ],
+  };
+}
+
+const isRemoval = ({ kind }: { readonly kind: string }): boolean => kind === 'remove-machine';
+
+/** A warning is needed because the steps name only servers, which are not deleted. */
+const swarmDeletionWarning = (cluster: ClusterName): string =>
+  `this deletes the swarm with its services, secrets and configs; to leave it running, unmanaged: ${SKEP.release(cluster)}`;
+
+/** Warns that the plan is hypothetical: it shows what skep would do after the swarm is adopted. */
+function notAdoptedWarning({ infrastructure }: Observed): string {
+  const refused = infrastructure.ok ? (infrastructure.value.refused ?? []) : [];
+  const host = refused.find(({ unkept }) => unkept);
+  return `this swarm is already running. ${host?.id}: ${host?.why}. This plan shows what skep would do after adoption`;
+}
+
+/** Notices where the swarm behaves differently from what the compose files specify. */
+const stackNoticesOf = ({ stacks = [] }: Observed): readonly string[] =>
+  stacks.flatMap(({ name, notices = [] }) => notices.map((notice) => `stack ${name}: ${notice}`));
+
+const sourceOf = ({ file, document }: LocatedSpec) => ({ path: file.shown, line: document.line, commit: null });
+
+/** The facts that the cluster's current controller would plan with. */
+function factsOf(observed: Observed, owner: string, { version }: PreviewDeps): PlanFacts {
+  const writer = version.split('.').slice(0, 2).join('.');
+  const term = recordOf(observed)?.term ?? 1;
+  return { owner, term, writer, listedAt: observed.now, deletionsLastHour: 0, maxDeletions: 1, unreachableSince: null };
+}

@@ -1,0 +1,159 @@
+import { fail, type Result } from '../../base/result.ts';
+import { NO_CLIENT } from '../../base/run-program.ts';
+import { ownerOf } from '../../controller/store/owner.ts';
+import type { ClusterName, ProviderKind } from '../../model/ids.ts';
+import type { Observed } from '../../model/observed.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { Problem } from '../../model/problem.ts';
+import { isSimulated } from '../../model/provider-traits.ts';
+import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
+import type { StatusFile } from '../../model/status/status.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
+import { readStatus } from '../../report/status-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import type { PreviewDeps } from './deps.ts';
+import { observeForCommand, observeUnmanagedSwarm, readDeclaredStacks, recordOf } from './observe-cluster.ts';
+import { emptyObservation, type SavedObservations } from './saved-observations.ts';
+
+/** One cluster to be planned. */
+export interface PlanSubject {
+  readonly name: ClusterName;
+  /** The cluster's spec, or null if it was removed. */
+  readonly located: LocatedSpec | null;
+  /** Other specs with the same name. If there are any, none is applied. */
+  readonly duplicates?: readonly LocatedSpec[];
+}
+
+interface PlanInput {
+  readonly observed: Observed;
+  readonly owner: string;
+  /** The controller's latest status. Undefined if it was not read. */
+  readonly status?: StatusFile | null;
+  /** The swarm that the spec describes, if it is not managed yet. */
+  readonly unmanaged?: Observed | null;
+}
+
+/** The source of the observed state for a plan. */
+export interface ObservationSource {
+  /** Null if the cluster neither exists nor is declared. */
+  observe(subject: PlanSubject): Promise<PlanInput | null>;
+  /**
+   * The provider's own preview of its changes, or null if it has none. Undefined for a source that uses no provider.
+   */
+  preview?(
+    subject: PlanSubject,
+    observed: Observed,
+    signal: AbortSignal,
+  ): Promise<Result<readonly string[], Problem> | null>;
+  close(): Promise<void>;
+}
+
+/** Combines saved observations with the current compose files. */
+export function createSavedSource(
+  { observations }: SavedObservations,
+  { specs }: Paths,
+  deps: PreviewDeps,
+): ObservationSource {
+  return {
+    async observe({ name, located }) {
+      const observed = observations.get(name) ?? emptyObservation(name, deps.clock.now());
+      const declared = await stacksOf(name, located, observed, specs, deps);
+      // A pipeline may have no docker client. The plan for the nodes is still valid.
+      const stacks = declared.map((stack) =>
+        stack.desired?.ok === false && stack.desired.problem === NO_CLIENT
+          ? { ...stack, desired: fail(NOT_COMPARED) }
+          : stack,
+      );
+      return { observed: { ...observed, stacks }, owner: recordOf(observed)?.owner ?? 'nobody' };
+    },
+    close: async () => {},
+  };
+}
+
+/** Observes through the providers, creating each on first use. */
+export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSource {
+  const providers = new Map<string, Promise<Provider>>();
+  const providerFor = (kind: ProviderKind, owner: string): Promise<Provider> => {
+    const key = `${kind} ${owner}`;
+    const provider = providers.get(key) ?? deps.provider(kind, owner, paths);
+    providers.set(key, provider);
+    return provider;
+  };
+  return {
+    async observe({ name, located }) {
+      const status = await readStatus(paths.status, name);
+      const kind = located?.document.spec?.spec.provider ?? status?.status.provider;
+      if (!kind) return null;
+      const owner = await ownerOf(status, paths, deps);
+      const [document, provider] = [validSpecOf(located), await providerFor(kind, owner)];
+      const observed = await observeForCommand(name, document, provider, deps);
+      if (observed === null) return null;
+      const unmanaged = document && (await observeUnmanagedSwarm(name, document, observed, provider, deps));
+      const { withLastKnownState } = await import('../../controller/last-known-state.ts');
+      const declared = await stacksOf(name, located, observed, paths.specs, deps);
+      const foreignStacks = stacksDeployedByOthers(declared, observed);
+      const stacks =
+        document && foreignStacks.length > 0 && !isSimulated(kind)
+          ? await (await import('./takeovers.ts')).withTakeovers(
+              declared,
+              foreignStacks,
+              { cluster: name, ...document },
+              provider,
+              paths.specs,
+              deps,
+            )
+          : declared;
+      return { observed: { ...withLastKnownState(observed, status), stacks }, owner, status, unmanaged };
+    },
+    async preview({ name, located }, observed, signal) {
+      const document = validSpecOf(located);
+      if (!document) return null;
+      const owner = await ownerOf(await readStatus(paths.status, name), paths, deps);
+      const { infrastructure } = await providerFor(document.spec.spec.provider, owner);
+      const images = recordOf(observed)?.images ?? {};
+      return infrastructure.preview?.({ cluster: name, ...document, images }, signal) ?? null;
+    },
+    async close() {
+      for (const provider of await Promise.allSettled(providers.values())) {
+        if (provider.status === 'fulfilled') await provider.value.close();
+      }
+    },
+  };
+}
+
+/** The stacks that have services that skep did not deploy. */
+function stacksDeployedByOthers(stacks: readonly ObservedStack[], { swarm }: Observed): readonly string[] {
+  const services = swarm.ok ? (swarm.value?.services ?? []) : [];
+  const foreignStacks = services.flatMap(({ labels }) =>
+    labels[LABEL.deployed] === undefined ? (labels[STACK_LABEL] ?? []) : [],
+  );
+  return stacks.flatMap(({ name }) => (foreignStacks.includes(name) ? name : []));
+}
+
+/** Null if there is no valid spec. */
+function validSpecOf(located: LocatedSpec | null): Pick<ClusterRef, 'spec' | 'path'> | null {
+  const spec = located?.document.spec;
+  return located && spec ? { spec, path: located.file.path } : null;
+}
+
+/** Reads the compose files of the cluster spec or, if there is none, of the spec in the record. */
+async function stacksOf(
+  cluster: ClusterName,
+  located: LocatedSpec | null,
+  observed: Observed,
+  specs: string,
+  deps: PreviewDeps,
+): Promise<readonly ObservedStack[]> {
+  const record = recordOf(observed);
+  const { spec, path } = validSpecOf(located) ?? { spec: record?.spec, path: record?.source.path ?? '' };
+  if (!spec) return [];
+  const stacks = await readDeclaredStacks({ cluster, spec, path }, record?.deployments ?? {}, specs, deps);
+  return stacks.map((stack) => (lacksValues(stack) ? { ...stack, desired: fail(VALUES_MISSING) } : stack));
+}
+
+/** The controller may still have the env file: CI checkouts lack files that git ignores. */
+const lacksValues = ({ desired }: ObservedStack): boolean => desired?.isEnvMissing === true;
+const VALUES_MISSING = 'its env file is not available here, so this plan cannot show changes to the stack';
+const NOT_COMPARED = 'there is no docker client here, so this plan cannot show changes to the stack';

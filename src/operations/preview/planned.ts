@@ -1,0 +1,26 @@
+import type { ProviderKind } from '../../model/ids.ts';
+import type { Forecast } from '../../model/plan.ts';
+import type { PlannedCost } from '../../model/planned-cost.ts';
+import { visibleForecast } from '../../report/shown-forecast.ts';
+
+/** One cluster's plan, with the context needed to display it. */
+export interface Planned {
+  readonly name: string;
+  readonly provider: ProviderKind;
+  /** The location of the spec as `path:line`, or null if the spec was removed. */
+  readonly location: string | null;
+  readonly warnings: readonly string[];
+  readonly forecast: Forecast;
+  /** The provider's own preview of its changes. Undefined if not requested. */
+  readonly changeSets?: readonly string[];
+  /** The cost of the machines after the plan. Undefined if unchanged or unknown. */
+  readonly cost?: PlannedCost;
+  /** When the cluster was observed, in ms since the epoch. */
+  readonly observedAt: number;
+  /** What could not be observed. If not empty, the plan may be wrong. */
+  readonly observationErrors: readonly string[];
+}
+
+/** Whether skep would run any step, or there is a difference that it cannot resolve now. */
+export const isPending = ({ forecast }: Planned): boolean =>
+  visibleForecast(forecast).batches.length > 0 || forecast.differences.length > 0;

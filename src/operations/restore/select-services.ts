@@ -1,0 +1,92 @@
+import { badInput, CliError } from '../../base/exit.ts';
+import { SKEP } from '../../model/commands.ts';
+import { filledSourcesOf } from '../../model/data/sources.ts';
+import type { NodeStatus } from '../../model/status/node-status.ts';
+import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import { backedUpServices, findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
+import { observedServices } from './mounts.ts';
+
+/** Decides which services `skep restore` applies to, and on which node. Pure. */
+
+const UP: readonly NodeStatus['state'][] = ['ready', 'leader', 'draining', 'drained', 'paused'];
+
+export function selectServices(
+  file: StatusFile,
+  service: string | undefined,
+  lostNode: string | undefined,
+): readonly ServiceBackup[] {
+  const { name } = file.metadata;
+  const backups = service === undefined ? backedUpServices(file.status) : [findServiceBackup(file, service)];
+  const isUp = (node: string) =>
+    file.status.nodes.some((candidate) => candidate.name === node && UP.includes(candidate.state));
+  if (lostNode !== undefined) {
+    const onLostNode = backups.filter(({ node }) => node === lostNode);
+    const [first] = onLostNode;
+    if (!first) {
+      const dataNodes = [...new Set(backups.flatMap(({ node }) => node ?? []))].join(', ') || 'none';
+      throw badInput(`${lostNode} holds no data of ${service ?? 'a backed-up service'} (allowed: ${dataNodes})`);
+    }
+    if (!isUp(lostNode)) return onLostNode;
+    // The server may have been reinstalled, or replaced under the same name.
+    const withoutData = onLostNode.filter(({ state, notRestored }) => state === 'AwaitingRestore' || notRestored);
+    if (withoutData.length > 0) return withoutData;
+    throw new CliError(
+      `${lostNode} is up, so its data is newer than any backup. To restore a service anyway, run: ${SKEP.restore(name, first.service)}`,
+    );
+  }
+  if (service !== undefined) return backups;
+  const waiting = backups.filter(({ state }) => state === 'AwaitingRestore');
+  if (waiting.length > 0) return waiting;
+  const down = backups.flatMap(({ node }) => node ?? []).find((node) => !isUp(node));
+  if (down !== undefined)
+    throw badInput(
+      `no service of ${name} is waiting for a restore. If ${down} is lost, run: ${SKEP.restoreLostNode(name, down)}`,
+    );
+  const allowed = backups.map((backup) => backup.service).join(', ') || 'none';
+  throw badInput(
+    `no service of ${name} is waiting for a restore. To restore another service, name it (allowed: ${allowed})`,
+  );
+}
+
+/** The node to restore on: `to`, or the one that the controller proposes. */
+export function targetNode(
+  { service, restoreTo }: ServiceBackup,
+  to: string | undefined,
+  { nodes }: ClusterStatus,
+): string {
+  const up = nodes.filter(({ state }) => UP.includes(state)).map(({ name }) => name);
+  const allowed = `(allowed: ${up.join(', ') || 'none'})`;
+  if (to !== undefined && !up.includes(to))
+    throw badInput(
+      `${nodes.some(({ name }) => name === to) ? `${to} is not up` : `node ${to} does not exist`} ${allowed}`,
+    );
+  const target = to ?? restoreTo;
+  if (target === undefined)
+    throw new CliError(
+      `no available node meets the placement constraints of ${service}. Choose one with --to ${allowed}`,
+    );
+  return target;
+}
+
+/** Whether a restore of `backup` also restores all the data of `other`. */
+export function covers(backup: ServiceBackup, other: ServiceBackup, status: ClusterStatus): boolean {
+  if (!backup.sharedWith?.includes(other.service)) return false;
+  if (backup.way === 'files' && other.way !== 'files') return false;
+  const restored = sourcesOf(backup, status);
+  return sourcesOf(other, status).every((source) => restored.includes(source));
+}
+
+/** Sorts so that a service comes before those that it covers: dumps first, then by number of sources, then the newest. */
+export const widestFirst = (services: readonly ServiceBackup[], status: ClusterStatus): readonly ServiceBackup[] =>
+  services.toSorted(
+    (a, b) =>
+      Number(a.way === 'files') - Number(b.way === 'files') ||
+      sourcesOf(b, status).length - sourcesOf(a, status).length ||
+      (b.snapshot?.at ?? '').localeCompare(a.snapshot?.at ?? ''),
+  );
+
+function sourcesOf({ service }: ServiceBackup, status: ClusterStatus): readonly string[] {
+  const services = observedServices(status);
+  const view = services.find(({ name }) => name === service);
+  return view ? filledSourcesOf(view, services) : [];
+}

@@ -1,0 +1,159 @@
+import type { LocalVersion } from '../../delivery/local-version.ts';
+import type { GitStatus } from '../../model/status/fleet-status.ts';
+import { crashLoopsOf } from '../../model/status/health.ts';
+import { withFirstCause } from '../../model/status/service-causes.ts';
+import type { StatusFile } from '../../model/status/status.ts';
+import { untimedMessageOf } from '../../model/status/summary.ts';
+import { unrequestedRestores } from './awaited-restores.ts';
+
+/** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */
+export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
+  /** `Deployed`: both `Ready` and `StacksReady`, and no service of a stack is in a crash loop. */
+  readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
+  /** The hash of the spec to wait for. If null, the version in the status. */
+  readonly specHash: string | null;
+  /** The hash of each stack's current files, by stack name. */
+  readonly stacks?: Readonly<Record<string, string>>;
+  /** The controller is installed, so the status that it left behind when it stopped is no result. */
+  readonly needsController?: true;
+  /** The commit that is checked out in the specs directory. */
+  readonly checkedOut?: string;
+}
+
+export type WaitResult =
+  | { readonly kind: 'done' }
+  /** `isUnseen`: the status is for a different version of the files than the target. */
+  | { readonly kind: 'waiting'; readonly reason: string; readonly isUnseen?: true }
+  /** The target will not be met unless an operator acts. */
+  | { readonly kind: 'failed'; readonly reason: string };
+
+export const waiting = (reason: string): WaitResult => ({ kind: 'waiting', reason });
+const unseen = (subject: string): WaitResult => ({
+  kind: 'waiting',
+  reason: `the controller has not seen this version of ${subject} yet`,
+  isUnseen: true,
+});
+export const failed = (reason: string): WaitResult => ({ kind: 'failed', reason });
+
+/** Evaluates a status against a target. Interprets conditions as the kstatus library does. */
+export function evaluateWait(file: StatusFile | null, target: WaitTarget): WaitResult {
+  if (target.for === 'Deleted') return evaluateDeleted(file);
+  const result = evaluateRunning(file, target);
+  // An outdated status proves nothing: the new spec may set restoreBeforeStart to false.
+  if (file === null || (result.kind === 'waiting' && result.isUnseen)) return result;
+  const blocked = unrequestedRestores(file);
+  return blocked === null ? result : failed(blocked);
+}
+
+/** Adds the cause to a result that waits for files which the controller cannot get from git. */
+export function withDeliveryProblem(
+  result: WaitResult,
+  file: StatusFile | null,
+  git: GitStatus | undefined,
+  { checkedOut }: WaitTarget,
+): WaitResult {
+  if (result.kind !== 'waiting' || !result.isUnseen) return result;
+  if (git?.refused && git.refused.commit === checkedOut)
+    return failed(`the controller refused commit ${checkedOut.slice(0, 8)}: ${git.refused.because}`);
+  const notice = file?.status.notices?.find(({ kind, subject }) => kind === 'ControllerTask' && !subject);
+  return notice ? { ...result, reason: `${result.reason}: ${notice.what}` } : result;
+}
+
+function evaluateRunning(file: StatusFile | null, target: WaitTarget): WaitResult {
+  if (target.for === 'Deployed') return evaluateDeployed(file, target);
+  return target.for === 'Ready' ? evaluateReady(file, target.specHash) : evaluateStacks(file, target);
+}
+
+function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResult {
+  const otherVersion = file && evaluateVersion(file, target);
+  if (otherVersion) return otherVersion;
+  const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
+  const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
+  if (result || !file) return result ?? { kind: 'done' };
+  // Between two crashes, all tasks are running and the stack is healthy.
+  const failing = crashLoopsOf(file.status).find(({ stack }) => file.status.stacks?.some(({ name }) => name === stack));
+  return failing ? waiting(`service ${failing.name} is failing: ${failing.cause?.message}`) : { kind: 'done' };
+}
+
+/** Null if the controller has reconciled the commit or the push. */
+function evaluateVersion({ status }: StatusFile, { commit, push }: WaitTarget): WaitResult | null {
+  const { lastPush, source } = status;
+  if (push && lastPush && lastPush.digest !== push.digest && Date.parse(lastPush.at) < push.at)
+    return unseen('the pushed files');
+  if (push?.isComplete && lastPush?.digest === push.digest) return null;
+  if (commit !== undefined)
+    return source?.commit === commit ? null : unseen(`the repository (commit ${commit.slice(0, 8)})`);
+  if (!push) return null;
+  const reason = lastPush
+    ? 'a later push has replaced yours'
+    : 'the controller is too old to report which push it runs';
+  return failed(`skep cannot tell whether your uncommitted files are deployed, because ${reason}`);
+}
+
+/** Does not require all nodes to be ready. */
+function evaluateStacks(file: StatusFile | null, { specHash, stacks: expectedHashes = {} }: WaitTarget): WaitResult {
+  if (file === null) return waiting('there is no status yet');
+  const { status } = file;
+  if (status.observedSpecHash !== (specHash ?? status.specHash)) return evaluateReady(file, specHash);
+  const stacks = status.stacks ?? [];
+  const isSeen = ([name, hash]: [string, string]) => stacks.some((stack) => stack.name === name && stack.hash === hash);
+  const unseenStack = Object.entries(expectedHashes).find((entry) => !isSeen(entry));
+  if (unseenStack) return unseen(`stack ${unseenStack[0]}`);
+  const stuck = stacks.find(({ state }) => ['Failed', 'RolledBack', 'Held'].includes(state));
+  if (stuck) return failed(`stack ${stuck.name}: ${withFirstCause(status, stuck)}`);
+  const unready = stacks.find(({ state }) => state !== 'Healthy');
+  if (unready) return waiting(`stack ${unready.name}: ${withFirstCause(status, unready)}`);
+  // While observations fail, the status keeps the previous stack states, even under a new commit.
+  const since = status.staleSince;
+  return since ? waiting(`skep has not been able to observe the cluster since ${since}`) : { kind: 'done' };
+}
+
+function evaluateReady(file: StatusFile | null, specHash: string | null): WaitResult {
+  if (file === null) return waiting('there is no status yet');
+  const { status, metadata } = file;
+  const expectedHash = specHash ?? status.specHash;
+  const isSeen = status.specHash === expectedHash || status.observedSpecHash === expectedHash;
+  // The status of an older spec, good or bad, says nothing about this one.
+  if (!isSeen) return unseen('the cluster spec');
+  // The deletion is certain only once this timestamp is set. Until then, the file may come back.
+  if (metadata.deletionTimestamp !== undefined && status.phase !== 'Deleted') {
+    return failed(`the cluster is being deleted: ${status.because}`);
+  }
+  if (status.phase === 'Deleted')
+    return waiting('an earlier cluster with this name was deleted, and skep has not started creating this one yet');
+  if (status.phase === 'Orphaned') return failed(`the cluster has no spec: ${status.because}`);
+  const blockedReason = blockedReasonOf(file);
+  if (blockedReason !== null) return failed(blockedReason);
+  if (status.phase === 'Deleting') return waiting(untimedMessageOf(status));
+  if (status.observedSpecHash !== expectedHash)
+    return waiting(`this version is not applied yet: ${untimedMessageOf(status)}`);
+  if (metadata.generation !== status.observedGeneration) return waiting(untimedMessageOf(status));
+  const isTrue = (type: string) => status.conditions.some((c) => c.type === type && c.status === 'True');
+  const isReady = status.phase === 'Ready' && isTrue('Ready') && !isTrue('Reconciling');
+  return isReady ? { kind: 'done' } : waiting(untimedMessageOf(status));
+}
+
+/** Why an operator must act, if the cluster is stalled, held or paused. Otherwise null. */
+function blockedReasonOf({ status }: StatusFile): string | null {
+  const stalled = status.conditions.find(({ type, status: value }) => type === 'Stalled' && value === 'True');
+  const isHeld = status.phase === 'Held' || status.phase === 'Paused';
+  if (!stalled && !isHeld) return null;
+  return status.because || stalled?.message || status.phase;
+}
+
+function evaluateDeleted(file: StatusFile | null): WaitResult {
+  if (file === null || file.status.phase === 'Deleted') return { kind: 'done' };
+  const { status } = file;
+  if (status.phase === 'Orphaned') return failed(`the cluster is retained: ${status.because}`);
+  const hold = status.holds.find(({ reason }) => reason === 'DeletionHeld');
+  if (hold) return failed(`its deletion is held: ${hold.why}; to resolve: ${hold.release}`);
+  if (status.phase === 'Deleting') {
+    const blockedReason = blockedReasonOf(file);
+    return blockedReason === null ? waiting(untimedMessageOf(status)) : failed(blockedReason);
+  }
+  return waiting(
+    status.specHash === null
+      ? untimedMessageOf(status)
+      : 'the cluster spec still exists, or the controller has not noticed its removal yet',
+  );
+}

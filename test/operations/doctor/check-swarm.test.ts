@@ -1,0 +1,255 @@
+import { describe, expect, it } from 'vitest';
+import { withDisplacements } from '../../../src/model/data/volume-locations.ts';
+import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
+import { HOST_CHECKS, skipAll } from '../../../src/model/hosts/skipped-check.ts';
+import type { SwarmInspection } from '../../../src/model/hosts/swarm-inspection.ts';
+import { noFindings } from '../../../src/model/network.ts';
+import type { Member, TaskView } from '../../../src/model/swarm/swarm-view.ts';
+import { checkSwarm } from '../../../src/operations/doctor/swarm/check-swarm.ts';
+import type { SwarmFinding } from '../../../src/operations/doctor/swarm/finding.ts';
+import { idOf } from '../../support/network/networks.ts';
+import { aSwarmInspection } from '../../support/network/swarm-inspections.ts';
+import { aService, aSpec, aTask, START } from '../../support/planner/builders.ts';
+
+const well = aSwarmInspection();
+const NO_BACKUP = { 'skep.backup': 'none' };
+const wrongIn = (seen: SwarmInspection): readonly SwarmFinding[] =>
+  checkSwarm(seen, START).filter(({ level }) => level !== 'ok');
+const withMembers = (change: (member: Member) => Partial<Member> | null): SwarmInspection => {
+  const members = well.swarm.members.flatMap((member) => {
+    const changed = change(member);
+    return changed === null ? [] : [{ ...member, ...changed }];
+  });
+  return aSwarmInspection({ swarm: { ...well.swarm, members } });
+};
+const withServers = (change: Partial<SwarmInspection['servers'][number]>, names = ['w1']): SwarmInspection =>
+  aSwarmInspection({
+    servers: well.servers.map((server) => (names.map(idOf).includes(server.node) ? { ...server, ...change } : server)),
+  });
+
+describe('the swarm checks of skep doctor', () => {
+  it('all pass on a healthy swarm', () => {
+    expect(checkSwarm(well, START).map(({ level, saw }) => `${level} ${saw}`)).toEqual([
+      'ok connectivity verified on 10 paths between servers',
+      'ok 1 service resolved by DNS',
+      'ok the quorum tolerates the loss of 1 of 3 managers, 3 are reachable',
+      'ok Docker 28.5.2 on all servers',
+      'ok disks, memory, clocks, certificates and updates',
+    ]);
+  });
+
+  it('count only services whose DNS name a server resolved', () => {
+    const { networks } = well;
+    const unasked = networks.services.map((one) => ({ ...one, name: 'young' }));
+    const seen = { ...well, networks: { ...networks, services: [...networks.services, ...unasked] } };
+    expect(checkSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service resolved by DNS');
+  });
+
+  it('report a server that is down, and how to remove it', () => {
+    const seen = withMembers(({ hostname }) => (hostname === 'w2' ? { state: 'down' } : {}));
+    expect(wrongIn(seen)).toMatchObject([
+      {
+        level: 'trouble',
+        saw: 'w2 is down: the swarm receives no heartbeats from the node',
+        cures: [{}, { command: 'skep docker NAME -- node rm --force id-w2' }],
+      },
+    ]);
+  });
+
+  it('advise demoting a manager before removing it', () => {
+    const seen = withMembers(({ hostname }) => (hostname === 'm3' ? { state: 'down' } : {}));
+    expect(wrongIn(seen)[0]?.cures?.flatMap(({ command = [] }) => command)).toEqual([
+      'skep docker NAME -- node demote id-m3',
+      'skep docker NAME -- node rm --force id-m3',
+    ]);
+  });
+
+  it.each([
+    ['one manager', ['m2', 'm3'], 'there is only one manager', ['skep docker NAME -- node promote w1 w2']],
+    [
+      'two managers',
+      ['m3'],
+      '2 managers tolerate no more failures than 1',
+      ['skep docker NAME -- node promote w1', 'skep docker NAME -- node demote m2'],
+    ],
+  ])('explain the risk of %s, and what to run', (_, gone, saw, types) => {
+    const [finding] = wrongIn(withMembers(({ hostname }) => (gone.includes(hostname) ? null : {})));
+    expect(finding).toMatchObject({ level: 'warning', saw });
+    expect(finding?.cures?.map(({ command }) => command)).toEqual(types);
+  });
+
+  it('warn when the swarm cannot tolerate another manager failure', () => {
+    const away = { leader: false, reachability: 'unreachable' } as const;
+    const seen = withMembers(({ hostname }) => (hostname === 'm3' ? { manager: away } : {}));
+    expect(wrongIn(seen)).toMatchObject([{ level: 'trouble', check: 'quorum' }]);
+  });
+
+  it('find a database that could be rescheduled without its data, and pin it before restarting it', () => {
+    const services = [aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP })];
+    const swarm = { ...well.swarm, services, tasks: [aTask('db', idOf('w1'), { serviceId: 'db0' })] };
+    const bind = { command: 'skep docker NAME -- service update --constraint-add node.hostname==w1 db' };
+    expect(wrongIn(aSwarmInspection({ swarm }))).toMatchObject([{ check: 'data', cures: [bind] }]);
+    const fault = {
+      kind: 'NameLost',
+      key: 'NameLost db0',
+      servers: [idOf('m1')],
+      service: { id: 'db0', name: 'db' },
+      saw: 'm1 does not find db',
+      effect: 'It is unknown.',
+    } as const;
+    const restart = { command: 'skep docker NAME -- service update --force db' };
+    expect(wrongIn(aSwarmInspection({ swarm, faults: [fault] }))[0]).toMatchObject({ cures: [bind, restart] });
+  });
+
+  describe('never pin a database to a volume that may be an empty copy', () => {
+    const db = aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP });
+    const onW1 = aTask('db', idOf('w1'), { serviceId: 'db0' });
+    const swarm = { ...well.swarm, services: [db], tasks: [onW1] };
+    const faults = [
+      { kind: 'NameLost', key: 'k', servers: [], service: { id: 'db0', name: 'db' }, saw: '', effect: '' } as const,
+    ];
+    const things = new Map([[idOf('m1'), [{ kind: 'volume', name: 'data' } as const]]]);
+    const stopped = { ...onW1, id: 'old', nodeId: idOf('m1'), desired: 'shutdown' };
+
+    it.each<[string, Partial<SwarmInspection>, string, string]>([
+      [
+        'the record says that it left its volume',
+        { swarm: withDisplacements(swarm, { db: { volumes: ['data'], nodes: ['m1'] } }) },
+        'db runs on w1, but its earlier volume data is on m1',
+        'm1',
+      ],
+      ['another server has the volume too', { swarm, things }, 'db runs on w1, and data may also be on m1', 'NODE'],
+      [
+        'an unreachable server ran it before',
+        { swarm: { ...swarm, tasks: [onW1, stopped] } },
+        'db runs on w1, and data may also be on m1',
+        'NODE',
+      ],
+    ])('when %s', (_, seen, saw, node) => {
+      const findings = wrongIn(aSwarmInspection({ ...seen, faults }));
+      expect(findings.filter(({ check }) => check === 'data')).toMatchObject([{ saw }]);
+      const pinned = JSON.stringify(findings).match(/(?<=node\.hostname==)\w+/g);
+      expect(pinned).toEqual([node, node]);
+    });
+  });
+
+  it('do not pin a service whose tasks have data on several servers', () => {
+    const services = [aService('cache', { id: 'api0', replicas: 2, localData: ['data'], labels: NO_BACKUP })];
+    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, services } }))).toEqual([]);
+  });
+
+  it('list volumes without a backup, unless an unreadable spec may configure a repository for them', () => {
+    const services = [aService('db', { id: 'api0', replicas: 2, localData: ['data'] })];
+    const seen = aSwarmInspection({ swarm: { ...well.swarm, services } });
+    const said = (...given: Parameters<typeof checkSwarm>) =>
+      checkSwarm(...given).flatMap(({ check, level, saw }) => (check === 'data' ? `${level} ${saw}` : []));
+    const none = ['warning skep does not back up the volumes of db'];
+    expect([said(seen, START), said(seen, START, aSpec())]).toEqual([none, none]);
+    const backups = { to: 'rest:https://backup.example.com/', env: 'backup.env' };
+    expect(said(seen, START, aSpec({ spec: { backups } }))).toEqual([]);
+    expect(said({ ...seen, managedBy: { owner: 'you', cluster: 'prod' } }, START)).toEqual([]);
+  });
+
+  it('warn before a network runs out of addresses', () => {
+    const tight = (tasks: number) => {
+      const used = { services: 1, tasks, servers: 2 };
+      const networks = well.networks.networks.map((one) => (one.name === 'shop' ? { ...one, size: 13, used } : one));
+      return wrongIn(aSwarmInspection({ networks: { ...well.networks, networks } })).map(
+        ({ level, saw }) => `${level}: ${saw}`,
+      );
+    };
+    expect(tight(5)).toEqual([]);
+    expect(tight(8)).toEqual([
+      'warning: the network shop is nearly full: 2 of 13 addresses are free (1 service, 8 tasks, 2 servers)',
+    ]);
+    expect(tight(10)[0]).toMatch(/^trouble: the network shop is full: 0 of 13/);
+  });
+
+  it('do not report a newly deployed service as down unless one of its tasks failed', () => {
+    const coming = ['preparing', 'starting'].map((state, i) => {
+      return aTask('api', idOf('w1'), { id: `t${i}`, serviceId: 'api0', state, detail: 'preparing' });
+    });
+    const failed = aTask('api', idOf('w1'), { id: 'f', serviceId: 'api0', state: 'failed', desired: 'shutdown' });
+    const levels = (tasks: readonly TaskView[]) =>
+      wrongIn(aSwarmInspection({ swarm: { ...well.swarm, tasks } })).map(({ level, saw }) => `${level}: ${saw}`);
+    expect(levels(coming)).toEqual(['warning: 0 of 2 tasks of api are running']);
+    expect(levels([...coming, failed])).toEqual(['trouble: 0 of 2 tasks of api are running: preparing']);
+  });
+
+  it('explain why tasks are not running', () => {
+    const tasks = [
+      aTask('api', idOf('w1'), { serviceId: 'api0' }),
+      aTask('api', null, { serviceId: 'api0', state: 'pending', detail: 'no suitable node' }),
+    ];
+    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, tasks } }))).toMatchObject([
+      { level: 'warning', saw: '1 of 2 tasks of api is running: no suitable node' },
+    ]);
+  });
+
+  it('report a global service that fails on one node', () => {
+    const error = 'starting container failed: Bind for 0.0.0.0:80 failed: port is already allocated';
+    const failure = {
+      node: 'w1',
+      state: 'failed',
+      image: 'proxy',
+      exitCode: null,
+      error,
+      memoryLimitBytes: null,
+      constraints: [],
+    };
+    const services = [...well.swarm.services, aService('proxy', { mode: 'global', replicas: null, failure })];
+    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, services } }))).toMatchObject([
+      { saw: 'the global service proxy fails on w1: port 80 is already in use on w1' },
+    ]);
+  });
+
+  it('fail for a file system that has become read-only', () =>
+    expect(wrongIn(withServers({ signs: [{ sign: 'DiskReadOnly', what: '/' }] }))).toMatchObject([
+      { level: 'trouble' },
+    ]));
+
+  it('report servers that reboot at the same time, and disk usage', () => {
+    const restarts: HostCondition = { sign: 'RebootsByItself', what: '02:00', system: 'apt' };
+    const [together] = wrongIn(withServers({ signs: [restarts] }, ['m1', 'm2', 'm3']));
+    expect(together?.saw).toContain('would lose quorum if the managers among them rebooted together');
+    const [full] = wrongIn(withServers({ signs: [{ sign: 'DiskFull', what: '' }] }));
+    expect(full?.saw).toBe("w1: the disk with Docker's data is nearly full");
+  });
+
+  it('report mismatched engine versions, and a release with known bugs', () => {
+    const seen = withMembers(({ hostname }) => (hostname === 'w2' ? { engineVersion: '28.2.2' } : {}));
+    expect(wrongIn(seen).map(({ saw }) => saw)).toEqual([
+      'Docker 28.2.2 on w2 loses DNS records and routes on overlay networks',
+      'Docker versions differ: 28.5.2 on m1, m2, m3 and w1, 28.2.2 on w2',
+    ]);
+  });
+
+  it('never treat a missing response as healthy', () => {
+    expect(wrongIn(withServers({ error: 'timed out', network: null }))).toMatchObject([
+      { saw: 'cannot check w1, because Docker is not reachable there over SSH: timed out' },
+    ]);
+    const blind = noFindings('not-root');
+    const seen = withServers({ network: blind }, ['m1', 'm2', 'm3', 'w1', 'w2']);
+    const all = checkSwarm(seen, START).map(({ saw }) => saw);
+    expect(all).toContainEqual(
+      expect.stringContaining('not checked on m1, m2, m3 and 2 more (the ssh user is not root)'),
+    );
+    expect(all.join()).not.toMatch(/connectivity verified|resolved by DNS/);
+  });
+
+  it('do not pass a host check that did not run', () => {
+    const servers = (seen: SwarmInspection) =>
+      checkSwarm(seen, START).flatMap(({ check, level, saw }) => (check === 'servers' ? `${level} ${saw}` : []));
+    expect(servers(withServers({ skippedChecks: skipAll(['certificate'], 'not-root') }, ['w1', 'w2']))).toEqual([
+      "warning not checked on w1 and w2 (the ssh user is not root): the node's certificate",
+      'ok disks, memory, clocks and updates',
+    ]);
+    expect(
+      servers(withServers({ skippedChecks: skipAll(HOST_CHECKS, 'no-result', 'no response within 30 s') })),
+    ).toEqual([expect.stringMatching(/^warning not checked on w1 \(no response within 30 s\): disk space, memory/)]);
+  });
+
+  it('warn when they cannot run on any node', () => {
+    expect(wrongIn(aSwarmInspection({ servers: [] }))).toMatchObject([{ saw: expect.stringMatching(/^not checked/) }]);
+  });
+});

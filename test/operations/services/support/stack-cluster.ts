@@ -1,0 +1,101 @@
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ok } from '../../../../src/base/result.ts';
+import { runCli } from '../../../../src/cli/run-cli.ts';
+import { desiredFrom, parseStackFile } from '../../../../src/controller/stacks/stack-file.ts';
+import { createStacks } from '../../../../src/controller/stacks/stacks.ts';
+import type { ServiceAccess } from '../../../../src/operations/services/access.ts';
+import type { Services } from '../../../../src/providers/services.ts';
+import { createCliHarness } from '../../../cli/support/cli-context.ts';
+import { aController, put } from '../../../cli/support/status-builder.ts';
+import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
+
+/** A compose service whose tasks fail in a simulated swarm. */
+export const failing = (kind: string, deploy: object = {}) => ({
+  image: 'web:2',
+  deploy: { labels: { 'skep.simulated': kind }, ...deploy },
+});
+
+/** A simulated cluster `demo` with the stack `shop`, in virtual time. The volume `data` is declared. */
+export async function aStackCluster(
+  wrap: (services: Services) => Services = (services) => services,
+  stack: object = {},
+) {
+  let text = '';
+  const renderer = {
+    async render() {
+      const file = parseStackFile(text);
+      const written = Object.fromEntries(
+        Object.entries(JSON.parse(text).services).map(([key, value]) => [key, [value]]),
+      );
+      return ok({
+        file,
+        written,
+        desired: desiredFrom('shop', file, written as never),
+        notices: [],
+        values: {},
+      } as never);
+    },
+    changed: async () => [],
+    forget() {},
+  };
+  const sim = createSimulatedController();
+  const { clock, provider } = sim;
+  const newStacks = () => createStacks({ specs: '/', env: {}, run: () => Promise.reject(new Error()), renderer });
+  /** Forgets what a controller knows only in memory. */
+  const restartController = () => void Object.assign(sim.ports, { stacks: newStacks() });
+  restartController();
+  sim.declare({
+    workers: { web: 2 },
+    spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'], timeout: '20s', ...stack }] },
+  });
+  const services = wrap(provider.services as Services);
+
+  async function reconcileFor(ms: number, stepMs = 2_000): Promise<void> {
+    for (const end = clock.now() + ms; clock.now() < end; await clock.step(stepMs)) {
+      await sim.pass();
+      await clock.settle();
+    }
+  }
+
+  /** Advances virtual time until `work` settles. */
+  async function during<T>(work: Promise<T>, { reconcile = true } = {}): Promise<T> {
+    let isSettled = false;
+    const settled = work.finally(() => {
+      isSettled = true;
+    });
+    settled.catch(() => {});
+    for (await clock.settle(); !isSettled; await clock.settle())
+      await (reconcile ? reconcileFor(500, 500) : clock.step(500));
+    return settled;
+  }
+
+  return {
+    sim,
+    clock,
+    during,
+    restartController,
+    reconcileFor,
+    signal: new AbortController().signal,
+    status: () => sim.status().status,
+    access: (): ServiceAccess => ({ services, file: sim.status(), clock }),
+    async deploy(declared: object, ms = 40_000): Promise<void> {
+      text = JSON.stringify({ services: declared, volumes: { data: {} } });
+      await reconcileFor(ms);
+    },
+    async service(name: string) {
+      const found = (await sim.world()).swarm?.services.find((service) => service.name === name);
+      if (!found) throw new Error(`no service ${name}`);
+      return found;
+    },
+    /** Runs a command line against the current status. */
+    async skep(...argv: readonly string[]) {
+      const harness = await createCliHarness({ provider: async () => ({ ...provider, services }), clock });
+      await put(harness.dir, 'status/.next', sim.status());
+      await rename(join(harness.dir, 'status/.next'), join(harness.dir, 'status/demo.json'));
+      await put(harness.dir, 'status/_controller.json', aController({ beatAt: new Date(clock.now()).toISOString() }));
+      const code = await during(runCli(argv, { ...harness.context, env: { COLUMNS: '200' } }));
+      return { code, stdout: harness.stdout.text(), stderr: harness.stderr.text() };
+    },
+  };
+}
