@@ -46,20 +46,20 @@ module.exports = {
     ),
     never(
       'delivery-is-shared',
-      '^src/delivery',
-      '^src/(installer|providers/[^/]+/|controller/installed|web)',
+      '^src/spec-files/delivery',
+      '^src/(install/managers|providers/[^/]+/|controller/installed|web)',
       'the managers, the AWS controller and a separate server all use it',
     ),
     never(
       'installer-sees-ports',
-      '^src/installer',
+      '^src/install/managers',
       '^src/(providers/[^/]+/|web)',
       'it reaches servers through Servers',
     ),
     never(
       'controller-reads-a-directory',
       '^src/(controller|operations/adopt/stacks|providers|simulation)',
-      '^src/(delivery|installer)',
+      '^src/(spec-files/delivery|install)',
       'it does not know how its files arrive',
     ),
     never(
@@ -72,7 +72,7 @@ module.exports = {
     never(
       'cli-edits-no-formats',
       '^src/cli',
-      '^(src/yaml-edit|(node:)?zlib$)',
+      '^(src/spec-files/yaml-edit|(node:)?zlib$)',
       'src/cli only parses arguments and prints',
     ),
     never(

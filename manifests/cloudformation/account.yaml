@@ -557,7 +557,7 @@ Resources:
                   StringEquals: {"iam:PassedToService": [ec2.amazonaws.com, ec2.amazonaws.com.cn]}
 
 Outputs:
-  # skep upgrades a stack with a lower version. Raise it, and ACCOUNT_VERSION in src/launcher/stacks.ts, whenever a resource changes.
+  # skep upgrades a stack with a lower version. Raise it, and ACCOUNT_VERSION in src/install/aws/stacks.ts, whenever a resource changes.
   Version:
     Value: "2"
   TableName:

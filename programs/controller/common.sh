@@ -1,4 +1,4 @@
-# Definitions for the scripts that install skep on a manager. src/installer/server-scripts.ts sends each script over
+# Definitions for the scripts that install skep on a manager. src/install/managers/server-scripts.ts sends each script over
 # SSH, with its variables first and this file in place of the line that sources it. Results are KEY=VALUE lines.
 # shellcheck disable=SC2034 # each script uses only some of the variables
 set -eu

@@ -3,10 +3,10 @@ import type { Clock } from '../base/clock.ts';
 import type { EventSink } from '../base/events.ts';
 import { CliError } from '../base/exit.ts';
 import { type AncestryOf, gitAncestry } from '../controller/loop/git-ancestry.ts';
-import { checkoutTarget } from '../delivery/git/checkout-target.ts';
-import { createGitFollower, type GitFollower } from '../delivery/git/follow.ts';
-import { trackRewinds } from '../delivery/git/rewinds.ts';
 import type { FollowedBranch, RunOptions } from '../model/run-options.ts';
+import { checkoutTarget } from '../spec-files/delivery/git/checkout-target.ts';
+import { createGitFollower, type GitFollower } from '../spec-files/delivery/git/follow.ts';
+import { trackRewinds } from '../spec-files/delivery/git/rewinds.ts';
 
 interface Following {
   readonly git: GitFollower;

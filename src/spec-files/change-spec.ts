@@ -4,9 +4,9 @@ import { countText, type PoolCount } from '../model/cluster-spec/pool-count.ts';
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import { SKEP } from '../model/commands.ts';
 import { yamlProblem } from '../model/yaml-problem.ts';
-import { documentSpans, type EditResult, setInText, valueIn } from '../yaml-edit/yaml-text.ts';
 import { saveSpec } from './save-spec.ts';
 import type { LocatedSpec } from './spec-files.ts';
+import { documentSpans, type EditResult, setInText, valueIn } from './yaml-edit/yaml-text.ts';
 
 /** `--set path=value`, with the value not yet parsed. */
 export interface Assignment {

@@ -2,9 +2,9 @@ import { readFile, rm } from 'node:fs/promises';
 import { badInput, CliError } from '../base/exit.ts';
 import { replaceFile } from '../base/replace-file.ts';
 import { specText } from '../model/cluster-spec/text.ts';
-import { removeDocument } from '../yaml-edit/remove-document.ts';
-import { documentSpans } from '../yaml-edit/yaml-text.ts';
 import type { LocatedSpec } from './spec-files.ts';
+import { removeDocument } from './yaml-edit/remove-document.ts';
+import { documentSpans } from './yaml-edit/yaml-text.ts';
 
 /** Removes one YAML document from its file, and deletes the file if no document is left. */
 export async function dropDocument({ file, document }: LocatedSpec): Promise<'file' | 'document'> {

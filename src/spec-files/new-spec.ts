@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { badInput } from '../base/exit.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
-import { documentSpans, setInText, valueIn } from '../yaml-edit/yaml-text.ts';
 import { type Change, changeText, sizeChange } from './change-spec.ts';
 import { allLocatedSpecs, formatValidationErrors, type LocatedSpec, readSpecArgument } from './spec-files.ts';
+import { documentSpans, setInText, valueIn } from './yaml-edit/yaml-text.ts';
 
 export interface NewSpecOptions {
   readonly name: string;

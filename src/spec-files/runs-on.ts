@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseDocument } from 'yaml';
 import { runsOnManagers } from '../model/installed/layout.ts';
-import { documentSpans } from '../yaml-edit/yaml-text.ts';
 import { changeText } from './change-spec.ts';
 import { checkSpec } from './save-spec.ts';
+import { documentSpans } from './yaml-edit/yaml-text.ts';
 
 /** Sets and removes `spec.controller.runsOn` in the text of a spec file. Both keep the text if there is nothing to do. */
 

@@ -3,11 +3,11 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileS
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Failpoint } from '../../src/base/failpoint.ts';
-import { fileSetObject } from '../../src/launcher/bucket-files.ts';
-import { templateOf } from '../../src/launcher/stacks.ts';
+import { fileSetObject } from '../../src/install/aws/bucket-files.ts';
+import { templateOf } from '../../src/install/aws/stacks.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import type { AwsAccount } from '../../src/providers/aws-account.ts';
-import { clock, openEmptyAccount } from '../launcher/empty-account.ts';
+import { clock, openEmptyAccount } from '../install/aws/empty-account.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
 const BOTH = ['skep-account', 'skep-prod-Controller'];

@@ -1,16 +1,16 @@
 import { EXIT } from '../../base/exit.ts';
-import type { FileDestination } from '../../delivery/destination.ts';
-import { pushFiles } from '../../delivery/push.ts';
-import { bucketDestination } from '../../launcher/bucket-files.ts';
+import { bucketDestination } from '../../install/aws/bucket-files.ts';
 import {
   assertSameCluster,
   findControllerStack,
   type Launcher,
   missingStackError,
   outputsOf,
-} from '../../launcher/launcher.ts';
+} from '../../install/aws/launcher.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { FileDestination } from '../../spec-files/delivery/destination.ts';
+import { pushFiles } from '../../spec-files/delivery/push.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';

@@ -1,8 +1,14 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
-import type { Launcher } from '../../launcher/launcher.ts';
-import { deleteAccountStack, planRemoval, type Removal, remove, usersOfAccountStack } from '../../launcher/remove.ts';
-import { ACCOUNT_STACK } from '../../launcher/stacks.ts';
-import { forgetRegion } from '../../launcher/unfinished.ts';
+import type { Launcher } from '../../install/aws/launcher.ts';
+import {
+  deleteAccountStack,
+  planRemoval,
+  type Removal,
+  remove,
+  usersOfAccountStack,
+} from '../../install/aws/remove.ts';
+import { ACCOUNT_STACK } from '../../install/aws/stacks.ts';
+import { forgetRegion } from '../../install/aws/unfinished.ts';
 import { controllerStack } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';

@@ -1,8 +1,8 @@
 import { CliError } from '../../base/exit.ts';
-import { readControllerState } from '../../launcher/controller-state.ts';
-import { groupsOf, type Launcher, POLL_MS } from '../../launcher/launcher.ts';
-import { remedyFor, withRemedy } from '../../launcher/remedies.ts';
-import { describeMissingController } from '../../launcher/start-controller.ts';
+import { readControllerState } from '../../install/aws/controller-state.ts';
+import { groupsOf, type Launcher, POLL_MS } from '../../install/aws/launcher.ts';
+import { remedyFor, withRemedy } from '../../install/aws/remedies.ts';
+import { describeMissingController } from '../../install/aws/start-controller.ts';
 import { tableOf } from '../../model/aws-controller.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';

@@ -1,5 +1,5 @@
 import { CliError, Interrupted } from '../../base/exit.ts';
-import { findControllerStack, groupsOf, type Launcher } from '../../launcher/launcher.ts';
+import { findControllerStack, groupsOf, type Launcher } from '../../install/aws/launcher.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';

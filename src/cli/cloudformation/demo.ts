@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { shellQuote } from '../../base/shell-quote.ts';
-import { OWN_ROOT } from '../../installer/release-source.ts';
+import { OWN_ROOT } from '../../install/managers/release-source.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
-import type { SettingFlags } from '../../delivery/settings.ts';
+import type { SettingFlags } from '../../spec-files/delivery/settings.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parseDuration } from '../flags.ts';
@@ -46,11 +46,11 @@ export const addInstall: AddCommand = ({ program, context, action }) => {
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       if (flags.branch !== undefined && flags.git === undefined) throw badInput('--branch requires --git');
-      if (flags.git !== undefined) (await import('../../delivery/git/source.ts')).assertGitUrl(flags.git);
+      if (flags.git !== undefined) (await import('../../spec-files/delivery/git/source.ts')).assertGitUrl(flags.git);
       const [{ findOnInstance, withServers }, { install }, { readSettings }] = await Promise.all([
         import('../install/open-servers.ts'),
         import('../install/install.ts'),
-        import('../../delivery/settings.ts'),
+        import('../../spec-files/delivery/settings.ts'),
       ]);
       const notifyFile = flags.notifyFile ?? context.env.SKEP_NOTIFY_FILE;
       const options = {

@@ -1,5 +1,5 @@
 import { EXIT } from '../../base/exit.ts';
-import type { SettingFlags } from '../../delivery/settings.ts';
+import type { SettingFlags } from '../../spec-files/delivery/settings.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { withSettingOptions } from '../install/setting-flags.ts';
@@ -21,7 +21,7 @@ export const addPush: AddCommand = ({ program, context, action }) => {
       const [{ findOnInstance, withServers }, { push }, { readSettings }] = await Promise.all([
         import('../install/open-servers.ts'),
         import('../install/push.ts'),
-        import('../../delivery/settings.ts'),
+        import('../../spec-files/delivery/settings.ts'),
       ]);
       const paths = pathsOf(flags, context);
       const options = { settings: await readSettings(flags, context.cwd), force: flags.force === true };

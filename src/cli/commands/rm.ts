@@ -69,7 +69,7 @@ export const addRm: AddCommand = ({ program, context, action }) => {
 async function findOnAws(cluster: string, flags: Flags, paths: Paths) {
   const located = await findSpecIfDeclared(cluster, paths);
   const spec = located?.document.spec;
-  const { rememberedRegion } = await import('../../launcher/unfinished.ts');
+  const { rememberedRegion } = await import('../../install/aws/unfinished.ts');
   const declared = spec && runsOnInstance(spec) ? spec.spec.aws?.region : undefined;
   const region = located ? declared : (flags.region ?? (await rememberedRegion(cluster, paths)));
   if (located && !spec && /runsOn\W+Instance/.test(located.file.text))

@@ -156,7 +156,7 @@ async function followedBranchOf(flags: Flags, { env, cwd }: CliContext): Promise
     return undefined;
   }
   if (flags.demo) throw badInput('--demo cannot be used with --git');
-  const { assertGitUrl } = await import('../../delivery/git/source.ts');
+  const { assertGitUrl } = await import('../../spec-files/delivery/git/source.ts');
   if (!url.startsWith('file://')) assertGitUrl(url, "Use an SSH URL, or git's credential helper.");
   const checkout = resolve(cwd, flags.checkout ?? (env.SKEP_CHECKOUT || 'repository'));
   return { url, branch: flags.branch ?? (env.SKEP_BRANCH || undefined), checkout };

@@ -77,7 +77,7 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   const { specHashOf } = await import('../../model/desired.ts');
   const specHash = document.spec === null ? null : specHashOf(document.spec);
   const { name, spec } = document;
-  const { checkedOutCommit, localVersionOf } = await import('../../delivery/local-version.ts');
+  const { checkedOutCommit, localVersionOf } = await import('../../spec-files/delivery/local-version.ts');
   const checkedOut = await checkedOutCommit(file.path);
   const target = {
     for: flags.for,

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { badInput } from '../../base/exit.ts';
-import { isDraftForAws, previewDraft } from '../../launcher/launch-spec.ts';
+import { isDraftForAws, previewDraft } from '../../install/aws/launch-spec.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { minCountOf } from '../../model/cluster-spec/pool-count.ts';
 import { SKEP } from '../../model/commands.ts';

@@ -1,8 +1,8 @@
-import type { FileDestination } from '../../delivery/destination.ts';
-import { gitSourceIn } from '../../delivery/git/source.ts';
-import { managerDestination } from '../../installer/manager-files.ts';
+import { managerDestination } from '../../install/managers/manager-files.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { FileDestination } from '../../spec-files/delivery/destination.ts';
+import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { waitForCopy } from '../remote/find-leader.ts';

@@ -1,5 +1,5 @@
 import { badInput } from '../../base/exit.ts';
-import type { ServerAccess } from '../../installer/server-scripts.ts';
+import type { ServerAccess } from '../../install/managers/server-scripts.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';

@@ -3,12 +3,17 @@ import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import { ownerToRunAs } from '../../controller/store/owner.ts';
-import { removeKeys } from '../../installer/access.ts';
-import { findCopies } from '../../installer/find-copies.ts';
-import { readFileSet } from '../../installer/manager-files.ts';
-import { onEach, runOnServer } from '../../installer/server-scripts.ts';
-import { type ServerFacts, surveyServers } from '../../installer/survey.ts';
-import { assertLeaseIdle, localChanges, removeLease, serversOutsideSpec } from '../../installer/uninstall-checks.ts';
+import { removeKeys } from '../../install/managers/access.ts';
+import { findCopies } from '../../install/managers/find-copies.ts';
+import { readFileSet } from '../../install/managers/manager-files.ts';
+import { onEach, runOnServer } from '../../install/managers/server-scripts.ts';
+import { type ServerFacts, surveyServers } from '../../install/managers/survey.ts';
+import {
+  assertLeaseIdle,
+  localChanges,
+  removeLease,
+  serversOutsideSpec,
+} from '../../install/managers/uninstall-checks.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { keyComment, LEASE_CONFIG_NAME, runsOnManagers } from '../../model/installed/layout.ts';

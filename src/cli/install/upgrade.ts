@@ -1,8 +1,8 @@
 import { CliError } from '../../base/exit.ts';
-import { type Copies, findCopies, type Managers } from '../../installer/find-copies.ts';
-import { type Release, versionOfRelease } from '../../installer/release-source.ts';
-import { failuresOf, runOnServer } from '../../installer/server-scripts.ts';
-import type { ServerFacts } from '../../installer/survey.ts';
+import { type Copies, findCopies, type Managers } from '../../install/managers/find-copies.ts';
+import { type Release, versionOfRelease } from '../../install/managers/release-source.ts';
+import { failuresOf, runOnServer } from '../../install/managers/server-scripts.ts';
+import type { ServerFacts } from '../../install/managers/survey.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { printStderr } from '../command.ts';

@@ -1,5 +1,5 @@
 import { CliError } from '../../base/exit.ts';
-import { type Copy, describeAbsence, findCopies, type Managers } from '../../installer/find-copies.ts';
+import { type Copy, describeAbsence, findCopies, type Managers } from '../../install/managers/find-copies.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 

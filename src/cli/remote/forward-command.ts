@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { Command, Option } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { shellQuote } from '../../base/shell-quote.ts';
-import { onServer, WRAPPER } from '../../installer/server-scripts.ts';
+import { onServer, WRAPPER } from '../../install/managers/server-scripts.ts';
 import { SKEP } from '../../model/commands.ts';
 import { INSTALLED_HOME } from '../../model/installed/layout.ts';
 import { isoTime } from '../../model/iso-time.ts';

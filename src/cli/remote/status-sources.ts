@@ -1,6 +1,6 @@
 import { describeError } from '../../base/events.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { type Copy, describeAbsence, findCopies } from '../../installer/find-copies.ts';
+import { type Copy, describeAbsence, findCopies } from '../../install/managers/find-copies.ts';
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
-import { findCopies, type Managers } from '../../installer/find-copies.ts';
-import { onServer } from '../../installer/server-scripts.ts';
+import { findCopies, type Managers } from '../../install/managers/find-copies.ts';
+import { onServer } from '../../install/managers/server-scripts.ts';
 import { INSTANCE_STATE_DIRECTORY } from '../../model/aws-controller.ts';
 import { installedLayout } from '../../model/installed/layout.ts';
 import { describeProblem } from '../../model/problem.ts';

@@ -1,16 +1,16 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { usesSops } from '../../delivery/cluster-files.ts';
-import { gitSourceIn } from '../../delivery/git/source.ts';
-import { OWN_ROOT, OWN_TARGET, releaseInDirectory } from '../../installer/release-source.ts';
-import { routesIn } from '../../installer/routes.ts';
-import { type SyncOptions, type SyncResult, syncCopies } from '../../installer/sync-copies.ts';
+import { OWN_ROOT, OWN_TARGET, releaseInDirectory } from '../../install/managers/release-source.ts';
+import { routesIn } from '../../install/managers/routes.ts';
+import { type SyncOptions, type SyncResult, syncCopies } from '../../install/managers/sync-copies.ts';
 import { destinationText } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
 import { createServers } from '../../providers/hosts/servers.ts';
 import { readStatus } from '../../report/status-files.ts';
+import { usesSops } from '../../spec-files/delivery/cluster-files.ts';
+import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import type { LeaderContext, LeaderTask } from './leader-tasks.ts';
 
 /** Checking for a change reads only local state. */

@@ -10,8 +10,6 @@ import type { ObserverAlerts } from '../../controller/installed/observer-alerts.
 import { runGrantedTerm } from '../../controller/loop/controller.ts';
 import { PLANNER } from '../../controller/reconcile.ts';
 import type { FileSetStore } from '../../controller/store/file-sets.ts';
-import { fileSetTarget } from '../../delivery/git/file-set-target.ts';
-import { createGitFollower } from '../../delivery/git/follow.ts';
 import { type FileSet, fileSetId } from '../../model/installed/file-set.ts';
 import { SWARM_LEASE_PLACE } from '../../model/installed/layout.ts';
 import { PUSHED_PATHS } from '../../model/installed/routes.ts';
@@ -20,6 +18,8 @@ import { readReceivers } from '../../notify/receivers.ts';
 import { targetOn } from '../../providers/hosts/installed/other-managers.ts';
 import { checkRevokedScript, KEY_REVOKED, revokeKeysScript } from '../../providers/hosts/installed/revoke-keys.ts';
 import type { Tunnels } from '../../providers/remote/ssh/tunnels.ts';
+import { fileSetTarget } from '../../spec-files/delivery/git/file-set-target.ts';
+import { createGitFollower } from '../../spec-files/delivery/git/follow.ts';
 import type { Metrics } from '../../web/metrics.ts';
 import { withControllerParts } from '../manage-clusters.ts';
 import { buildProvider } from '../providers.ts';

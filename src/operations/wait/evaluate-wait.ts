@@ -1,9 +1,9 @@
-import type { LocalVersion } from '../../delivery/local-version.ts';
 import type { GitStatus } from '../../model/status/fleet-status.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import { withFirstCause } from '../../model/status/service-causes.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
+import type { LocalVersion } from '../../spec-files/delivery/local-version.ts';
 import { unrequestedRestores } from './awaited-restores.ts';
 
 /** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */

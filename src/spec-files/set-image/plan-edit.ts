@@ -4,7 +4,7 @@ import { decodeText } from '../../base/text-file.ts';
 import { readEnvFile } from '../../controller/stacks/env-file.ts';
 import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
 import { suggestService } from '../../model/service/suggest-service.ts';
-import { setInText } from '../../yaml-edit/yaml-text.ts';
+import { setInText } from '../yaml-edit/yaml-text.ts';
 import type { ComposeService } from './compose-services.ts';
 import { withVariable } from './env-edit.ts';
 import { interpolate, referencesIn, repositoryOf, solveFor, withFallback, withLiteralEnd } from './image-template.ts';

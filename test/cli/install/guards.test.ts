@@ -2,17 +2,17 @@ import { describe, expect, it } from 'vitest';
 import { publishFiles } from '../../../src/cli/install/install.ts';
 import type { OpenServers } from '../../../src/cli/install/open-servers.ts';
 import { currentFiles } from '../../../src/cli/install/plan-install.ts';
-import { encodeFile } from '../../../src/delivery/cluster-files.ts';
-import { authorizeKeys } from '../../../src/installer/access.ts';
-import { routeFiles } from '../../../src/installer/routes.ts';
+import { authorizeKeys } from '../../../src/install/managers/access.ts';
+import { routeFiles } from '../../../src/install/managers/routes.ts';
 import {
   assertLeaseIdle,
   localChanges,
   removeLease,
   serversOutsideSpec,
-} from '../../../src/installer/uninstall-checks.ts';
+} from '../../../src/install/managers/uninstall-checks.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, type Files, layerDigest } from '../../../src/model/installed/file-set.ts';
+import { encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
 import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 

@@ -2,11 +2,11 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
-import { decodeFile, encodeFile } from '../../../src/delivery/cluster-files.ts';
-import { routeFiles } from '../../../src/installer/routes.ts';
+import { routeFiles } from '../../../src/install/managers/routes.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import type { Intent } from '../../../src/model/record.ts';
+import { decodeFile, encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { put } from '../support/status-builder.ts';
 

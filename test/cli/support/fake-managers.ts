@@ -1,13 +1,13 @@
 import { text } from 'node:stream/consumers';
-import { encodeFile } from '../../../src/delivery/cluster-files.ts';
-import { type ScriptName, scriptText } from '../../../src/installer/server-scripts.ts';
-import type { ServerFacts } from '../../../src/installer/survey.ts';
+import { type ScriptName, scriptText } from '../../../src/install/managers/server-scripts.ts';
+import type { ServerFacts } from '../../../src/install/managers/survey.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, headOf, layerDigest, type PublishRequest } from '../../../src/model/installed/file-set.ts';
 import type { Route } from '../../../src/model/installed/routes.ts';
 import type { ControllerFile } from '../../../src/model/status/fleet-status.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { Servers } from '../../../src/providers/servers.ts';
+import { encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { createCliHarness } from './cli-context.ts';
 import { aController, aStatus, put } from './status-builder.ts';
 

@@ -1,0 +1,72 @@
+import { parse } from 'yaml';
+import { badInput } from '../../base/exit.ts';
+import { type ControllerOutputs, INSTANCE_USER } from '../../model/aws-controller.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { isArm } from '../../model/cluster-spec/warnings.ts';
+import { changeText } from '../../spec-files/change-spec.ts';
+import type { Draft } from '../../spec-files/new-spec.ts';
+import { checkSpec } from '../../spec-files/save-spec.ts';
+import { nodesOf } from './estimate.ts';
+
+/** The Docker version of new clusters. skep's tests run it on their nodes. */
+const ENGINE_VERSION = '28.5';
+export const DEFAULT_TABLE = 'skep';
+
+/** What the processor of a cluster's nodes selects. The controller has the same one, so that both use one release. */
+const PLATFORMS = {
+  x64: { target: 'linux-x64', image: '/aws/service/debian/release/13/latest/amd64', controllerType: 't3.small' },
+  arm64: { target: 'linux-arm64', image: '/aws/service/debian/release/13/latest/arm64', controllerType: 't4g.small' },
+} as const;
+export type Platform = (typeof PLATFORMS)[keyof typeof PLATFORMS];
+
+export function platformOf(spec: ClusterSpec): Platform {
+  const [first, ...others] = nodesOf(spec).map(({ type }) => isArm(type));
+  if (others.some((each) => each !== first))
+    throw badInput('The instance types mix Arm and x86 processors, but all nodes of a cluster use the same image.');
+  return PLATFORMS[first ? 'arm64' : 'x64'];
+}
+
+/** Whether skep itself provides `spec.aws`. */
+export function isDraftForAws(text: string): boolean {
+  const { provider, aws } = specIn(text);
+  return provider === 'aws' && aws === undefined;
+}
+
+const specIn = (text: string): { provider?: unknown; aws?: unknown; engine?: { version?: unknown } } =>
+  parse(text, { logLevel: 'error' })?.spec ?? {};
+
+type Outputs = Pick<ControllerOutputs, 'TableName' | 'VpcId' | 'SubnetIds' | 'NodeSecurityGroup' | 'KeyName'>;
+type Agent = { readonly source: string; readonly sha256: string };
+
+/** Adds what the controller's stack provides. */
+export function completeDraft(
+  { name, text }: Draft,
+  { region, image, outputs, agent }: { region: string; image: string; outputs: Outputs; agent: Agent },
+): string {
+  const { TableName, VpcId, SubnetIds, NodeSecurityGroup, KeyName } = outputs;
+  const aws = {
+    region,
+    templateVersion: 2,
+    ...(TableName !== DEFAULT_TABLE && { tableName: TableName }),
+    image: { ssm: image },
+    keyName: KeyName,
+    access: { ssh: { user: INSTANCE_USER } },
+    network: { vpcId: VpcId, subnetIds: SubnetIds.split(','), securityGroupIds: [NodeSecurityGroup] },
+    agent,
+  };
+  return changeText(text, name, [
+    ...(specIn(text).engine?.version ? [] : [{ path: 'spec.engine.version', value: ENGINE_VERSION }]),
+    { path: 'spec.controller.runsOn', value: 'Instance' },
+    { path: 'spec.aws', value: aws },
+  ]).text;
+}
+
+/** Validates a draft before anything is created, with placeholders for what does not exist yet. */
+export function previewDraft(draft: Draft, region: string): string {
+  const [VpcId, SubnetIds, NodeSecurityGroup] = ['vpc-00000000', 'subnet-00000000', 'sg-00000000'] as const;
+  const outputs = { TableName: DEFAULT_TABLE, VpcId, SubnetIds, NodeSecurityGroup, KeyName: 'key' };
+  const agent = { source: 'https://example.com/skep.tgz', sha256: 'f'.repeat(64) };
+  const text = completeDraft(draft, { region, image: PLATFORMS.x64.image, outputs, agent });
+  checkSpec(draft.shown, text, draft.name);
+  return text;
+}

@@ -1,0 +1,85 @@
+import { CliError } from '../../base/exit.ts';
+import { type ControllerOutputs, controllerStack } from '../../model/aws-controller.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { headOf } from '../../model/installed/file-set.ts';
+import {
+  collectClusterFiles,
+  describeChanges,
+  filterFiles,
+  isProjectPath,
+} from '../../spec-files/delivery/cluster-files.ts';
+import type { FileDestination } from '../../spec-files/delivery/destination.ts';
+import { rememberPush } from '../../spec-files/delivery/last-push.ts';
+import { planFiles, publishPlannedFiles } from '../../spec-files/delivery/plan-files.ts';
+import { saveSpec } from '../../spec-files/save-spec.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { bucketDestination } from './bucket-files.ts';
+import { completeDraft } from './launch-spec.ts';
+import { type Launcher, outputsOf } from './launcher.ts';
+import { type LaunchPlan, locate } from './plan-launch.ts';
+import { ensureAccountStack, ensureStack, templateOf } from './stacks.ts';
+import { awaitLeader, startController } from './start-controller.ts';
+import { forgetRegion, rememberRegion } from './unfinished.ts';
+import { uploadRelease } from './upload-release.ts';
+
+export interface Launched {
+  readonly spec: ClusterSpec;
+  readonly outputs: ControllerOutputs;
+  /** The ID of the controller's release. */
+  readonly release: string;
+  /** The value of `spec.aws.agent` that matches the controller. */
+  readonly agent: { readonly source: string; readonly sha256: string };
+}
+
+/** Carries out a plan, and resolves once the controller runs with its files. Every step is safe to repeat. */
+export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Launched> {
+  const { account, cluster, paths, clock, by, report } = launcher;
+  const { request, version, platform } = plan;
+  if (!('document' in request.spec)) await rememberRegion(cluster, account.region, paths);
+  const { TableName = '', ControllerPolicy = '' } = (await ensureAccountStack(plan.table, launcher)).outputs;
+  const parameters = { ClusterName: cluster, TableName, ControllerPolicy, InstanceType: platform.controllerType };
+  const stack = await ensureStack(controllerStack(cluster), templateOf('controller'), async () => parameters, launcher);
+  const outputs = outputsOf(stack);
+  if (outputs === null) throw new CliError(`The stack ${stack.name} was not created by skep.`);
+  const [bucket, table] = [account.bucket(outputs.Bucket), account.table(outputs.TableName)];
+
+  const { Release = '', ReleaseSha256 = '', ImageId = '' } = stack.parameters;
+  const onUpload = (): void => report(`uploading skep ${version?.release.id}`);
+  const wanted = version
+    ? {
+        Release: version.release.id,
+        ReleaseSha256: await uploadRelease(bucket, version.release, onUpload),
+        ImageId: version.image,
+      }
+    : { Release, ReleaseSha256, ImageId };
+  const agent = { source: `${outputs.ReleasesUrl}/${wanted.Release}.tgz`, sha256: wanted.ReleaseSha256 };
+
+  let [located, planned] = [request.spec, plan.files];
+  if (!('document' in located)) {
+    const text = completeDraft(located, { region: account.region, image: platform.image, outputs, agent });
+    await saveSpec({ ...located, before: null, after: text });
+    located = locate(located, text);
+    planned = await planFiles({ located, pushed: null, settings: request.settings.files, git: null }, paths, launcher);
+  }
+  await forgetRegion(cluster, paths);
+
+  // The files come first: to a controller, an empty directory looks like a removed spec.
+  const destination = bucketDestination(bucket, clock);
+  if (planned)
+    await publishPlannedFiles(destination, { cluster, planned, isFirst: plan.isFirstPush, by }, paths, launcher);
+  else if (plan.estimate !== null) await rememberIfOwn(located, destination, launcher);
+  await startController(wanted, table, launcher);
+  const sequence = (await destination.read())?.sequence ?? 0;
+  await awaitLeader(table, launcher, ({ files }) => files >= sequence);
+  return { spec: located.document.spec as ClusterSpec, outputs, agent, release: wanted.Release };
+}
+
+/** An interrupted run may have published the files without recording that, and the next push would then be refused. */
+async function rememberIfOwn(located: LocatedSpec, destination: FileDestination, { cluster, paths }: Launcher) {
+  const set = await destination.read();
+  if (!set?.pushed) return;
+  const { files } = set.pushed;
+  const { files: own } = collectClusterFiles(located, paths.specs, files);
+  if (describeChanges(filterFiles(files, isProjectPath), own).length === 0)
+    await rememberPush(cluster, { files, own, head: headOf(set) }, paths);
+}

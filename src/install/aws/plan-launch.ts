@@ -1,0 +1,163 @@
+import { CliError } from '../../base/exit.ts';
+import { controllerStack } from '../../model/aws-controller.ts';
+import { parseFile } from '../../model/cluster-spec/parse.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { SKEP } from '../../model/commands.ts';
+import { filesOf } from '../../model/installed/file-set.ts';
+import { isNewerMinor, minorOf } from '../../model/installed/writer-version.ts';
+import type { AwsStack } from '../../providers/aws-account.ts';
+import { hostKeyStep } from '../../spec-files/delivery/git/source.ts';
+import { type FilesRequest, type PlannedFiles, planFiles } from '../../spec-files/delivery/plan-files.ts';
+import { assertSopsKey } from '../../spec-files/delivery/push.ts';
+import type { Settings } from '../../spec-files/delivery/settings.ts';
+import type { Draft } from '../../spec-files/new-spec.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { findRelease, type Release, versionOfRelease } from '../managers/release-source.ts';
+import { bucketDestination } from './bucket-files.ts';
+import { assertKnownSizes, describeEstimate, describeInstances, nodesOf } from './estimate.ts';
+import { DEFAULT_TABLE, type Platform, platformOf, previewDraft } from './launch-spec.ts';
+import { assertSameCluster, clusterStacksIn, type Launcher, missingStackError, outputsOf } from './launcher.ts';
+import { ACCOUNT_STACK, ACCOUNT_VERSION, accountVersionOf, isCreated } from './stacks.ts';
+
+export interface LaunchRequest {
+  /** A draft is completed and saved once the controller's stack exists. */
+  readonly spec: Draft | LocatedSpec;
+  /** Whether a running controller is replaced by this version of skep, on the current image. */
+  readonly upgrades: boolean;
+  /** The values of `--archive`, absolute. */
+  readonly archives: readonly string[];
+  /** A temporary directory, which the caller removes. */
+  readonly work: string;
+  readonly settings: Settings;
+  readonly git: FilesRequest['git'];
+}
+
+export interface LaunchPlan {
+  readonly request: LaunchRequest;
+  /** For the prompt. Empty if there is nothing to confirm. */
+  readonly steps: readonly string[];
+  /** Null unless the nodes are yet to be created. */
+  readonly estimate: string | null;
+  readonly table: string;
+  readonly platform: Platform;
+  /** Null keeps what the stack has. */
+  readonly version: { readonly release: Release; readonly image: string } | null;
+  /** Null if the controller has its files, and no flag changes them. */
+  readonly files: PlannedFiles | null;
+  readonly isFirstPush: boolean;
+}
+
+const CONTROLLER_DISK_GIB = 10;
+
+/** Compares the account with the request, and refuses what cannot succeed. Changes nothing. */
+export async function planLaunch(request: LaunchRequest, launcher: Launcher): Promise<LaunchPlan> {
+  const { account, cluster, paths, clock, env } = launcher;
+  const located =
+    'document' in request.spec ? request.spec : locate(request.spec, previewDraft(request.spec, account.region));
+  const spec = located.document.spec as ClusterSpec;
+  const platform = platformOf(spec);
+  const stacks = await account.stacks();
+  const [shared, own] = [stacks.get(ACCOUNT_STACK), stacks.get(controllerStack(cluster))];
+  const table = shared?.outputs.TableName ?? (env.SKEP_TABLE || DEFAULT_TABLE);
+  const outputs = outputsOf(own);
+  if (own?.status.startsWith('DELETE'))
+    throw new CliError(`${cluster} is being deleted. To finish that first: ${SKEP.rm(cluster)}`);
+  const current = outputs && (await bucketDestination(account.bucket(outputs.Bucket), clock).read());
+  const record = (await account.table(table).exists()) ? await account.table(table).record(cluster) : null;
+  if ('document' in request.spec) {
+    if (!outputs) throw await missingStackError(launcher);
+    assertSameCluster(located, outputs);
+  } else if (current || record || clusterStacksIn(stacks, cluster).length > 0)
+    throw new CliError(
+      `A cluster named ${cluster} already exists in ${await account.describe()}, region ${account.region}, but its spec is not in ${paths.specs}. Use the directory with its spec, or choose another name.`,
+    );
+
+  const { settings, git } = request;
+  const pushed = current?.pushed?.files ?? null;
+  const hasFiles = pushed === null || git !== null || settings.descriptions.length > 0;
+  const files = hasFiles ? await planFiles({ located, pushed, settings: settings.files, git }, paths, launcher) : null;
+  if (files)
+    assertSopsKey({ ...(current && filesOf(current)), ...files.remote?.files, ...files.project, ...files.settings });
+
+  const installed = own?.parameters.Release || null;
+  // An update that is in progress may still be rolled back.
+  const isInstalled = installed !== null && /^UPDATE_(ROLLBACK_)?COMPLETE/.test(own?.status ?? '');
+  if (!isInstalled) assertKnownSizes(nodesOf(spec));
+  const version = isInstalled && !request.upgrades ? null : await findVersion(request, platform, launcher);
+  if (version) assertCompatible(version.release, installed, record?.text ?? null, spec);
+  const controller = { count: 1, type: platform.controllerType, diskGiB: CONTROLLER_DISK_GIB };
+  const steps = [
+    ...accountSteps(shared, table),
+    !isCreated(own) && `create the stack ${controllerStack(cluster)}: a VPC, a private bucket and an SSH key`,
+    !('document' in request.spec) && `write the spec to ${located.file.shown}`,
+    ...settings.descriptions.map((description) => `send ${description} to the controller`),
+    git && files?.git && `deploy every commit of the branch ${files.git.branch} of ${files.git.url}`,
+    git && files?.git && hostKeyStep(files.git),
+    ...(installed === null
+      ? [
+          `launch the controller, skep ${version?.release.version}, on ${describeInstances([controller])}`,
+          `launch the nodes, ${describeInstances(nodesOf(spec))}, with Debian 13 and Docker ${spec.spec.engine.version}`,
+        ]
+      : [version && own && upgradeStep(own, version)]),
+  ].filter((step) => typeof step === 'string');
+  const estimate = installed === null ? describeEstimate([controller, ...nodesOf(spec)]) : null;
+  return { request, steps, estimate, table, platform, version, files, isFirstPush: pushed === null };
+}
+
+/** The spec in a text that may not have been saved. */
+export function locate({ name, path, shown }: Draft, text: string): LocatedSpec {
+  const file = { path, shown, text, ...parseFile(shown, text) };
+  const document = file.documents.find((each) => each.name === name);
+  if (!document) throw new Error(`${shown} has no spec of ${name}`);
+  return { file, document };
+}
+
+async function findVersion({ archives, work }: LaunchRequest, { target, image }: Platform, launcher: Launcher) {
+  const { account, report, signal } = launcher;
+  return {
+    image: await account.parameter(image),
+    release: await findRelease({ target, archives, work, signal, onProgress: report }),
+  };
+}
+
+function accountSteps(stack: AwsStack | undefined, table: string): readonly string[] {
+  if (!isCreated(stack))
+    return [
+      `create the stack ${ACCOUNT_STACK}, which all clusters share: the DynamoDB table ${table} and IAM policies`,
+    ];
+  return accountVersionOf(stack) < ACCOUNT_VERSION
+    ? [
+        `update the IAM policies in the stack ${ACCOUNT_STACK} to version ${ACCOUNT_VERSION}, with its current parameters`,
+      ]
+    : [];
+}
+
+function upgradeStep({ parameters }: AwsStack, { release, image }: NonNullable<LaunchPlan['version']>): string | null {
+  const running = versionOfRelease(parameters.Release ?? '');
+  const isOlder = release.version.localeCompare(running, 'en', { numeric: true }) < 0;
+  const direction = isOlder ? ', which is a downgrade' : '';
+  const changes = [
+    ...(parameters.Release === release.id ? [] : [`skep ${parameters.Release} → ${release.id}${direction}`]),
+    ...(parameters.ImageId === image ? [] : [`image ${parameters.ImageId} → ${image}`]),
+  ];
+  return changes.length === 0 ? null : `replace the controller's instance (${changes.join(', ')}); no node is replaced`;
+}
+
+/** The version of the agent in a spec, if it comes from a release that skep uploaded. */
+export const agentVersionOf = ({ spec }: ClusterSpec): string | null =>
+  /\/releases\/([^/]+)-[0-9a-f]{12}\.tgz$/.exec(spec.aws?.agent?.source ?? '')?.[1] ?? null;
+
+/** @param record the text of the cluster's record, whose spec is the one that the nodes run */
+function assertCompatible({ version }: Release, installed: string | null, record: string | null, local: ClusterSpec) {
+  if (installed !== null && isNewerMinor(versionOfRelease(installed), version))
+    throw new CliError(
+      `The controller runs skep ${versionOfRelease(installed)}, and skep ${version} cannot use the state that it wrote. Use skep ${minorOf(installed)} or later.`,
+    );
+  const agent = agentVersionOf(record === null ? local : (JSON.parse(record) as { spec: ClusterSpec }).spec);
+  const [major = 0, minor = 0] = agent?.split('.').map(Number) ?? [];
+  const next = `${major}.${minor + 1}`;
+  if (agent !== null && isNewerMinor(version, next))
+    throw new CliError(
+      `The nodes run the agent of skep ${agent}, and the controller may be only one minor version ahead of them. Install skep ${next} first, and then run the command that it prints, which upgrades the agents by replacing the nodes one at a time.`,
+    );
+}

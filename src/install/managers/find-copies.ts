@@ -1,0 +1,128 @@
+import { z } from 'zod';
+import type { Clock } from '../../base/clock.ts';
+import { CliError } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import { ON_SERVER, SKEP, withName } from '../../model/commands.ts';
+import { MANAGERS } from '../../model/ids.ts';
+import { type CopyReport, copyReportSchema } from '../../model/installed/copy-report.ts';
+import { decodeFile } from '../../spec-files/delivery/cluster-files.ts';
+import { runOnServer, type ServerAccess } from './server-scripts.ts';
+
+/** A cluster's servers. Those in the manager pool are asked first, or all if none is in that pool. */
+export interface Managers extends ServerAccess {
+  readonly machines: readonly { readonly name: string; readonly pool: string | null }[];
+}
+
+/** The skep that is installed on one manager. */
+export interface Copy {
+  readonly machine: string;
+  /** Null unless the process is running. */
+  readonly report: CopyReport | null;
+  /** The text of its status files, by file name. */
+  readonly files: Readonly<Record<string, string>>;
+  /** True if the cluster's status was written in the current term. A new leader starts with its predecessor's. */
+  readonly hasCurrentStatus: boolean;
+  /** How far the server's clock is behind this computer's, to within a second. */
+  readonly clockLagMs: number;
+}
+
+export interface Copies {
+  readonly copies: readonly Copy[];
+  /** One line for each server that did not respond. */
+  readonly failures: readonly string[];
+  readonly leader: (Copy & { readonly report: CopyReport }) | null;
+  /** The leader, or else the copy whose status is the most current. Null if none was found. */
+  readonly best: Copy | null;
+}
+
+const REPORT_FILE = '_copy.json';
+/** A running copy rewrites its report every five seconds. */
+const MAX_REPORT_AGE_MS = 20_000;
+/** Longer than a login through a bastion. */
+const REQUEST_TIMEOUT_MS = 20_000;
+
+const reportFileSchema = copyReportSchema.extend({ at: z.number() });
+const responseSchema = z.object({ value: copyReportSchema });
+const statusTermSchema = z.object({ status: z.object({ controller: z.object({ term: z.number() }) }) });
+const ROLE_ORDER = ['leader', 'observer', 'standby', 'starting', undefined, 'excluded'];
+
+async function readCopy(
+  access: ServerAccess,
+  machine: string,
+  { clock }: { readonly clock: Clock },
+): Promise<Copy | null> {
+  const status = `${access.cluster}.json`;
+  const names = [REPORT_FILE, status, '_controller.json', '_source.json'];
+  const options = { limitMs: REQUEST_TIMEOUT_MS };
+  const { value } = await runOnServer(access, machine, 'report', { FILES: names.join(' ') }, options);
+  if (value('installed') === '') return null;
+  const now = Number(value('now')) * 1_000;
+  const files = Object.fromEntries(names.flatMap((name) => (value(name) ? [[name, decodeFile(value(name))]] : [])));
+  const response = parseJson(responseSchema, decodeFile(value('response')));
+  const report = response ? { ...response.value, at: now } : parseJson(reportFileSchema, files[REPORT_FILE] ?? '');
+  if (report !== null && report.cluster !== access.cluster) return null;
+  const isRunning = report !== null && value('active') === 'yes' && now - report.at < MAX_REPORT_AGE_MS;
+  const statusTerm = parseJson(statusTermSchema, files[status] ?? '')?.status.controller.term;
+  return {
+    machine,
+    report: isRunning ? report : null,
+    files,
+    hasCurrentStatus: statusTerm !== undefined && statusTerm === report?.term,
+    clockLagMs: clock.now() - now,
+  };
+}
+
+/** Asks the managers at once. Unless `all` is set, returns as soon as the leader responds, so a dead server costs no time. */
+export async function findCopies(
+  managers: Managers,
+  context: { readonly clock: Clock },
+  { all = false } = {},
+): Promise<Copies> {
+  const found = new AbortController();
+  const access = { ...managers, signal: AbortSignal.any([managers.signal, found.signal]) };
+  const copies: Copy[] = [];
+  const failures: string[] = [];
+  const asked = new Set<string>();
+
+  async function ask(machine: string): Promise<void> {
+    if (asked.has(machine)) return;
+    asked.add(machine);
+    try {
+      const copy = await readCopy(access, machine, context);
+      if (copy) copies.push(copy);
+      else if (all) failures.push(`${machine}: skep is not installed`);
+      if (copy?.report?.role === 'leader' && !all) found.abort();
+      // The local spec may be ahead of the swarm, or behind it.
+      else if (copy?.report?.leader && !all) await ask(copy.report.leader);
+    } catch (error) {
+      if (error instanceof CliError) failures.push(error.message);
+      else if (!found.signal.aborted) throw error;
+    }
+  }
+  const inPool = managers.machines.filter(({ pool }) => pool === MANAGERS);
+  await Promise.all((inPool.length > 0 ? inPool : managers.machines).map(({ name }) => ask(name)));
+
+  const rank = ({ report }: Copy): number => ROLE_ORDER.indexOf(report?.role);
+  const termOf = ({ report }: Copy): number => report?.term ?? 0;
+  copies.sort((a, b) => rank(a) - rank(b) || termOf(b) - termOf(a) || (a.machine < b.machine ? -1 : 1));
+  const [best = null] = copies;
+  const leader = best?.report?.role === 'leader' ? { ...best, report: best.report } : null;
+  return { copies, failures: failures.sort(), leader, best };
+}
+
+/** Why no running copy was found. */
+export function describeAbsence(cluster: string, { copies, failures }: Copies): string {
+  if (copies.length === 0 && failures.length === 0)
+    return `The spec of ${cluster} sets spec.controller.runsOn: Managers, but skep is not installed on any manager. To install it: ${SKEP.install(cluster)}`;
+  const stopped = copies.map(({ machine, report }) =>
+    report
+      ? `${machine}: ${report.problem ?? `skep has the role ${report.role}`}`
+      : `${machine}: skep is not running. For details, run there: ${ON_SERVER.showControllerLog()}`,
+  );
+  const reasons = [
+    `Cannot reach the controller of ${cluster}:`,
+    ...[...failures, ...stopped].sort().map((reason) => withName(reason, cluster)),
+  ].join('\n  ');
+  if (copies.length > 0) return reasons;
+  return `${reasons}\nIf a colleague has replaced the managers, pull the spec. Only if all managers are permanently lost, rebuild the cluster: see docs/guides/disaster-recovery.md#if-skep-ran-on-the-managers`;
+}

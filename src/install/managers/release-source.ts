@@ -1,0 +1,141 @@
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync } from 'node:fs';
+import { mkdir, readdir, readFile, stat } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import process from 'node:process';
+import { pipeline } from 'node:stream/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { badInput, CliError } from '../../base/exit.ts';
+import { lastLine } from '../../base/tail.ts';
+
+/** A release of skep for one kind of server. */
+export interface Release {
+  /** `VERSION-DIGEST`, the name of its directory on a manager. The same content always has the same ID. */
+  readonly id: string;
+  readonly version: string;
+  /** Packs the release on first use, because a repeated installation may have nothing to upload. */
+  archive(): Promise<{ readonly path: string; readonly sha256: string }>;
+}
+
+export interface ReleaseRequest {
+  /** E.g. `linux-x64`. */
+  readonly target: string;
+  /** The values of `--archive`, absolute. */
+  readonly archives: readonly string[];
+  /** A temporary directory, which the caller removes. */
+  readonly work: string;
+  readonly onProgress: (text: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** The directory with this skep's package.json. */
+export const OWN_ROOT = resolve(fileURLToPath(new URL('../../../', import.meta.url)));
+export const OWN_TARGET = `${process.platform}-${process.arch}`;
+
+/** The top level of a release. An installation directory may also have the user's own files, which must not be sent. */
+const ENTRIES = 'LICENSE LICENSE.node bin dist docs manifests node node_modules package.json programs skep'.split(' ');
+
+const run = promisify(execFile);
+const detailOf = (error: unknown): string => {
+  const { stderr = '', message } = error as Error & { readonly stderr?: string };
+  return lastLine(stderr) || lastLine(message);
+};
+
+/**
+ * Finds the release to install: the archive that the operator named, this skep itself if it is a release for the same
+ * system, or one that is assembled from this clone or npm package.
+ */
+export async function findRelease(request: ReleaseRequest, root = OWN_ROOT): Promise<Release> {
+  const { target, archives, work, signal } = request;
+  if (archives.length > 0) {
+    const archive = archives.find((path) => basename(path).includes(target));
+    if (archive === undefined) throw badInput(`The managers need ${target}, but no --archive has that in its name.`);
+    return releaseInArchive(archive, signal);
+  }
+  const directory = join(work, target);
+  await mkdir(directory, { recursive: true });
+  if (target === OWN_TARGET && existsSync(join(root, 'node'))) return releaseInDirectory(root, directory, signal);
+  const advice = `Pass --archive skep-VERSION-${target}.tgz. To build it, run npm run release in a clone of skep on Linux.`;
+  const stage = join(root, 'build/stage-release.mjs');
+  if (!existsSync(stage)) throw badInput(`The managers need ${target}, but this skep is for ${OWN_TARGET}. ${advice}`);
+  request.onProgress(
+    `Downloading Node.js and SQLite for ${target} with npm. This takes about a minute, without further output.`,
+  );
+  await run(process.execPath, [stage, target, directory], { signal }).catch((error) => {
+    signal.throwIfAborted();
+    throw new CliError(`Cannot assemble a release for ${target}: ${detailOf(error)}\n${advice}`);
+  });
+  return releaseInDirectory(join(directory, 'skep'), directory, signal);
+}
+
+async function releaseInArchive(path: string, signal: AbortSignal): Promise<Release> {
+  const version = await run('tar', ['-xOf', path, 'skep/package.json'], { signal })
+    .then(({ stdout }) => versionIn(stdout))
+    .catch((error) => {
+      signal.throwIfAborted();
+      throw badInput(`${path} is not a release of skep: ${detailOf(error)}`);
+    });
+  const sha256 = await sha256Of(path);
+  return { id: `${version}-${sha256.slice(0, 12)}`, version, archive: async () => ({ path, sha256 }) };
+}
+
+/** @param id defaults to one that is computed from the content */
+export async function releaseInDirectory(
+  directory: string,
+  work: string,
+  signal: AbortSignal,
+  id?: string,
+): Promise<Release> {
+  const version = versionIn(await readFile(join(directory, 'package.json'), 'utf8'));
+  let packed: ReturnType<Release['archive']> | null = null;
+  async function pack(): ReturnType<Release['archive']> {
+    const path = join(work, 'release.tgz');
+    const members = ENTRIES.map((entry) => join(basename(directory), entry));
+    // Without this variable, tar on macOS adds a ._ file for each file with extended attributes.
+    const env = { ...process.env, COPYFILE_DISABLE: '1' };
+    await run('tar', ['-czf', path, '-C', dirname(directory), ...members], { env, signal }).catch((error) => {
+      signal.throwIfAborted();
+      throw new CliError(`Cannot pack ${directory}: ${detailOf(error)}`);
+    });
+    return { path, sha256: await sha256Of(path) };
+  }
+  return {
+    id: id ?? `${version}-${(await digestOf(directory)).slice(0, 12)}`,
+    version,
+    archive() {
+      packed ??= pack();
+      return packed;
+    },
+  };
+}
+
+/** The version becomes part of a path on the managers. */
+function versionIn(manifest: string): string {
+  const { version } = JSON.parse(manifest) as { readonly version?: unknown };
+  if (typeof version !== 'string' || !/^\d+\.\d+\.\d+[\w.+-]*$/.test(version)) throw new Error('it has no version');
+  return version;
+}
+
+/** Depends only on the paths and contents of the files, unlike the checksum of an archive. */
+async function digestOf(directory: string): Promise<string> {
+  const hash = createHash('sha256');
+  async function add(entry: string): Promise<void> {
+    const path = join(directory, entry);
+    const info = await stat(path);
+    if (info.isFile()) hash.update(`${entry}\0${info.size}\0`).update(await readFile(path));
+    else for (const name of (await readdir(path)).sort()) await add(`${entry}/${name}`);
+  }
+  for (const entry of ENTRIES) await add(entry);
+  return hash.digest('hex');
+}
+
+async function sha256Of(path: string): Promise<string> {
+  const hash = createHash('sha256');
+  await pipeline(createReadStream(path), hash);
+  return hash.digest('hex');
+}
+
+/** The version in a release's ID. */
+export const versionOfRelease = (id: string): string => id.replace(/-[0-9a-f]{12}$/, '');

@@ -1,0 +1,34 @@
+import { parseJson } from '../../base/parse-json.ts';
+import type { Files } from '../../model/installed/file-set.ts';
+import { knownHostsOf, PUSHED_PATHS, type Route, routesSchema, sshConfigOf } from '../../model/installed/routes.ts';
+import { decodeFile, encodeFile } from '../../spec-files/delivery/cluster-files.ts';
+
+/** How the routes from the managers to the servers are stored in a file set. */
+
+export const routesIn = (files: Files): readonly Route[] =>
+  parseJson(routesSchema, decodeFile(files[PUSHED_PATHS.routes])) ?? [];
+
+export const routeFiles = (routes: readonly Route[]): Files => ({
+  [PUSHED_PATHS.routes]: encodeFile(JSON.stringify(routes)),
+  [PUSHED_PATHS.sshConfig]: encodeFile(sshConfigOf(routes)),
+  [PUSHED_PATHS.knownHosts]: encodeFile(knownHostsOf(routes)),
+});
+
+/** How long the leader keeps trying to clean up a server that was removed from the spec. */
+const REMOVED_ROUTE_RETENTION_MS = 7 * 24 * 3_600_000;
+
+/** Updates the routes for the servers that the spec lists now. `fresh` takes precedence over `previous`. Pure. */
+export function mergeRoutes(
+  previous: readonly Route[],
+  fresh: readonly Route[],
+  declared: readonly string[],
+  now: number,
+): readonly Route[] {
+  const kept = previous
+    .filter(({ name }) => fresh.every((route) => route.name !== name))
+    .flatMap(({ removedAt, ...route }): Route[] => {
+      if (declared.includes(route.name)) return [route];
+      return now - (removedAt ?? now) < REMOVED_ROUTE_RETENTION_MS ? [{ ...route, removedAt: removedAt ?? now }] : [];
+    });
+  return [...fresh, ...kept].sort((a, b) => (a.name < b.name ? -1 : 1));
+}

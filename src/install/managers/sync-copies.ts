@@ -1,0 +1,147 @@
+import { CliError } from '../../base/exit.ts';
+import type { InstalledConfig } from '../../model/installed/layout.ts';
+import type { Route } from '../../model/installed/routes.ts';
+import {
+  authorizeKeys,
+  type ManagerKey,
+  probeReachability,
+  removeKeys,
+  unreachedTargets,
+  verifyLogins,
+} from './access.ts';
+import { setUpCopy, uploadRelease } from './add-copies.ts';
+import { missingPrerequisites, type Needs } from './prerequisites.ts';
+import type { Release } from './release-source.ts';
+import { failuresOf, runOnServer, type ServerAccess } from './server-scripts.ts';
+import { type ServerFacts, type Survey, surveyServers } from './survey.ts';
+
+/** The leader's work: a copy of skep on every manager and on no other server, and only their keys authorized. */
+
+export interface CopiesState {
+  readonly config: InstalledConfig;
+  readonly routes: readonly Route[];
+  /** Managers that were declared lost. A recovery owns their copies and keys. */
+  readonly lost: readonly string[];
+  /** The servers that the accepted spec lists, or that skep is still removing from the swarm. */
+  readonly inUse: readonly string[];
+}
+
+export interface CopiesPlan {
+  readonly managers: readonly ServerFacts[];
+  /** Managers without a complete installation, or with a wiped one. */
+  readonly install: readonly ServerFacts[];
+  /** Servers with a copy that are certainly not managers. */
+  readonly remove: readonly ServerFacts[];
+  /** The machines whose keys must not be authorized anywhere. */
+  readonly revoke: readonly string[];
+  /** Servers that have left the cluster, from which all keys are removed. */
+  readonly retire: readonly ServerFacts[];
+  /** The other servers that responded. */
+  readonly targets: readonly Route[];
+}
+
+/** Pure. A server whose role is unknown keeps what it has. */
+export function planCopies({ config, routes, lost, inUse }: CopiesState, { reached }: Survey): CopiesPlan {
+  const servers = reached.filter(({ name }) => !lost.includes(name));
+  const hasLeft = (name: string): boolean =>
+    !inUse.includes(name) && routes.some((route) => route.name === name && route.removedAt !== undefined);
+  const isOurs = ({ copy }: ServerFacts): boolean => (copy?.config?.cluster ?? config.cluster) === config.cluster;
+  const demoted = servers.filter(({ name, role }) => name !== config.machine && ['worker', 'none'].includes(role));
+  const managers = servers.filter(({ name, role }) => role === 'manager' && !hasLeft(name));
+  const gone = routes.filter(({ name }) => hasLeft(name) && !lost.includes(name));
+  return {
+    managers,
+    install: managers.filter(({ copy }) => !copy?.current || copy.isWiped),
+    remove: demoted.filter((server) => server.copy !== null && isOurs(server)),
+    revoke: [...new Set([...demoted, ...gone].map(({ name }) => name))],
+    retire: servers.filter(({ name }) => hasLeft(name)),
+    targets: routes.filter(({ name }) => !hasLeft(name) && servers.some((server) => server.name === name)),
+  };
+}
+
+export interface SyncOptions extends CopiesState {
+  readonly needs: Needs;
+  /** The leader's own release, and the kind of server that it is for. */
+  readonly release: Release;
+  readonly target: string;
+}
+
+export interface SyncResult {
+  readonly installed: readonly string[];
+  readonly removed: readonly string[];
+  /** Servers that no longer accept the managers' keys, and need no further cleanup. */
+  readonly retired: readonly string[];
+  readonly failures: readonly string[];
+  /** False if a server did not respond or its role is unknown, so that a retry is due soon. */
+  readonly isComplete: boolean;
+}
+
+export async function syncCopies(access: ServerAccess, options: SyncOptions): Promise<SyncResult> {
+  const { routes, config, release } = options;
+  const survey = await surveyServers(access, routes);
+  const plan = planCopies(options, survey);
+  const routeOf = (name: string): Route => routes.find((route) => route.name === name) as Route;
+  const [installed, removed, retired, failures] = [[], [], [], []] as [string[], string[], string[], string[]];
+  async function forEach<T>(items: readonly T[], step: (item: T) => Promise<unknown>): Promise<void> {
+    failures.push(...(await failuresOf(items, step)));
+  }
+
+  await forEach(plan.remove, async ({ name }) => {
+    await runOnServer(access, name, 'remove', { UNLESS_MANAGER: 'yes' });
+    removed.push(name);
+  });
+  await forEach(plan.targets, ({ name }) => removeKeys(access, name, plan.revoke));
+  // Without the keys, the leader could never retry a removal that failed.
+  const clean = plan.retire.filter((server) => !plan.remove.includes(server) || removed.includes(server.name));
+  await forEach(clean, async ({ name }) => {
+    await removeKeys(access, name, 'all');
+    retired.push(name);
+  });
+
+  const keys: ManagerKey[] = plan.managers.flatMap(({ name, copy }) =>
+    copy?.current && !copy.isWiped && copy.publicKey ? [{ route: routeOf(name), publicKey: copy.publicKey }] : [],
+  );
+  const prepared: string[] = [];
+  await forEach(plan.install, async (server) => {
+    if (!server.copy?.current) {
+      const problems = [...missingPrerequisites(server, options.needs), ...otherProcessor(server, options.target)];
+      if (problems.length > 0) throw new CliError(problems.join('; '));
+      await uploadRelease(access, server, release);
+    }
+    keys.push(await setUpCopy(access, { ...server, route: routeOf(server.name) }, config, routes));
+    prepared.push(server.name);
+  });
+  let isFullyConnected = true;
+  // Also for existing copies: a server may have been down when a key was added.
+  await forEach([keys], async () => {
+    const names = keys.map(({ route }) => route.name);
+    const reachability = await probeReachability(access, names, plan.targets);
+    isFullyConnected = unreachedTargets(reachability, plan.targets).length === 0;
+    failures.push(...(await authorizeKeys(access, keys, plan.targets, reachability)));
+  });
+  await forEach(prepared, async (name) => {
+    await verifyLogins(access, [name], plan.targets);
+    await runOnServer(access, name, 'start', { RELEASE: release.id });
+    installed.push(name);
+  });
+
+  const unreachable = survey.unreachable.filter(({ name }) => options.inUse.includes(name));
+  const refusing = survey.unreachable.filter(
+    ({ name, reason }) => !options.inUse.includes(name) && reason.includes('Permission denied'),
+  );
+  return {
+    installed,
+    removed,
+    retired: [...retired, ...refusing.map(({ name }) => name).filter((name) => plan.revoke.includes(name))],
+    failures,
+    isComplete:
+      isFullyConnected &&
+      unreachable.length === 0 &&
+      survey.reached.every(({ role, copy }) => role !== 'unknown' || !copy),
+  };
+}
+
+const otherProcessor = ({ name, target }: ServerFacts, own: string): readonly string[] =>
+  target === null || target === own
+    ? []
+    : [`${name}: the server needs a release for ${target}, but the leader has ${own}`];

@@ -1,0 +1,84 @@
+import type { Clock } from '../../base/clock.ts';
+import { describeError } from '../../base/events.ts';
+import { badInput, CliError } from '../../base/exit.ts';
+import { SKEP } from '../../model/commands.ts';
+import {
+  type FileSet,
+  type FileSetHead,
+  headOf,
+  layerDigest,
+  MAX_FILE_SET_BYTES,
+  type PublishRequest,
+  type PublishResult,
+} from '../../model/installed/file-set.ts';
+
+/** Where the file set of one cluster is stored for its controller. */
+export interface FileDestination {
+  /** For messages, e.g. the name of a manager. */
+  readonly name: string;
+  /** Null if nothing has been published. */
+  read(): Promise<FileSet | null>;
+  /** Replaces one layer. Resolves once the result is durable. */
+  publish(request: PublishRequest): Promise<PublishResult>;
+}
+
+/** A file set that is stored as one object with conditional writes. */
+export interface FileSetObject {
+  readonly name: string;
+  /** Null if the object does not exist. */
+  get(): Promise<{ readonly set: FileSet; readonly etag: string } | null>;
+  /** Returns false if the object no longer has this ETag, or exists although `etag` is null. */
+  put(set: FileSet, etag: string | null): Promise<boolean>;
+}
+
+/** Each attempt starts over from the file set that another writer has just stored. */
+const MAX_ATTEMPTS = 3;
+const TOO_LARGE = `the limit is ${(MAX_FILE_SET_BYTES * 0.75) / 2 ** 20} MB`;
+
+export function objectDestination(object: FileSetObject, clock: Clock): FileDestination {
+  async function publish({ layer, files, commit, by, base }: PublishRequest): Promise<PublishResult> {
+    const digest = layerDigest(files);
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      const { set: current = null, etag = null } = (await object.get()) ?? {};
+      const replaced = current && headOf(current)[layer];
+      if (current && replaced?.digest === digest && replaced.commit === commit)
+        return { kind: 'unchanged', head: headOf(current) };
+      if (base !== undefined && base !== (replaced?.digest ?? null) && digest !== replaced?.digest)
+        return { kind: 'conflict', current: replaced };
+      const [sequence, at] = [(current?.sequence ?? 0) + 1, clock.now()];
+      const set = { git: null, pushed: null, ...current, sequence, [layer]: { files, digest, commit, by, at } };
+      if (JSON.stringify(set).length > MAX_FILE_SET_BYTES)
+        return { kind: 'failed', reason: `the files are too large: ${TOO_LARGE}` };
+      if (await object.put(set, etag)) return { kind: 'published', head: headOf(set) };
+    }
+    return { kind: 'failed', reason: `${object.name} changed during every attempt to update it` };
+  }
+  return {
+    name: object.name,
+    read: async () => (await object.get())?.set ?? null,
+    publish: (request) => publish(request).catch((error) => ({ kind: 'failed', reason: describeError(error) })),
+  };
+}
+
+/** The layer was replaced after the sender had read it. */
+export class ConcurrentPush extends CliError {}
+
+/** Publishes for a command: rejects with a message for the operator unless the layer is stored. */
+export async function publishLayer(
+  destination: FileDestination,
+  cluster: string,
+  request: PublishRequest,
+): Promise<FileSetHead> {
+  if (JSON.stringify(request).length > MAX_FILE_SET_BYTES)
+    throw badInput(`The cluster's files are too large: ${TOO_LARGE}.`);
+  const result = await destination.publish(request);
+  if (result.kind === 'failed') throw new CliError(`The files were not published: ${result.reason}`);
+  if (result.kind !== 'conflict') return result.head;
+  const author = result.current?.by ?? 'someone else';
+  const stored = (await destination.read())?.[request.layer];
+  if (stored?.digest === result.current?.digest)
+    throw new ConcurrentPush(`A push by ${author} arrived first. Nothing was sent: try again.`);
+  throw new CliError(
+    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}`,
+  );
+}

@@ -1,0 +1,147 @@
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, realpath, rm } from 'node:fs/promises';
+import { basename, join, relative } from 'node:path';
+import type { Caller } from '../../../base/caller.ts';
+import { runGit } from '../../../base/git.ts';
+import type { GitSource } from '../../../model/installed/routes.ts';
+import { encodeFile } from '../cluster-files.ts';
+import { causeIn, diagnose, GitProblem, type Remedies } from './failure.ts';
+import { assertUnfiltered, CHECK_FILTERS, parseFilters } from './filters.ts';
+
+/** Pipelines without access to the controller read the status files from this branch, if the repository has it. */
+const STATUS_BRANCH = 'refs/heads/skep-status';
+const GIT_TIMEOUT_MS = 120_000;
+const SOURCE_REF = 'refs/skep/source';
+const STATUS_REF = 'refs/skep/status';
+
+export interface GitCloneOptions extends Caller {
+  /** Belongs to the clone. It is only a cache. */
+  readonly directory: string;
+  /** An existing repository that receives the branch's full history. By default, the cache has the latest commit. */
+  readonly gitDir?: string;
+  readonly source: GitSource;
+  readonly remedies: Remedies;
+}
+
+export interface Commit {
+  readonly hash: string;
+  readonly author: string;
+}
+
+/** A controller's clone. It unpacks each commit in a directory that the controller does not read, for inspection. */
+export interface GitClone {
+  readonly source: GitSource;
+  readonly remedies: Remedies;
+  /** The specs directory of the fetched commit. */
+  readonly specs: string;
+  /** Fetches and unpacks the branch's latest commit, whether or not it descends from the previous one. */
+  fetch(): Promise<Commit>;
+  /** Rejects if one of these files, by absolute path, needs a git filter that did not run. Ignores missing files. */
+  assertUsable(paths: readonly string[]): Promise<void>;
+  /** Those of these paths, relative to the repository's root, that the fetched commit ignores and does not track. */
+  ignored(paths: readonly string[]): Promise<readonly string[]>;
+  /** Removes the cache, which a killed git or a full disk may have damaged. */
+  discard(): Promise<void>;
+  /**
+   * Replaces these files on the status branch.
+   * @param isComplete removes all other files. Otherwise those of other controllers are retained.
+   */
+  publishStatus(files: readonly string[], isComplete: boolean): Promise<void>;
+}
+
+export function createGitClone(options: GitCloneOptions): GitClone {
+  const { directory, source, remedies, env, signal } = options;
+  const [tree, index] = [join(directory, 'tree'), join(directory, 'index')];
+  const gitDir = options.gitDir ?? join(tree, '.git');
+  const specs = join(tree, source.path);
+  const extraEnv = {
+    ...{ GIT_DIR: gitDir, GIT_WORK_TREE: tree, GIT_INDEX_FILE: index },
+    ...{ GIT_AUTHOR_NAME: 'skep', GIT_AUTHOR_EMAIL: 'skep@localhost' },
+    ...{ GIT_COMMITTER_NAME: 'skep', GIT_COMMITTER_EMAIL: 'skep@localhost' },
+  };
+  const run = (args: readonly string[], input = '') =>
+    runGit(tree, args, { env, extraEnv, input, limitMs: GIT_TIMEOUT_MS, signal });
+
+  async function git(args: readonly string[], input = ''): Promise<string> {
+    const { code, stdout, stderr } = await run(args, input);
+    signal.throwIfAborted();
+    if (code !== 0) throw diagnose(stderr, source, remedies);
+    return stdout.toString().trim();
+  }
+  const depth = options.gitDir ? [] : ['--depth=1'];
+  const fetchRef = (ref: string, local: string) =>
+    git(['fetch', '--quiet', '--no-tags', '--no-recurse-submodules', ...depth, '--', source.url, `+${ref}:${local}`]);
+
+  async function discard(): Promise<void> {
+    for (const path of [index, `${index}.lock`, tree]) await rm(path, { recursive: true, force: true });
+  }
+
+  return {
+    source,
+    remedies,
+    specs,
+    discard,
+
+    async fetch() {
+      // Without the index, git would not remove the files of an earlier commit.
+      if (!existsSync(index)) await discard();
+      await mkdir(tree, { recursive: true, mode: 0o700 });
+      if (!existsSync(gitDir)) await git(['init', '--quiet']);
+      await fetchRef(`refs/heads/${source.branch}`, SOURCE_REF);
+      await git(['read-tree', '--reset', '-u', SOURCE_REF]);
+      const [hash = '', author = ''] = (await git(['log', '-1', '--format=%H%n%an', SOURCE_REF])).split('\n');
+      return { hash, author: author.slice(0, 200) };
+    },
+
+    async assertUsable(paths) {
+      const root = await realpath(tree);
+      const resolved = await Promise.all(paths.map((path) => realpath(path).catch(() => '')));
+      const inside = resolved.filter((path) => path.startsWith(`${root}/`));
+      const input = inside.map((path) => `${relative(root, path)}\0`).join('');
+      const attributes = parseFilters(await git(CHECK_FILTERS, input));
+      const [files, filters]: [Record<string, string>, Record<string, string>] = [{}, {}];
+      for (const [i, path] of inside.entries()) {
+        const [name, filter] = [relative(root, path), attributes[i]];
+        files[name] = encodeFile(await readFile(path).catch(() => ''));
+        if (filter && (await run(['config', '--get-regexp', `^filter[.]${filter}[.]`])).code !== 0)
+          filters[name] = filter;
+      }
+      assertUnfiltered(files, filters);
+    },
+
+    async ignored(paths) {
+      const found: string[] = [];
+      // One at a time, because git fails for a path below a symbolic link.
+      for (const path of paths) if ((await run(['check-ignore', '--quiet', `./${path}`])).code === 0) found.push(path);
+      signal.throwIfAborted();
+      return found;
+    },
+
+    async publishStatus(files, isComplete) {
+      const existing = files.filter((file) => existsSync(file));
+      if (existing.length === 0 || (await git(['ls-remote', '--', source.url, STATUS_BRANCH])) === '') return;
+      await fetchRef(STATUS_BRANCH, STATUS_REF);
+      const names = existing.map((file) => basename(file));
+      const blobs = (await git(['hash-object', '-w', '--no-filters', '--stdin-paths'], existing.join('\n'))).split(
+        '\n',
+      );
+      const own = names.map((name, i) => `100644 blob ${blobs[i]}\t${name}`);
+      const others = (isComplete ? [] : (await git(['ls-tree', STATUS_REF])).split('\n')).filter(
+        (line) => /\t[^_].*\.json$/.test(line) && !names.some((name) => line.endsWith(`\t${name}`)),
+      );
+      const root = await git(['mktree'], `${[...others, ...own].join('\n')}\n`);
+      const [previous, previousRoot] = (await git(['rev-parse', STATUS_REF, `${STATUS_REF}^{tree}`])).split('\n');
+      if (root === previousRoot) return;
+      // One commit without a parent, so that the branch does not grow.
+      const commit = await git(['commit-tree', '-m', 'Status of the clusters', root]);
+      const lease = `--force-with-lease=${STATUS_BRANCH}:${previous}`;
+      const { code, stderr } = await run(['push', '--quiet', lease, '--', source.url, `${commit}:${STATUS_BRANCH}`]);
+      // Another cluster's controller pushed first. The next poll publishes on top of its commit.
+      if (code === 0 || stderr.includes('stale info')) return;
+      throw new GitProblem(
+        causeIn(stderr),
+        "give the controller's key write access to that branch, or delete the branch",
+      );
+    },
+  };
+}

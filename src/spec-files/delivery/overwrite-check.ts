@@ -1,0 +1,82 @@
+import type { Caller } from '../../base/caller.ts';
+import { CliError } from '../../base/exit.ts';
+import { runGit } from '../../base/git.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { FileSet, Files } from '../../model/installed/file-set.ts';
+import type { Paths } from '../../model/paths.ts';
+import { dayAndTime } from '../../report/time.ts';
+import { describeChanges, filterFiles, isProjectPath, specsPath } from './cluster-files.ts';
+import { filesAt, ignoredPaths } from './git/work-tree.ts';
+import { digestOf, readLastPush } from './last-push.ts';
+
+/** How many commits are searched for the files of a push that had uncommitted changes. */
+const MAX_COMMITS = 20;
+
+/** Refuses to replace or remove a pushed file that this directory has neither pushed itself nor has in its history. */
+export async function assertNoUnseenPush(
+  cluster: string,
+  { pushed, git }: FileSet,
+  project: Files,
+  paths: Paths,
+  caller: Caller,
+): Promise<void> {
+  if (pushed === null) return;
+  const last = await readLastPush(cluster, paths, pushed.files);
+  const unknown = Object.entries(pushed.files).flatMap(([path, content]) => {
+    if (!isProjectPath(path) || project[path] === content || git?.files[path] !== undefined) return [];
+    const known = last?.own[path] ?? (path in project ? undefined : last?.retained[path]);
+    return known === digestOf(content) ? [] : path;
+  });
+  if (unknown.length === 0) return;
+  // Outside of a work tree, or without git, there is no history.
+  const seen = await seenInHistory(pushed, unknown, paths.specs, caller).catch((): readonly string[] => []);
+  const isUnseen = (path: string): boolean => unknown.includes(path) && !seen.includes(path);
+  const changes = describeChanges(filterFiles(pushed.files, isUnseen), filterFiles(project, isUnseen));
+  if (changes.length === 0) return;
+  const ignored = await ignoredPaths(paths.specs, unknown.filter(isUnseen), caller).catch((): readonly string[] => []);
+  const remedies = [
+    ...(ignored.length < changes.length ? ['Pull or merge those changes first.'] : []),
+    ...ignored.map(
+      (path) =>
+        `git ignores ${specsPath(path)}: get the current version from whoever pushed it. If you remove your copy from the directory instead, the controller keeps its own.`,
+    ),
+  ];
+  throw new CliError(
+    [
+      `The controller has files that did not come from this directory or its git history (last push: ${pushed.by}, ${dayAndTime(pushed.at)}). Your push would have:`,
+      ...changes.map((line) => `  ${line}`),
+      `Nothing was sent. ${remedies.join(' ')} To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
+    ].join('\n'),
+  );
+}
+
+/** Those of `paths` whose pushed version is in an ancestor of HEAD. */
+async function seenInHistory(
+  { commit, at, files }: NonNullable<FileSet['pushed']>,
+  paths: readonly string[],
+  specs: string,
+  caller: Caller,
+): Promise<readonly string[]> {
+  const ignored = await ignoredPaths(specs, paths, caller);
+  const tracked = paths.filter((path) => !ignored.includes(path));
+  if (commit !== null) {
+    const { code } = await runGit(specs, ['merge-base', '--is-ancestor', '--end-of-options', commit, 'HEAD'], caller);
+    if (code !== 0) return [];
+    const onceTracked = await filesAt(specs, commit, ignored, caller);
+    return [...tracked, ...ignored.filter((path) => onceTracked[path] === files[path])];
+  }
+  // The files were pushed first and committed later. An earlier commit proves nothing: the push may have been a rollback.
+  const since = `--since=${new Date(at - 1_000).toISOString()}`;
+  const { stdout } = await runGit(specs, ['rev-list', '--reverse', since, 'HEAD', '--', '.'], caller);
+  const seen = new Set<string>();
+  for (const later of stdout.toString().split('\n').filter(Boolean).slice(0, MAX_COMMITS)) {
+    const committed = await filesAt(
+      specs,
+      later,
+      tracked.filter((path) => !seen.has(path)),
+      caller,
+    );
+    for (const [path, content] of Object.entries(committed)) if (content === files[path]) seen.add(path);
+  }
+  return [...seen];
+}

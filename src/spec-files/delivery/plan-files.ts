@@ -1,0 +1,135 @@
+import type { Caller } from '../../base/caller.ts';
+import type { Clock } from '../../base/clock.ts';
+import { badInput, CliError } from '../../base/exit.ts';
+import { parseFile } from '../../model/cluster-spec/parse.ts';
+import type { Files } from '../../model/installed/file-set.ts';
+import { type GitSource, PUSHED_PATHS } from '../../model/installed/routes.ts';
+import type { Paths } from '../../model/paths.ts';
+import { withoutRunsOn } from '../runs-on.ts';
+import type { LocatedSpec } from '../spec-files.ts';
+import {
+  collectClusterFiles,
+  decodeFile,
+  describeChanges,
+  encodeFile,
+  filterFiles,
+  isProjectPath,
+  projectPath,
+  specsPath,
+} from './cluster-files.ts';
+import { type FileDestination, publishLayer } from './destination.ts';
+import { gitSourceIn, sshHostOf } from './git/source.ts';
+import { cleanCommitOf, describeGitSource, type RemoteFiles, readRemoteFiles } from './git/work-tree.ts';
+import { rememberPush } from './last-push.ts';
+import { projectFilesToPush } from './push.ts';
+
+export interface FilesRequest {
+  /** The spec as the installation will save it. */
+  readonly located: LocatedSpec;
+  /** The pushed layer on the managers. Null before the first installation. */
+  readonly pushed: Files | null;
+  readonly settings: Files;
+  readonly git: { readonly url: string; readonly branch: string | undefined } | null;
+}
+
+/** What an installation publishes. */
+export interface PlannedFiles {
+  /** Null to keep the project files that the managers have: an upgrade must not deploy local edits. */
+  readonly project: Files | null;
+  readonly settings: Files;
+  /** The repository that the managers poll afterwards. */
+  readonly git: GitSource | null;
+  /** Set if that repository is new. */
+  readonly remote: RemoteFiles | null;
+}
+
+export async function planFiles(
+  request: FilesRequest,
+  paths: Paths,
+  caller: Caller & { readonly clock: Clock },
+): Promise<PlannedFiles> {
+  const { located, pushed, settings } = request;
+  if (request.git === null) {
+    const project = pushed === null ? await projectFilesToPush(located, {}, false, paths, caller) : null;
+    return { project, settings, git: gitSourceIn(pushed ?? {}), remote: null };
+  }
+  if (sshHostOf(request.git.url) !== null && !(PUSHED_PATHS.gitKey in { ...pushed, ...settings }))
+    throw badInput(
+      `The controller needs a deploy key for ${request.git.url}. Create one with ssh-keygen -t ed25519 -N '' -f FILE, add FILE.pub to the repository with read access, and pass --git-key-file FILE.`,
+    );
+  const git = await describeGitSource(paths.specs, request.git, caller.clock.now(), caller);
+  const withGit = { ...settings, [PUSHED_PATHS.git]: encodeFile(JSON.stringify(git)) };
+  const before = gitSourceIn(pushed ?? {});
+  if (before?.url === git.url && before.branch === git.branch && before.path === git.path)
+    return { project: null, settings: withGit, git, remote: null };
+  const project = await projectFilesToPush(located, pushed ?? {}, true, paths, caller);
+  const remote = await committedFiles(located, project, git, paths, caller);
+  return { project, settings: withGit, git, remote };
+}
+
+/** Refuses unless the branch has the same files as this directory, so that the first poll changes nothing. */
+async function committedFiles(
+  located: LocatedSpec,
+  ignored: Files,
+  git: GitSource,
+  { specs }: Paths,
+  caller: Caller,
+): Promise<RemoteFiles> {
+  const { files, missing } = collectClusterFiles(located, specs, ignored);
+  const tracked = filterFiles(files, (path) => !(path in ignored));
+  const remote = await readRemoteFiles(specs, git, Object.keys(tracked), caller);
+  const specFile = projectPath(specs, located.file.path);
+  const name = located.document.name ?? '';
+  // The installation itself adds spec.controller, and the file may also declare other clusters.
+  const specIn = (content: string | undefined): string => {
+    const { documents } = parseFile(specFile, withoutRunsOn(decodeFile(content), name));
+    return JSON.stringify(documents.find((document) => document.name === name)?.spec ?? null);
+  };
+  const differs = (path: string): boolean =>
+    path === specFile ? specIn(tracked[path]) !== specIn(remote.files[path]) : tracked[path] !== remote.files[path];
+  const different = [...Object.keys(tracked).filter(differs), ...missing.filter((path) => !(path in ignored))];
+  if (different.length > 0)
+    throw badInput(
+      `These files differ from the branch ${git.branch} of ${git.url}: ${different.map(specsPath).join(', ')}. Commit and push them, or pull. Nothing was changed.`,
+    );
+  return { commit: remote.commit, files: tracked };
+}
+
+export interface Publication {
+  readonly cluster: string;
+  readonly planned: PlannedFiles;
+  /** More files outside of the project, such as the routes to the servers. */
+  readonly extra?: Files;
+  /** The plan assumed that nothing has been pushed. */
+  readonly isFirst: boolean;
+  /** The operator. */
+  readonly by: string;
+}
+
+/** Publishes what `planFiles` returned. Safe to repeat. */
+export async function publishPlannedFiles(
+  destination: FileDestination,
+  { cluster, planned, extra, isFirst, by }: Publication,
+  paths: Paths,
+  caller: Caller,
+): Promise<void> {
+  const { pushed = null } = (await destination.read()) ?? {};
+  const changes = describeChanges(filterFiles(pushed?.files ?? {}, isProjectPath), planned.project ?? {});
+  if (isFirst && pushed !== null && changes.length > 0)
+    throw new CliError(
+      `This run was planned as a first installation, but ${destination.name} has files that ${pushed.by} pushed. They were not replaced.`,
+    );
+  if (planned.remote) await publishLayer(destination, cluster, { layer: 'git', ...planned.remote, by });
+  const kept = filterFiles(pushed?.files ?? {}, (path) => planned.project === null || !isProjectPath(path));
+  const files = { ...kept, ...planned.settings, ...extra, ...planned.project };
+  const ownCommit = planned.project && !planned.git ? await cleanCommitOf(paths.specs, caller) : null;
+  const commit = planned.project ? ownCommit : (pushed?.commit ?? null);
+  const head = await publishLayer(destination, cluster, {
+    layer: 'pushed',
+    files,
+    commit,
+    by,
+    base: pushed?.digest ?? null,
+  });
+  if (planned.project) await rememberPush(cluster, { files, own: planned.project, head }, paths);
+}

@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import { ACCOUNT_VERSION } from '../../../src/install/aws/stacks.ts';
+import { isAllowed as isAllowedFor } from '../../providers/aws/policies.ts';
+import { readTemplate } from '../../support/aws/cloudformation-template.ts';
+import { createPolicyJudge, type InstanceRole } from '../../support/aws/recorded-calls.ts';
+
+const judge = createPolicyJudge({ Bucket: 'bucket', KeyPairId: 'key-1' });
+const arn = (service: string, path: string): string => `arn:aws:${service}:eu-west-3:123456789012:${path}`;
+const call = (action: string, resource: string, isSigned = true) => ({
+  from: 'i-1',
+  action,
+  resource,
+  isSigned,
+  context: {},
+});
+const [RELEASE, FILES] = ['arn:aws:s3:::bucket/releases/1.tgz', 'arn:aws:s3:::bucket/files/set.json'];
+const OWN_STACK = arn('cloudformation', 'stack/skep-prod-Controller/id');
+const OWN_GROUP = arn('autoscaling', 'autoScalingGroup:id:autoScalingGroupName/skep-prod-Controller');
+
+it.each<[InstanceRole, string, string, boolean]>([
+  ['controller', 's3:GetObject', FILES, true],
+  ['controller', 's3:PutObject', FILES, true],
+  ['controller', 's3:PutObject', RELEASE, false],
+  ['controller', 'ssm:GetParameter', arn('ssm', 'parameter/ec2/keypair/key-1'), true],
+  ['controller', 'ssm:GetParameter', arn('ssm', 'parameter/ec2/keypair/key-2'), false],
+  ['controller', 'cloudformation:SignalResource', OWN_STACK, true],
+  ['controller', 'cloudformation:DeleteStack', OWN_STACK, false],
+  ['controller', 'cloudformation:CreateChangeSet', OWN_STACK, false],
+  ['controller', 'autoscaling:SetDesiredCapacity', OWN_GROUP, false],
+  ['controller', 'ecr:GetAuthorizationToken', '*', true],
+  ['controller', 'ecr:BatchGetImage', arn('ecr', 'repository/shop'), true],
+  ['controller', 'ecr:PutImage', arn('ecr', 'repository/shop'), false],
+  ['manager', 's3:GetObject', FILES, false],
+  ['manager', 'ssm:GetParameter', arn('ssm', 'parameter/ec2/keypair/key-1'), false],
+])('may the %s call %s on %s: %s', async (role, action, resource, expected) =>
+  expect(await judge(role, call(action, resource))).toBe(expected),
+);
+
+it("an unsigned request gets only a release, and only through the VPC's endpoint", async () => {
+  const get = (object: string, endpoint: string | null) =>
+    judge('worker', call('s3:GetObject', object, false), endpoint);
+  const results = [get(RELEASE, 'vpce-1'), get(RELEASE, 'vpce-2'), get(RELEASE, null), get(FILES, 'vpce-1')];
+  expect(await Promise.all(results)).toEqual([true, false, false, false]);
+});
+
+it("the role of the cluster's stacks can neither open the controller's security groups nor pass its role", async () => {
+  const { Resources } = readTemplate('controller');
+  const network = Object.values(Resources).filter(({ Type }) => /::(SecurityGroup|VPC|Subnet|RouteTable)$/.test(Type));
+  for (const { Properties } of network)
+    expect(Properties.Tags).toEqual([{ Key: 'Name', Value: { Ref: 'AWS::StackName' } }]);
+  const open = (name: string) =>
+    isAllowedFor('stacks', {
+      action: 'ec2:AuthorizeSecurityGroupIngress',
+      resource: arn('ec2', 'security-group/sg-1'),
+      context: { 'aws:RequestedRegion': 'eu-west-3', 'aws:ResourceTag/Name': name },
+    });
+  expect([await open('skep-prod-Controller'), await open('skep prod')]).toEqual([false, true]);
+  expect(Resources.Role?.Properties.Path).toBeUndefined();
+});
+
+it('the account template has the version to which skep upgrades', () =>
+  expect(readTemplate('account').Outputs.Version?.Value).toBe(String(ACCOUNT_VERSION)));
