@@ -31,6 +31,7 @@ module.exports = {
       '^src/(?!base|docker|model/(commands|problem|hosts/unreachable-cause|cluster-spec/network))',
       'the Docker client does not depend on its callers',
     ),
+    never('compose-only-loads', '^src/compose', '^src/(?!base|model|docker|compose)', 'loading files needs no cluster'),
     never('reports-are-read', '^src/report', '^src/(?!base|model|report)', 'reports are rendered from status files'),
     never(
       'messages-are-reports',
@@ -133,7 +134,7 @@ module.exports = {
     never(
       'no-upward',
       '^src/providers',
-      '^src/(controller|cli|notify|operations|report|web)',
+      '^src/(compose|controller|cli|notify|operations|report|web)',
       'providers do not know who calls',
     ),
     never(

@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../base/result.ts';
+import { composeValue, type EnvAssignment, EnvFileError, envAssignments, type Position } from '../compose/env-file.ts';
 import { nearest } from '../model/cluster-spec/suggest.ts';
 import type { SpecValidationError } from '../model/validation-error.ts';
-import { composeValue, type EnvAssignment, EnvFileError, envAssignments, type Position } from './stacks/env-file.ts';
 
 /**
  * Parses the file that `spec.backups.env` names. Pure. Messages never contain a value.

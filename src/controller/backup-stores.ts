@@ -2,12 +2,12 @@ import { readFile } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { RunProgram } from '../base/run-program.ts';
+import { createSopsDecryptor, isSopsEncrypted } from '../compose/sops.ts';
 import { isSimulated } from '../model/provider-traits.ts';
 import { formatValidationError } from '../model/validation-error.ts';
 import type { ClusterRef } from '../providers/refs.ts';
 import type { BackupRepository } from '../providers/service-data.ts';
 import { parseBackupEnv } from './backup-env.ts';
-import { createSopsDecryptor, isSopsEncrypted } from './stacks/sops.ts';
 
 /** Provides the address and credentials of a cluster's restic repository. */
 export interface BackupStores {

@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { readEnvFile } from '../controller/stacks/env-file.ts';
+import { readEnvFile } from '../compose/env-file.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import type { LocatedSpec } from './spec-files.ts';
 

@@ -3,7 +3,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import type { Caller } from '../base/caller.ts';
 import { runGit } from '../base/git.ts';
 import { readWithin } from '../base/read-within.ts';
-import { isSopsEncrypted } from '../controller/stacks/sops.ts';
+import { isSopsEncrypted } from '../compose/sops.ts';
 import { ON_CONTROLLER_HOST } from '../model/commands.ts';
 import { passwordsIn } from '../model/passwords.ts';
 import { printable } from '../report/printable.ts';

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RunProgram, runProgram } from '../../src/base/run-program.ts';
-import { createRenderer } from '../../src/controller/stacks/render.ts';
+import { createRenderer } from '../../src/compose/render.ts';
+import { withoutClient } from '../../src/compose/without-client.ts';
 import { stackServices } from '../../src/controller/stacks/stack-services.ts';
-import { withoutClient } from '../../src/controller/stacks/without-client.ts';
 import { aRef } from '../support/planner/builders.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 

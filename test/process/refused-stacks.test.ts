@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
-import { createRenderer } from '../../src/controller/stacks/render.ts';
+import { createRenderer } from '../../src/compose/render.ts';
 import { aRef } from '../support/planner/builders.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 

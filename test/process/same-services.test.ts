@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { array, constantFrom, sample } from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
-import { readEnvFile } from '../../src/controller/stacks/env-file.ts';
+import { readEnvFile } from '../../src/compose/env-file.ts';
 import { createStacks } from '../../src/controller/stacks/stacks.ts';
 import { recordingEngine } from '../support/engine/recording-engine.ts';
 import { aRef } from '../support/planner/builders.ts';

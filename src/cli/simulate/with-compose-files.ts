@@ -13,10 +13,10 @@ export async function withComposeFiles(spec: ClusterSpec, specPath: string, cont
   const { stacks = [] } = spec.spec;
   if (stacks.length === 0) return { spec, skipped: [] };
   const [{ createRenderer }, { runProgram }, { createSopsDecryptor }, { withoutClient }] = await Promise.all([
-    import('../../controller/stacks/render.ts'),
+    import('../../compose/render.ts'),
     import('../../base/run-program.ts'),
-    import('../../controller/stacks/sops.ts'),
-    import('../../controller/stacks/without-client.ts'),
+    import('../../compose/sops.ts'),
+    import('../../compose/without-client.ts'),
   ]);
   const { cwd, env, signal } = context;
   const root = specPath.startsWith(cwd + sep) ? cwd : dirname(specPath);

@@ -1,11 +1,11 @@
 import type { Result } from '../../base/result.ts';
+import { parseImageName } from '../../compose/images.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { ImagePull, PulledImages, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import type { Stacks } from '../../providers/stacks.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
-import { parseImageName } from './registry/images.ts';
 import { encodeRelease } from './saved-release.ts';
 import { stackServices } from './stack-services.ts';
 import { failed, renderedAs } from './step-result.ts';

@@ -1,5 +1,9 @@
 import type { Result } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
+import type { RunningService } from '../../compose/images.ts';
+import type { RenderedStack } from '../../compose/render.ts';
+import type { DecryptFile } from '../../compose/sops.ts';
+import { namesIn } from '../../compose/stack-file.ts';
 import { segment } from '../../docker/engine.ts';
 import { durationMs } from '../../model/cluster-spec/duration.ts';
 import type { WorkResult } from '../../model/stack.ts';
@@ -10,12 +14,8 @@ import { describeExternalUsers, removeServices, removeUnused } from './clean.ts'
 import { type ManagerClient, openManagerClient } from './manager-client.ts';
 import { unpinServices } from './pin-services.ts';
 import { pullImages } from './pull-images.ts';
-import type { RunningService } from './registry/images.ts';
 import { createLogins } from './registry/registry-logins.ts';
 import { namesNeededBy, readReleases, saveRelease } from './release-configs.ts';
-import type { RenderedStack } from './render.ts';
-import type { DecryptFile } from './sops.ts';
-import { namesIn } from './stack-file.ts';
 import { failed, NOT_DECLARED, renderedAs, SUCCEEDED } from './step-result.ts';
 import { submitServices } from './submit-services.ts';
 

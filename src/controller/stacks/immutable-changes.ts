@@ -1,5 +1,5 @@
+import type { ComposeFile, ComposeNetwork, StackFile } from '../../compose/stack-file.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { ComposeFile, ComposeNetwork, StackFile } from './stack-file.ts';
 
 /** Detects changes to immutable resources, which Docker silently ignores when a stack is redeployed. Pure. */
 

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import type { RunProgram } from '../../base/run-program.ts';
+import { detachFlag } from '../../compose/detach-flag.ts';
+import { describeDockerError } from '../../compose/docker-errors.ts';
 import { clientArgs } from '../../docker/client-env.ts';
 import { createEngine, type Engine } from '../../docker/engine.ts';
 import { openManagerSocket } from '../../docker/manager-socket.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { Provider } from '../../providers/provider.ts';
-import { detachFlag } from './detach-flag.ts';
-import { describeDockerError } from './docker-errors.ts';
 import type { createLogins } from './registry/registry-logins.ts';
 
 /** Connects the Engine API client and the Docker CLI to a manager, for the duration of one step. */

@@ -1,3 +1,5 @@
+import type { RenderedStack } from '../../compose/render.ts';
+import { namesIn } from '../../compose/stack-file.ts';
 import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { EngineError } from '../../docker/engine-error.ts';
@@ -7,9 +9,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { listStackResources } from './clean.ts';
 import { managerEngineOf } from './manager-client.ts';
-import type { RenderedStack } from './render.ts';
 import { decodeRelease, encodeRelease, releaseNameOf } from './saved-release.ts';
-import { namesIn } from './stack-file.ts';
 import { SUCCEEDED } from './step-result.ts';
 
 /** Stores releases as Docker configs of their stack, so that `docker stack rm` removes them too. */

@@ -1,8 +1,8 @@
+import type { RenderedStack } from '../../compose/render.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { Provider } from '../../providers/provider.ts';
-import type { RenderedStack } from './render.ts';
 import { decodeRelease } from './saved-release.ts';
 
 export type ReleaseResult = { readonly rendered: RenderedStack } | NonNullable<ObservedStack['rollback']>;

@@ -1,6 +1,6 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
-import type { RenderedStack } from './render.ts';
-import type { StackFile } from './stack-file.ts';
+import type { RenderedStack } from '../../compose/render.ts';
+import type { StackFile } from '../../compose/stack-file.ts';
 
 /**
  * The copy of a healthy deployment that a rollback deploys instead of the stack's files. It has the services' variables,

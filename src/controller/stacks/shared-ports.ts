@@ -1,6 +1,6 @@
 import { fail } from '../../base/result.ts';
+import type { RunningService } from '../../compose/images.ts';
 import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
-import type { RunningService } from './registry/images.ts';
 
 /** Detects conflicts over routing mesh ports, each of which belongs to one service in the swarm. Pure. */
 

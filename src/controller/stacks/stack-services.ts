@@ -1,11 +1,11 @@
+import { parseImageName } from '../../compose/images.ts';
+import { mountsOf } from '../../compose/service-data.ts';
+import { needsOf } from '../../compose/service-needs.ts';
+import { type ComposeService, fileToDeploy, type StackFile } from '../../compose/stack-file.ts';
 import { type DeclaredStack, STACK_LABEL } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService } from '../../providers/stacks.ts';
-import { parseImageName } from './registry/images.ts';
-import { mountsOf } from './service-data.ts';
-import { needsOf } from './service-needs.ts';
-import { type ComposeService, fileToDeploy, type StackFile } from './stack-file.ts';
 
 /** The service fields that a simulated swarm honors, in the format of `docker stack config`. */
 interface Service {

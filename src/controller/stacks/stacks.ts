@@ -4,6 +4,11 @@ import { createGate } from '../../base/gate.ts';
 import { createHints } from '../../base/hints.ts';
 import { fail, ok } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
+import { tagsIn, withDigestsOf } from '../../compose/images.ts';
+import { createRenderer, describeStackError, type RenderedStack, type Renderer } from '../../compose/render.ts';
+import { createSopsDecryptor } from '../../compose/sops.ts';
+import { desiredFrom } from '../../compose/stack-file.ts';
+import { withoutClient } from '../../compose/without-client.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import {
@@ -20,14 +25,9 @@ import type { ClusterRef } from '../../providers/refs.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
 import { executeSimulatedStackStep } from './execute-simulated.ts';
 import type { FollowedImages } from './registry/followed-images.ts';
-import { tagsIn, withDigestsOf } from './registry/images.ts';
 import { insecureRegistries } from './registry/insecure-registries.ts';
-import { createRenderer, describeStackError, type RenderedStack, type Renderer } from './render.ts';
 import { loadRelease, type ReleaseResult } from './rollback-source.ts';
 import { withoutSharedPorts } from './shared-ports.ts';
-import { createSopsDecryptor } from './sops.ts';
-import { desiredFrom } from './stack-file.ts';
-import { withoutClient } from './without-client.ts';
 
 /**
  * Deploys Compose stacks with the Docker CLI. The work runs in the background, so that a slow registry cannot block

@@ -1,6 +1,6 @@
 import { fail, type Result } from '../../base/result.ts';
+import type { RenderedStack } from '../../compose/render.ts';
 import type { WorkResult } from '../../model/stack.ts';
-import type { RenderedStack } from './render.ts';
 
 /** The results of stack steps. */
 

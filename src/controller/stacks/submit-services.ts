@@ -1,6 +1,11 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Result } from '../../base/result.ts';
+import { missingDigestWarnings, type RunningService, runningDigests } from '../../compose/images.ts';
+import { dockerWarningsIn } from '../../compose/notices.ts';
+import type { RenderedStack } from '../../compose/render.ts';
+import { type DecryptFile, isSopsEncrypted } from '../../compose/sops.ts';
+import { fileToDeploy, type StackFile, withFiles } from '../../compose/stack-file.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { DesiredService, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
@@ -8,14 +13,9 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { allServices, listStackResources } from './clean.ts';
 import { describeImmutableChanges, type ExistingConfigOrSecret, type ExistingNetwork } from './immutable-changes.ts';
 import type { ManagerClient } from './manager-client.ts';
-import { dockerWarningsIn } from './notices.ts';
 import { pinBeforeUpdate } from './pin-services.ts';
-import { missingDigestWarnings, type RunningService, runningDigests } from './registry/images.ts';
-import type { RenderedStack } from './render.ts';
 import { restoreStackLabels } from './restore-stack-labels.ts';
 import { describePortConflict } from './shared-ports.ts';
-import { type DecryptFile, isSopsEncrypted } from './sops.ts';
-import { fileToDeploy, type StackFile, withFiles } from './stack-file.ts';
 import { failed, SUCCEEDED } from './step-result.ts';
 
 /** Creates and updates a stack's services with `docker stack deploy`. */

@@ -1,7 +1,7 @@
 import { ok } from '../../base/result.ts';
 import { runProgram } from '../../base/run-program.ts';
-import { createRenderer } from '../../controller/stacks/render.ts';
-import { createSopsDecryptor } from '../../controller/stacks/sops.ts';
+import { createRenderer } from '../../compose/render.ts';
+import { createSopsDecryptor } from '../../compose/sops.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import { composeNameOf } from '../../model/swarm/spec-fields.ts';
 import type { Provider } from '../../providers/provider.ts';

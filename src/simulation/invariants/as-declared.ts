@@ -1,4 +1,4 @@
-import { desiredFrom } from '../../controller/stacks/stack-file.ts';
+import { desiredFrom } from '../../compose/stack-file.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';

@@ -1,4 +1,4 @@
-import { desiredFrom } from '../../controller/stacks/stack-file.ts';
+import { desiredFrom } from '../../compose/stack-file.ts';
 import type { DesiredService } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';

@@ -1,4 +1,4 @@
-import { desiredFrom } from '../../controller/stacks/stack-file.ts';
+import { desiredFrom } from '../../compose/stack-file.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';

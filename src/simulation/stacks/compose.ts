@@ -1,6 +1,6 @@
 import { ok } from '../../base/result.ts';
-import type { Renderer } from '../../controller/stacks/render.ts';
-import { desiredFrom, type StackFile } from '../../controller/stacks/stack-file.ts';
+import type { Renderer } from '../../compose/render.ts';
+import { desiredFrom, type StackFile } from '../../compose/stack-file.ts';
 
 /**
  * Compose files whose content is encoded in their name, e.g. `web.3.bad.yaml`: service, version and kind. In

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
-import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
+import { isSopsEncrypted } from '../../compose/sops.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';

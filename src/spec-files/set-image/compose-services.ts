@@ -3,8 +3,8 @@ import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { badInput } from '../../base/exit.ts';
 import { decodeText, isText } from '../../base/text-file.ts';
-import { readCompose } from '../../controller/stacks/compose-text.ts';
-import type { WrittenService } from '../../controller/stacks/written-fields.ts';
+import { readCompose } from '../../compose/compose-text.ts';
+import type { WrittenService } from '../../compose/written-fields.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 
 /** A service in one compose file, before merging and interpolation. */

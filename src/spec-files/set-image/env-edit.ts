@@ -1,4 +1,4 @@
-import { envAssignments } from '../../controller/stacks/env-file.ts';
+import { envAssignments } from '../../compose/env-file.ts';
 
 /**
  * Sets one variable in the text of an env file, preserving its quotes, its comment and all other lines. Appends it if

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { badInput } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
-import { readEnvFile } from '../../controller/stacks/env-file.ts';
-import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
+import { readEnvFile } from '../../compose/env-file.ts';
+import { isSopsEncrypted } from '../../compose/sops.ts';
 import { suggestService } from '../../model/service/suggest-service.ts';
 import { setInText } from '../yaml-edit/yaml-text.ts';
 import type { ComposeService } from './compose-services.ts';

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/base/run-program.ts';
+import { createRenderer } from '../../../src/compose/render.ts';
+import { withoutClient } from '../../../src/compose/without-client.ts';
 import { createBackupStores } from '../../../src/controller/backup-stores.ts';
 import { createFileLedger, type LedgerStore, withCheckedSpec } from '../../../src/controller/loop/file-ledger.ts';
-import { createRenderer } from '../../../src/controller/stacks/render.ts';
-import { withoutClient } from '../../../src/controller/stacks/without-client.ts';
 import { aDesired, aRecord, aSpec } from '../../support/planner/builders.ts';
 
 function twoHosts() {

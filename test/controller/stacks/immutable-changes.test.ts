@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import type { StackFile } from '../../../src/compose/stack-file.ts';
 import {
   describeImmutableChanges,
   type ExistingNetwork,
   type ExistingResources,
 } from '../../../src/controller/stacks/immutable-changes.ts';
-import type { StackFile } from '../../../src/controller/stacks/stack-file.ts';
 
 const NOTHING: ExistingResources = { networks: [], configs: [], secrets: [] };
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readEnvFile } from '../../../src/controller/stacks/env-file.ts';
+import { readEnvFile } from '../../../src/compose/env-file.ts';
 import { envText } from '../../../src/operations/adopt/stacks/env-text.ts';
 
 it('values round-trip through an env file unchanged', () => {

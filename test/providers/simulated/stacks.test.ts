@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import { desiredFrom, parseStackFile } from '../../../src/controller/stacks/stack-file.ts';
+import { desiredFrom, parseStackFile } from '../../../src/compose/stack-file.ts';
 import { createStacks } from '../../../src/controller/stacks/stacks.ts';
 import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 

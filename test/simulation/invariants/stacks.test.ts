@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { desiredFrom } from '../../../src/controller/stacks/stack-file.ts';
+import { desiredFrom } from '../../../src/compose/stack-file.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { WorldService } from '../../../src/providers/simulated/workload.ts';

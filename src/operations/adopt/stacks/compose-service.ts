@@ -1,4 +1,4 @@
-import { parseImageName as partsOf } from '../../../controller/stacks/registry/images.ts';
+import { parseImageName as partsOf } from '../../../compose/images.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';

@@ -3,9 +3,9 @@ import type { Caller } from '../../../base/caller.ts';
 import { mapLimit } from '../../../base/concurrency.ts';
 import { isTracked, runGit } from '../../../base/git.ts';
 import { runProgram } from '../../../base/run-program.ts';
-import { createRenderer, envFilesIn } from '../../../controller/stacks/render.ts';
-import { createSopsDecryptor } from '../../../controller/stacks/sops.ts';
-import { filesIn, type StackFile } from '../../../controller/stacks/stack-file.ts';
+import { createRenderer, envFilesIn } from '../../../compose/render.ts';
+import { createSopsDecryptor } from '../../../compose/sops.ts';
+import { filesIn, type StackFile } from '../../../compose/stack-file.ts';
 import type { ClusterDocument } from '../../../providers/refs.ts';
 
 /** What a rebuild of a cluster needs from its files. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
+import { desiredFrom } from '../../../../src/compose/stack-file.ts';
 import { differencesOf } from '../../../../src/controller/plan/lifecycle/effective-spec.ts';
 import { situationOf } from '../../../../src/controller/plan/situation.ts';
-import { desiredFrom } from '../../../../src/controller/stacks/stack-file.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import type { Provider } from '../../../../src/providers/provider.ts';
 import { runJob } from '../../../../src/providers/simulated/service-updates.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { dependencyErrors } from '../../../../src/compose/refusals/dependency-rules.ts';
 import { unfinishedJobs } from '../../../../src/controller/plan/stacks/order.ts';
-import { dependencyErrors } from '../../../../src/controller/stacks/refusals/dependency-rules.ts';
 import { aReleaseCluster, migration } from './release-cluster.ts';
 
 const shop = (db: string, migrate: string, web: string) => ({

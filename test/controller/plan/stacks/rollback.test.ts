@@ -1,8 +1,8 @@
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
+import { desiredFrom } from '../../../../src/compose/stack-file.ts';
 import { encodeRelease } from '../../../../src/controller/stacks/saved-release.ts';
-import { desiredFrom } from '../../../../src/controller/stacks/stack-file.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
 import { isActionApplicable } from '../../../../src/web/actions.ts';
 import { aReleaseCluster, migration } from './release-cluster.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { parseImageName } from '../../../../src/controller/stacks/registry/images.ts';
+import { parseImageName } from '../../../../src/compose/images.ts';
 import { resolveTag } from '../../../../src/controller/stacks/registry/registry-api.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;

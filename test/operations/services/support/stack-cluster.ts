@@ -2,7 +2,7 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ok } from '../../../../src/base/result.ts';
 import { runCli } from '../../../../src/cli/run-cli.ts';
-import { desiredFrom, parseStackFile } from '../../../../src/controller/stacks/stack-file.ts';
+import { desiredFrom, parseStackFile } from '../../../../src/compose/stack-file.ts';
 import { createStacks } from '../../../../src/controller/stacks/stacks.ts';
 import type { ServiceAccess } from '../../../../src/operations/services/access.ts';
 import type { Services } from '../../../../src/providers/services.ts';

@@ -1,0 +1,227 @@
+import { createHash, scrypt } from 'node:crypto';
+import { readFile, stat } from 'node:fs/promises';
+import { dirname, resolve, sep } from 'node:path';
+import { promisify } from 'node:util';
+import { fail, ok } from '../base/result.ts';
+import { isNoClient, NO_CLIENT, type RunProgram } from '../base/run-program.ts';
+import { decodeText, isText } from '../base/text-file.ts';
+import { redactVariableValues } from '../docker/redact-values.ts';
+import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { canonicalJson } from '../model/hash.ts';
+import type { DeclaredSpec, DeclaredStack, StackFilesResult } from '../model/stack.ts';
+import { declaredSpecsOf } from './declared-spec.ts';
+import { readEnvFile } from './env-file.ts';
+import { labelWarnings } from './label-warnings.ts';
+import { dockerWarningsIn, ecrWarnings, ignoredOptionWarnings } from './notices.ts';
+import { dependencyErrors } from './refusals/dependency-rules.ts';
+import { describeStackFileErrors, validateStack } from './refusals/refusals.ts';
+import { type DecryptFile, isSopsEncrypted } from './sops.ts';
+import { stackConfig, TRANSIENT_ERRORS } from './stack-config.ts';
+import { desiredFrom, filesIn, type RawServices, type StackFile, withDigests } from './stack-file.ts';
+import { updateGapsIn } from './update-gaps.ts';
+
+/** One stack's files, merged and interpolated. */
+export interface RenderedStack {
+  readonly file: StackFile;
+  readonly desired: DeclaredStack;
+  readonly specs?: Readonly<Record<string, DeclaredSpec>>;
+  readonly written?: RawServices;
+  /** Warnings about where Swarm's behavior differs from the files. */
+  readonly notices: readonly string[];
+  /** Advice on avoiding failed requests during updates, one line each. Undefined if not checked. */
+  readonly updateGaps?: readonly string[];
+  /** The variables used for interpolation. */
+  readonly values: Readonly<Record<string, string>>;
+}
+
+/** Renders stacks, and caches each until its files or its declaration change. */
+export interface Renderer {
+  /**
+   * `key` identifies the stack, and `specPath` is the absolute path of its cluster spec. A failure is a user-facing
+   * message.
+   */
+  render(
+    key: string,
+    stack: StackDeclaration,
+    specPath: string,
+    signal: AbortSignal,
+  ): Promise<StackFilesResult<RenderedStack>>;
+  /** The keys whose files have changed since they were rendered. */
+  changed(): Promise<readonly string[]>;
+  forget(key: string): void;
+}
+
+interface CachedStack {
+  readonly cacheKey: string;
+  /** Path → stamp, of each file that was read. */
+  readonly stamps: ReadonlyMap<string, string>;
+  readonly result: StackFilesResult<RenderedStack>;
+}
+
+/**
+ * @param specs the specs directory. Stacks may only use files under it, so that a spec cannot read other files on this
+ *   host.
+ * @param checkFile returns why a file must not be used, or null
+ */
+export function createRenderer(
+  specs: string,
+  run: RunProgram,
+  decrypt: DecryptFile,
+  checkFile?: (path: string) => Promise<string | null>,
+): Renderer {
+  const cache = new Map<string, CachedStack>();
+
+  async function renderUncached(
+    stack: StackDeclaration,
+    directory: string,
+    stamps: Map<string, string>,
+    signal: AbortSignal,
+  ): Promise<StackFilesResult<RenderedStack>> {
+    const root = directory.startsWith(specs + sep) ? specs : directory;
+    async function trackFile(path: string): Promise<void> {
+      stamps.set(path, await stampOf(path));
+      if (!path.startsWith(root + sep))
+        throw new Error(`${path} is outside of ${root}; a stack may only read files in that directory`);
+    }
+    const read = async (path: string): Promise<Buffer> => {
+      await trackFile(path);
+      return readFile(path).catch((error: NodeJS.ErrnoException) => {
+        throw error.code === 'EISDIR' ? new Error(`${path} is a directory, not a file`) : error;
+      });
+    };
+    const files = [];
+    for (const displayPath of stack.compose) {
+      const path = resolve(directory, displayPath);
+      const bytes = await read(path);
+      const text = decodeText(bytes);
+      // UTF-16 without a BOM is valid UTF-8 with a NUL next to each letter. Docker reports both cases as "control
+      // characters".
+      if (!isText(bytes) || text.includes('\0')) return fail(`${displayPath} is not UTF-8 text: save it as UTF-8`);
+      files.push({ path, shown: displayPath, text });
+    }
+    const warnings: string[] = [];
+    const values = stack.env === null ? {} : await readEnv(resolve(directory, stack.env));
+    if (values === null) {
+      const problem = `the env file ${resolve(directory, stack.env ?? '')} does not exist`;
+      return { ...fail(problem), isEnvMissing: true };
+    }
+    const config = await stackConfig({ directory, files, env: stack.env, values, read }, run, signal);
+    if (!config.ok) return config;
+    const { file } = config.value;
+    for (const path of envFilesIn(file)) await trackFile(resolve(dirname(files[0]?.path ?? directory), path));
+    const secrets = new Set(filesIn({ services: {}, secrets: file.secrets ?? {} }));
+    const digests = new Map<string, string>();
+    const sizes = new Map<string, number | null>();
+    for (const path of new Set(filesIn(file))) {
+      const bytes = await read(path).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw error;
+        return null;
+      });
+      if (bytes) digests.set(path, await digestOf(bytes, secrets.has(path)));
+      if (!bytes || !isSopsEncrypted(bytes)) sizes.set(path, bytes?.length ?? null);
+    }
+    const withContentNames = withDigests(stack.name, file, digests);
+    const serviceSpecs: unknown[] = [];
+    const errors = await validateStack(stack.name, withContentNames, sizes, run, signal, (spec) =>
+      serviceSpecs.push(spec),
+    );
+    const allErrors = [...errors, ...(stack.order === 'DependsOn' ? dependencyErrors(file) : [])];
+    if (allErrors.length > 0) return fail(redactVariableValues(describeStackFileErrors(allErrors, files), values));
+    const notices = [
+      ...warnings,
+      ...config.value.notices,
+      ...ignoredOptionWarnings(file),
+      ...(stack.registryAuth ? [] : ecrWarnings(file)),
+      ...labelWarnings(file, files, values),
+      ...dockerWarningsIn(config.value.stderr, file),
+    ];
+    const { written } = config.value;
+    return ok({
+      file: withContentNames,
+      desired: desiredFrom(stack.name, withContentNames, written),
+      specs: declaredSpecsOf(serviceSpecs),
+      written,
+      notices,
+      updateGaps: updateGapsIn(stack.name, file),
+      values,
+    });
+
+    /** Returns null if the file does not exist. */
+    async function readEnv(path: string): Promise<Readonly<Record<string, string>> | null> {
+      const bytes = await read(path).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw error;
+        return null;
+      });
+      if (bytes === null) return null;
+      return readEnvFile(isSopsEncrypted(bytes) ? await decrypt(path, signal) : bytes, path, (text) =>
+        warnings.push(text),
+      );
+    }
+  }
+
+  /** Not cached with the stack, because the answer can change while the files do not. */
+  async function checked({ stamps, result }: Omit<CachedStack, 'cacheKey'>): Promise<CachedStack['result']> {
+    if (!checkFile || !result.ok) return result;
+    for (const path of stamps.keys()) {
+      const reason = await checkFile(path);
+      if (reason !== null) return fail(reason);
+    }
+    return result;
+  }
+
+  return {
+    async render(key, stack, specPath, signal) {
+      const cacheKey = canonicalJson([stack, specPath]);
+      const cached = cache.get(key);
+      const isTransientFailure = cached?.result.ok === false && TRANSIENT_ERRORS.includes(cached.result.problem);
+      if (cached?.cacheKey === cacheKey && !isTransientFailure && (await isUnchanged(cached))) return checked(cached);
+      const stamps = new Map<string, string>();
+      const result = await renderUncached(stack, dirname(specPath), stamps, signal).catch((error) =>
+        fail(describeStackError(error)),
+      );
+      if (signal.aborted) return fail('skep is shutting down');
+      cache.set(key, { cacheKey, stamps, result });
+      return checked({ stamps, result });
+    },
+    async changed() {
+      const changedKeys = await Promise.all(
+        [...cache].map(async ([key, cached]) => ((await isUnchanged(cached)) ? [] : [key])),
+      );
+      return changedKeys.flat();
+    },
+    forget: (key) => void cache.delete(key),
+  };
+}
+
+async function isUnchanged({ stamps }: CachedStack): Promise<boolean> {
+  const matches = await Promise.all([...stamps].map(async ([path, stamp]) => (await stampOf(path)) === stamp));
+  return matches.every(Boolean);
+}
+
+/** Returns an empty string if the file does not exist. */
+async function stampOf(path: string): Promise<string> {
+  const stats = await stat(path).catch(() => null);
+  return stats === null ? '' : [stats.dev, stats.ino, stats.size, stats.mtimeMs, stats.ctimeMs].join(':');
+}
+
+export const envFilesIn = ({ services }: StackFile): readonly string[] =>
+  Object.values(services).flatMap(({ env_file: files }) => (Array.isArray(files) ? files : []));
+
+const scryptAsync = promisify<string | Buffer, string, number, object, Buffer>(scrypt);
+
+/**
+ * The digest becomes part of a visible name. Secrets use a slow hash (about 10 ms), so that a short secret cannot be
+ * brute-forced. An encrypted file does not need that.
+ */
+async function digestOf(bytes: Buffer, isSecret: boolean): Promise<string> {
+  if (!isSecret || isSopsEncrypted(bytes)) return createHash('sha256').update(bytes).digest('hex').slice(0, 10);
+  return (await scryptAsync(bytes, 'skep', 5, { N: 4_096 })).toString('hex');
+}
+
+/** Hides the messages of Node's argument checks, which quote their input. An abort error has a numeric code. */
+export function describeStackError(error: unknown): string {
+  if (isNoClient(error)) return NO_CLIENT;
+  const { code, path, message } = error as NodeJS.ErrnoException;
+  if (typeof code === 'string' && code.startsWith('ERR_')) return `Node.js rejected a name or value (${code})`;
+  return code === 'ENOENT' && path ? `the file ${path} does not exist` : message;
+}

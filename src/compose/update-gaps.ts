@@ -1,0 +1,71 @@
+import { durationMs } from '../model/cluster-spec/duration.ts';
+import { mountsOf } from './service-data.ts';
+import type { ComposeService, StackFile } from './stack-file.ts';
+
+/** Docker's default `stop_grace_period`. A shorter one cuts off long requests and queries. */
+const DEFAULT_GRACE_PERIOD = '10s';
+/** Matches the labels that tell a proxy a service's port: Traefik and Docker Flow Proxy. */
+const PROXY_PORT_LABEL = /\.port$/;
+
+/** The relevant fields of `deploy`. */
+interface Deploy {
+  readonly mode?: string;
+  readonly replicas?: number;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly update_config?: { readonly order?: string };
+}
+
+/**
+ * Returns advice, one line each, for services whose requests may fail during updates. Empty if there are none. Skips
+ * stateful services, which must not run two tasks at once. Pure.
+ */
+export function updateGapsIn(
+  stack: string,
+  { services, volumes }: Pick<StackFile, 'services' | 'volumes'>,
+): readonly string[] {
+  const servicesByAdvice = new Map<string, string[]>();
+  for (const [name, service] of Object.entries(services)) {
+    if (Object.values(mountsOf(stack, service, volumes as Parameters<typeof mountsOf>[2])).flat().length > 0) continue;
+    for (const advice of zeroDowntimeAdviceFor(service))
+      servicesByAdvice.set(advice, [...(servicesByAdvice.get(advice) ?? []), name]);
+  }
+  if (servicesByAdvice.size === 0) return [];
+  const names = [...new Set([...servicesByAdvice.values()].flat())];
+  return [
+    `requests to ${names.join(', ')} may fail during updates. To fix this, set:`,
+    ...[...servicesByAdvice].map(
+      ([advice, affected]) => `  ${advice}${affected.length < names.length ? ` (${affected.join(', ')})` : ''}`,
+    ),
+  ];
+}
+
+function zeroDowntimeAdviceFor(service: ComposeService): readonly string[] {
+  const { ports = [], healthcheck, stop_grace_period: grace } = service;
+  const {
+    mode = 'replicated',
+    replicas = 1,
+    labels = {},
+    update_config: update = {},
+  } = (service.deploy ?? {}) as Deploy;
+  const port = portOf(ports, labels);
+  // Two tasks cannot bind the same host port.
+  if (port === null || mode !== 'replicated' || replicas === 0 || ports.some((mapping) => mapping.mode === 'host'))
+    return [];
+  const test = `[CMD, wget, -qO, /dev/null, "http://127.0.0.1:${port}/"]`;
+  return [
+    ...(replicas === 1 && update.order !== 'start-first' ? ['order: start-first under deploy.update_config'] : []),
+    ...(healthcheck === undefined
+      ? [`healthcheck: {test: ${test}, interval: 5s}, if the image has wget and no HEALTHCHECK`]
+      : []),
+    ...(typeof grace === 'string' && durationMs(grace) < durationMs(DEFAULT_GRACE_PERIOD)
+      ? [`stop_grace_period: ${DEFAULT_GRACE_PERIOD} or more, for long-running requests`]
+      : []),
+  ];
+}
+
+/** The container port that a service listens on. Null if the file does not expose the service outside its stack. */
+function portOf(ports: NonNullable<ComposeService['ports']>, labels: Readonly<Record<string, string>>): number | null {
+  const [published] = ports.filter(({ protocol = 'tcp' }) => protocol === 'tcp');
+  const proxied = Object.entries(labels).find(([name]) => PROXY_PORT_LABEL.test(name))?.[1];
+  return published?.target ?? (Number(proxied) || null);
+}
