@@ -11,6 +11,7 @@ import { deliverQueuedRequests, isTakeover, queuedRequests } from '../../install
 import { versionOfRelease } from '../../install/managers/release-source.ts';
 import { routeFiles } from '../../install/managers/routes.ts';
 import { onEach, runOnServer } from '../../install/managers/server-scripts.ts';
+import { needsUpgrade, upgrade } from '../../install/managers/upgrade.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { LEASE_CONFIG_NAME } from '../../model/installed/layout.ts';
@@ -27,7 +28,6 @@ import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
 import type { OpenServers } from './open-servers.ts';
 import { type InstallPlan, type InstallRequest, planInstall } from './plan-install.ts';
-import { needsUpgrade, upgrade } from './upgrade.ts';
 
 export interface InstallOptions extends InstallRequest {
   readonly minReadyMs: number;
@@ -155,12 +155,13 @@ async function applyPlan(
   await saveSpec({ path, shown, before: text, after: plan.specText, name: cluster });
   const isUpgrade = targets.some(needsUpgrade);
   // The upgrade goes first, because it may be the repair of a release that does not run.
-  if (isUpgrade && !plan.isFirst) await upgrade(managers, targets, minReadyMs, context);
+  const upgradeContext = { ...context, onProgress: (line: string) => printStderr(context, line) };
+  if (isUpgrade && !plan.isFirst) await upgrade(managers, targets, minReadyMs, upgradeContext);
 
   printStderr(context, 'Sending the files');
   const running = await waitForCopies(managers, context, ({ report }) => (report ? null : 'skep is not running'));
   await publishFiles(opened, running.machine, plan, paths, context);
-  if (isUpgrade && plan.isFirst) await upgrade(managers, targets, minReadyMs, context);
+  if (isUpgrade && plan.isFirst) await upgrade(managers, targets, minReadyMs, upgradeContext);
   if (!plan.isFirst) await verifyLogins(opened, names, reached);
   printStderr(context, 'Waiting for the leader');
   const leader = await waitForCopies(managers, context, problemOf);

@@ -1,12 +1,17 @@
+import type { Clock } from '../../base/clock.ts';
 import { CliError } from '../../base/exit.ts';
-import { type Copies, findCopies, type Managers } from '../../install/managers/find-copies.ts';
-import { type Release, versionOfRelease } from '../../install/managers/release-source.ts';
-import { failuresOf, runOnServer } from '../../install/managers/server-scripts.ts';
-import type { ServerFacts } from '../../install/managers/survey.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
-import { printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
+import { type Copies, findCopies, type Managers } from './find-copies.ts';
+import { type Release, versionOfRelease } from './release-source.ts';
+import { failuresOf, runOnServer } from './server-scripts.ts';
+import type { ServerFacts } from './survey.ts';
+
+interface UpgradeContext {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  onProgress(line: string): void;
+}
 
 /** A manager and the release that it is to run, which is already unpacked there. */
 export interface Target {
@@ -36,7 +41,7 @@ export async function upgrade(
   managers: Managers,
   targets: readonly Target[],
   minReadyMs: number,
-  context: CliContext,
+  context: UpgradeContext,
 ): Promise<void> {
   const leader = (await findCopies(managers, context)).leader?.machine;
   const isLeader = ({ server }: Target): number => Number(server.name === leader);
@@ -54,7 +59,7 @@ export async function upgrade(
       const { server, release } = target;
       if (target === pending.at(-1) && targets.length > 1)
         await verifyNewLeader(managers, server.name, minReadyMs, context);
-      printStderr(context, `Upgrading ${server.name} to ${release.version}`);
+      context.onProgress(`Upgrading ${server.name} to ${release.version}`);
       const variables = { RELEASE: release.id, MIN_READY, WRITER: await readWriter() };
       switched.push(target);
       await runOnServer(managers, server.name, 'upgrade', variables, { limitMs: SCRIPT_TIMEOUT_MS + minReadyMs });
@@ -74,11 +79,11 @@ export async function upgrade(
 }
 
 /** Makes an upgraded copy the leader, and observes that it remains so. */
-async function verifyNewLeader(managers: Managers, old: string, minReadyMs: number, context: CliContext) {
+async function verifyNewLeader(managers: Managers, old: string, minReadyMs: number, context: UpgradeContext) {
   let leader = await waitForLeader(managers, context);
   for (let handovers = 0; leader.machine === old; handovers++) {
     if (handovers === MAX_HANDOVERS) throw new CliError(`${old}: no upgraded manager takes over as the leader`);
-    printStderr(context, `Handing the lease over from ${old}`);
+    context.onProgress(`Handing the lease over from ${old}`);
     await runOnServer(managers, old, 'hand-over');
     leader = await waitForLeader(managers, context);
   }
@@ -90,10 +95,10 @@ async function observeLeader(
   managers: Managers,
   leader: NonNullable<Copies['leader']>,
   minReadyMs: number,
-  context: CliContext,
+  context: UpgradeContext,
 ): Promise<void> {
   const { clock, signal } = context;
-  printStderr(context, `Observing ${leader.machine} as the leader`);
+  context.onProgress(`Observing ${leader.machine} as the leader`);
   const startedAt = clock.monotonic();
   let { uptimeMs } = leader.report;
   for (;;) {
@@ -109,7 +114,7 @@ async function observeLeader(
   }
 }
 
-async function waitForLeader(managers: Managers, context: CliContext) {
+async function waitForLeader(managers: Managers, context: UpgradeContext) {
   const { clock, signal } = context;
   const deadline = clock.monotonic() + LEADER_TIMEOUT_MS;
   for (;;) {

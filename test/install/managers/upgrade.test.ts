@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Target, upgrade } from '../../../src/cli/install/upgrade.ts';
-import { aServer, createInstalledHarness, MANAGERS } from '../support/fake-managers.ts';
+import { type Target, upgrade } from '../../../src/install/managers/upgrade.ts';
+import { aServer, createInstalledHarness, MANAGERS } from '../../cli/support/fake-managers.ts';
 
 const release = { id: '0.2.0-bbbbbbbbbbbb', version: '0.2.0' };
 const ALL: readonly Target[] = MANAGERS.map((name) => ({ server: aServer(name), release }));
@@ -15,7 +15,7 @@ async function startUpgrade(targets: readonly Target[], failsOn?: string) {
   };
   const access = { cluster: 'prod', servers, signal: context.signal };
   const machines = MANAGERS.map((name) => ({ name, pool: 'managers' }));
-  const result = upgrade({ ...access, machines }, targets, 30_000, context).then(
+  const result = upgrade({ ...access, machines }, targets, 30_000, { ...context, onProgress: () => {} }).then(
     () => 'done',
     (error: Error) => error.message,
   );
