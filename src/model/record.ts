@@ -1,201 +1,123 @@
 import { z } from 'zod';
-import type { ClusterSpec } from './cluster-spec/schema.ts';
-import type { BackupsRecord } from './data/backups.ts';
-import type { DataDisks } from './data/data-disks.ts';
+import { type ClusterSpec, clusterSpecSchema } from './cluster-spec/schema.ts';
+import { backupsRecordSchema } from './data/backups.ts';
+import { dataDisksSchema } from './data/data-disks.ts';
 import { snapshotSchema } from './data/snapshot.ts';
-import type { VersionChanges } from './data/version-change.ts';
-import type { VolumeLocations } from './data/volume-locations.ts';
-import type { HealthMarker } from './health-marker.ts';
+import { versionChangesSchema } from './data/version-change.ts';
+import { volumeLocationsSchema } from './data/volume-locations.ts';
+import { healthMarkerSchema } from './health-marker.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from './ids.ts';
-import type { JobRecord } from './jobs/job.ts';
-import type { Durations } from './policy/durations.ts';
-import type { PoolSizes } from './policy/pool-size.ts';
+import { jobRecordSchema } from './jobs/job.ts';
+import { durationsSchema } from './policy/durations.ts';
+import { poolSizeSchema } from './policy/pool-size.ts';
 import { recoverySchema } from './recovery.ts';
-import type { Restart } from './restart.ts';
-import type { StackRecord } from './stack.ts';
-import type { KnownSecurity } from './swarm/swarm-security.ts';
+import { restartSchema } from './restart.ts';
+import { stackRecordSchema } from './stack-record.ts';
+import { branded, flag, optional, type Stored } from './stored.ts';
+import { knownSecuritySchema } from './swarm/swarm-security.ts';
 
-/**
- * The small persistent state that a provider stores with the cluster itself, updated by compare-and-set. Losing the
- * database therefore loses history, never a cluster. Changing this format requires a new `format` and a fixture of the
- * old one.
- */
-export interface ClusterRecord {
-  readonly format: 1;
-  readonly cluster: ClusterName;
-  readonly owner: string;
-  /** The highest term that wrote the record. */
-  readonly term: number;
-  /** The minor version of the last writer, e.g. `0.1`. An older skep only observes the cluster. */
-  readonly writer: string;
-  /** The controller that wrote last, and so manages the cluster. Omitted by older versions and by commands. */
-  readonly keeper?: ManagingController;
-  /** Incremented on each write. Also salts new machine names, so that no name is reused. */
-  readonly revision: number;
-  /** The last accepted valid spec, normalized. It stays in effect while the file is invalid. */
-  readonly spec: ClusterSpec;
-  readonly specHash: string;
-  /** Counts changes of the normalised spec. */
-  readonly generation: number;
-  readonly source: Source;
-  /**
-   * The only machine on which the swarm may be initialized. Chosen before it is created, and replaced only if it is
-   * gone.
-   */
-  readonly founder: MachineId | null;
-  readonly swarmId: SwarmId | null;
-  /** What was declared lost, until the replacement swarm is known. See `NewSwarmOptions`. */
-  readonly givenUp?: readonly string[];
-  /**
-   * When a recovery last finished or started a new swarm, in ms since the epoch. That swarm may not list older nodes.
-   */
-  readonly recoveredAt?: number;
-  /** How often the swarm continued without some of its managers. Omitted if never. See `compareRecordVersions`. */
-  readonly recoveries?: number;
-  /** Managers that an operator declared lost and that have not returned. */
-  readonly lost?: readonly LostManager[];
-  /** The swarm's last reported security settings. If omitted, Docker's defaults. */
-  readonly security?: KnownSecurity;
-  /** Image reference → image id, resolved once. */
-  readonly images: Readonly<Record<string, string>>;
-  /** Machine hash → its inputs (S14). */
-  readonly hashInputs: Readonly<Record<string, unknown>>;
-  readonly intents: readonly Intent[];
-  /** Set before the first destructive step of a deletion. Never cleared. */
-  readonly deletion: Deletion | null;
-  /** When the cluster was first Ready, in ms since the epoch. Until then all managers may be promoted together. */
-  readonly firstReadyAt: number | null;
-  readonly applied: Applied;
-  /** Drift corrections on a running cluster, by subject. Prevents correcting the same thing in a tight loop. */
-  readonly corrections: Readonly<Record<string, Correction>>;
-  /** Self-healing state that neither the machines nor the swarm can provide. */
-  readonly health: readonly HealthMarker[];
-  /** Set while outdated nodes are replaced. */
-  readonly rollout: Rollout | null;
-  /** Set while services are rebalanced, after a rollout or on request. */
-  readonly rebalance: Rebalance | null;
-  readonly durations: Durations;
-  /** Deployed Compose stacks, by name. */
-  readonly deployments?: Readonly<Record<string, StackRecord>>;
-  /** Where services last ran with their volumes. Omitted if no service has any. */
-  readonly volumes?: VolumeLocations;
-  /** The disks that have the data of pinned and backed-up services. Omitted if there are none. */
-  readonly disks?: DataDisks;
-  /** The databases whose files declare another major version. Omitted if there are none. */
-  readonly versionChanges?: VersionChanges;
-  /** Service backups and the operations on them. Omitted if the spec configures none. */
-  readonly backups?: BackupsRecord;
-  /** Scheduled jobs, by service name. */
-  readonly jobs?: Readonly<Record<string, JobRecord>>;
-  /** The last reboot of each server that skep has rebooted or is rebooting. */
-  readonly restarts?: readonly Restart[];
-  /** Services that skep restarted within the last hour because their DNS records were missing. */
-  readonly renewals?: readonly ServiceRestart[];
-  /** The sizes of autoscaled worker pools. */
-  readonly sizes?: PoolSizes;
-}
+export const RECORD_FORMAT = 1;
 
-/**
- * Orders two versions of one record, older first. Lost managers can return with a quorum and continue their outdated
- * record, so a higher revision counts only after the same number of recoveries.
- */
-export const compareRecordVersions = (one: RecordVersion, other: RecordVersion): number =>
-  (one.recoveries ?? 0) - (other.recoveries ?? 0) || one.revision - other.revision;
-
-export type RecordVersion = Pick<ClusterRecord, 'recoveries' | 'revision'>;
-
-export interface ManagingController {
+const managingControllerSchema = z.object({
   /**
    * Identifies the controller's lease store. A controller with the same owner but a different store manages other
    * clusters.
    */
-  readonly place: string;
+  place: z.string(),
   /** The controller ID: its host and process. */
-  readonly controller: string;
-}
+  controller: z.string(),
+});
+export type ManagingController = Stored<typeof managingControllerSchema>;
 
 /**
  * A manager that an operator declared lost and that skep cannot terminate. It may return with its old state of `swarm`.
  */
-export interface LostManager {
-  readonly machine: MachineId;
-  readonly swarm: SwarmId;
-}
+const lostManagerSchema = z.object({
+  machine: branded<MachineId>(),
+  swarm: branded<SwarmId>(),
+});
+export type LostManager = Stored<typeof lostManagerSchema>;
+
+/** A published TCP port that has answered on a pool's nodes. */
+const expectedPortSchema = z.object({
+  pool: z.string(),
+  /** The service ID. */
+  service: z.string(),
+  port: z.number(),
+  /** The nodes on which it has not answered, or on which an operator accepted its failure. */
+  except: z.array(branded<NodeId>()),
+});
+export type ExpectedPort = Stored<typeof expectedPortSchema>;
 
 /** A rollout's progress. Settling time is measured from it, so any controller can continue. */
-export interface Rollout {
+const rolloutSchema = z.object({
   /** ms since the epoch. */
-  readonly startedAt: number;
+  startedAt: z.number(),
   /**
    * `moving`: a node is being replaced. `dipped`: something healthy became unhealthy. `well`: neither. `fresh`:
    * everything is healthy and no node has been replaced yet, so nothing has to settle.
    */
-  readonly state: 'fresh' | 'moving' | 'dipped' | 'well';
+  state: z.enum(['fresh', 'moving', 'dipped', 'well']),
   /** When the state was entered, in ms since the epoch. */
-  readonly since: number;
+  since: z.number(),
   /** IDs of degraded services and keys of network faults at the start of the rollout. They do not count against it. */
-  readonly weak: readonly string[];
+  weak: z.array(z.string()),
   /** The published ports that must answer again after each node. Omitted if none has answered. */
-  readonly ports?: readonly ExpectedPort[];
+  ports: optional(z.array(expectedPortSchema)),
   /** Since when one of `ports` has not answered, in ms since the epoch. Omitted while all do. */
-  readonly portsMissingSince?: number;
-}
-
-/** A published TCP port that has answered on a pool's nodes. */
-export interface ExpectedPort {
-  readonly pool: string;
-  /** The service ID. */
-  readonly service: string;
-  readonly port: number;
-  /** The nodes on which it has not answered, or on which an operator accepted its failure. */
-  readonly except: readonly NodeId[];
-}
+  portsMissingSince: optional(z.number()),
+});
+export type Rollout = Stored<typeof rolloutSchema>;
 
 /** The services still to be rebalanced, with their initial `forceUpdate`. */
-export interface Rebalance {
-  readonly services: readonly { readonly id: string; readonly forceUpdate: number }[];
+const rebalanceSchema = z.object({
+  services: z.array(z.object({ id: z.string(), forceUpdate: z.number() })),
   /** When the latest service started rebalancing, in ms since the epoch. Null if none has. */
-  readonly begunAt: number | null;
-}
+  begunAt: z.number().nullable(),
+});
+export type Rebalance = Stored<typeof rebalanceSchema>;
 
 /** Persisted before a service's tasks are restarted, so that no other controller repeats the restart. */
-export interface ServiceRestart {
+const serviceRestartSchema = z.object({
   /** The service ID. */
-  readonly service: string;
+  service: z.string(),
   /** The value before the restart. A higher value means that the restart happened. */
-  readonly forceUpdate: number;
+  forceUpdate: z.number(),
   /** In ms since the epoch. */
-  readonly at: number;
-}
+  at: z.number(),
+});
+export type ServiceRestart = Stored<typeof serviceRestartSchema>;
 
 /** What skep has applied to the swarm. A difference that the spec did not request is drift. */
-export interface Applied {
+const appliedSchema = z.object({
   /** The hash of the last spec whose labels, availability and swarm options were fully applied. Null if none was. */
-  readonly specHash: string | null;
+  specHash: z.string().nullable(),
   /** Node label keys that skep may have set, by pool. skep removes those that are no longer declared. */
-  readonly labels: Readonly<Record<string, readonly string[]>>;
-}
+  labels: z.record(z.string(), z.array(z.string())),
+});
+export type Applied = Stored<typeof appliedSchema>;
 
-interface Correction {
+const correctionSchema = z.object({
   /** The number of consecutive corrections. */
-  readonly count: number;
+  count: z.int(),
   /** When it was last corrected, in ms since the epoch. */
-  readonly at: number;
-}
+  at: z.number(),
+});
 
-export interface Source {
+const sourceSchema = z.object({
   /** Relative to the specs directory. */
-  readonly path: string;
+  path: z.string(),
   /** The 1-based line on which the YAML document starts. */
-  readonly line: number;
-  readonly commit: string | null;
-}
+  line: z.int(),
+  commit: z.string().nullable(),
+});
+export type Source = Stored<typeof sourceSchema>;
 
-interface Deletion {
-  readonly markedAt: number;
+const deletionSchema = z.object({
+  markedAt: z.number(),
   /** Why the deletion is allowed: the policy, or the confirmation and who gave it. */
-  readonly because: string;
-}
+  because: z.string(),
+});
 
 /** An operator's request outside the spec. */
 export const intentSchema = z.object({
@@ -240,35 +162,130 @@ export const intentSchema = z.object({
   /** Expiry, in ms since the epoch. If null, the intent lasts until it is revoked. */
   until: z.number().nullable(),
   /** With `abort` and `rollout`: the hash of the spec that the operator saw. Null if it was unreadable. */
-  specHash: z.exactOptional(z.string().nullable()),
+  specHash: optional(z.string().nullable()),
   /** With `recover`: what the operator approved. */
-  recovery: z.exactOptional(recoverySchema),
+  recovery: optional(recoverySchema),
   /** With `backup`: the manager. */
-  machine: z.exactOptional(z.string().transform((text) => text as MachineId)),
+  machine: optional(branded<MachineId>()),
   /** With `reboot`. */
-  machines: z.exactOptional(z.array(z.string().transform((text) => text as MachineId)).readonly()),
+  machines: optional(z.array(branded<MachineId>()).readonly()),
   /** With `save`, `restore` and `move`: the Docker service name. */
-  service: z.exactOptional(z.string()),
+  service: optional(z.string()),
   /** With `restore`: the backup to restore. Without `snapshot`, `from` and `empty`, the last restore is undone. */
-  snapshot: z.exactOptional(snapshotSchema),
+  snapshot: optional(snapshotSchema),
   /** With `restore`, as skep 0.6 named the backup: its start time. */
-  from: z.exactOptional(z.number()),
+  from: optional(z.number()),
   /** With `restore`: start a service that awaits a restore without its data. */
-  empty: z.exactOptional(z.literal(true)),
+  empty: flag,
   /** With `restore`: see `Stage`. */
-  dropDatabases: z.exactOptional(z.literal(true)),
-  ignoreErrors: z.exactOptional(z.literal(true)),
-  exclude: z.exactOptional(z.array(z.string()).readonly()),
+  dropDatabases: flag,
+  ignoreErrors: flag,
+  exclude: optional(z.array(z.string()).readonly()),
   /** With `restore` and `move`: the host name of the node. */
-  to: z.exactOptional(z.string()),
+  to: optional(z.string()),
   /** With `move`: the maximum downtime, in ms. */
-  limitMs: z.exactOptional(z.number()),
+  limitMs: optional(z.number()),
   /** With `confirm-change`: the digest of the held change. With `rollback`: see `rollbackRequestOf`. */
-  change: z.exactOptional(z.string()),
+  change: optional(z.string()),
   /** With `confirm-change`, instead of `change`: the `takeoverDigest` of each stack that may be taken over before `until`. */
-  takeovers: z.exactOptional(z.array(z.string()).readonly()),
+  takeovers: optional(z.array(z.string()).readonly()),
   /** With `scale`. */
-  size: z.exactOptional(z.object({ pool: z.string(), count: z.int() })),
+  size: optional(z.object({ pool: z.string(), count: z.int() })),
 });
 
 export type Intent = Readonly<z.infer<typeof intentSchema>>;
+
+/**
+ * The small persistent state that a provider stores with the cluster itself, updated by compare-and-set. Losing the
+ * database therefore loses history, never a cluster. An older skep drops the fields that it does not know, so any
+ * change requires a new minor version. A new field must be optional, or have a default.
+ */
+export const recordSchema = z.object({
+  format: z.literal(RECORD_FORMAT),
+  cluster: branded<ClusterName>(),
+  owner: z.string(),
+  /** The highest term that wrote the record. */
+  term: z.int(),
+  /** The minor version of the last writer, e.g. `0.1`. An older skep only observes the cluster. */
+  writer: z.string(),
+  /** The controller that wrote last, and so manages the cluster. Omitted by older versions and by commands. */
+  keeper: optional(managingControllerSchema),
+  /** Incremented on each write. Also salts new machine names, so that no name is reused. */
+  revision: z.int().positive(),
+  /** The last accepted valid spec, normalized. It stays in effect while the file is invalid. */
+  spec: clusterSpecSchema,
+  specHash: z.string(),
+  /** Counts changes of the normalised spec. */
+  generation: z.int(),
+  source: sourceSchema,
+  /**
+   * The only machine on which the swarm may be initialized. Chosen before it is created, and replaced only if it is
+   * gone.
+   */
+  founder: branded<MachineId>().nullable(),
+  swarmId: branded<SwarmId>().nullable(),
+  /** What was declared lost, until the replacement swarm is known. See `NewSwarmOptions`. */
+  givenUp: optional(z.array(z.string())),
+  /**
+   * When a recovery last finished or started a new swarm, in ms since the epoch. That swarm may not list older nodes.
+   */
+  recoveredAt: optional(z.number()),
+  /** How often the swarm continued without some of its managers. Omitted if never. See `compareRecordVersions`. */
+  recoveries: optional(z.int()),
+  /** Managers that an operator declared lost and that have not returned. */
+  lost: optional(z.array(lostManagerSchema)),
+  /** The swarm's last reported security settings. If omitted, Docker's defaults. */
+  security: optional(knownSecuritySchema),
+  /** Image reference → image id, resolved once. */
+  images: z.record(z.string(), z.string()),
+  /** Machine hash → its inputs (S14). */
+  hashInputs: z.record(z.string(), z.unknown()),
+  intents: z.array(intentSchema),
+  /** Set before the first destructive step of a deletion. Never cleared. */
+  deletion: deletionSchema.nullable(),
+  /** When the cluster was first Ready, in ms since the epoch. Until then all managers may be promoted together. */
+  firstReadyAt: z.number().nullable(),
+  applied: appliedSchema.optional(),
+  /** Drift corrections on a running cluster, by subject. Prevents correcting the same thing in a tight loop. */
+  corrections: z.record(z.string(), correctionSchema).default({}),
+  /** Self-healing state that neither the machines nor the swarm can provide. */
+  health: z.array(healthMarkerSchema).default([]),
+  /** Set while outdated nodes are replaced. */
+  rollout: rolloutSchema.nullable().default(null),
+  /** Set while services are rebalanced, after a rollout or on request. */
+  rebalance: rebalanceSchema.nullable().default(null),
+  durations: durationsSchema.default({}),
+  /** Deployed Compose stacks, by name. */
+  deployments: optional(z.record(z.string(), stackRecordSchema)),
+  /** Where services last ran with their volumes. Omitted if no service has any. */
+  volumes: optional(volumeLocationsSchema),
+  /** The disks that have the data of pinned and backed-up services. Omitted if there are none. */
+  disks: optional(dataDisksSchema),
+  /** The databases whose files declare another major version. Omitted if there are none. */
+  versionChanges: optional(versionChangesSchema),
+  /** Service backups and the operations on them. Omitted if the spec configures none. */
+  backups: optional(backupsRecordSchema),
+  /** Scheduled jobs, by service name. */
+  jobs: optional(z.record(z.string(), jobRecordSchema)),
+  /** The last reboot of each server that skep has rebooted or is rebooting. */
+  restarts: optional(z.array(restartSchema)),
+  /** Services that skep restarted within the last hour because their DNS records were missing. */
+  renewals: optional(z.array(serviceRestartSchema)),
+  /** The sizes of autoscaled worker pools. */
+  sizes: optional(z.record(z.string(), poolSizeSchema)),
+});
+
+/** `readRecord` fills in `applied` for older records. */
+export interface ClusterRecord extends Omit<Stored<typeof recordSchema>, 'spec' | 'applied'> {
+  readonly spec: ClusterSpec;
+  readonly applied: Applied;
+}
+
+/**
+ * Orders two versions of one record, older first. Lost managers can return with a quorum and continue their outdated
+ * record, so a higher revision counts only after the same number of recoveries.
+ */
+export const compareRecordVersions = (one: RecordVersion, other: RecordVersion): number =>
+  (one.recoveries ?? 0) - (other.recoveries ?? 0) || one.revision - other.revision;
+
+export type RecordVersion = Pick<ClusterRecord, 'recoveries' | 'revision'>;

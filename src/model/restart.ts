@@ -1,23 +1,26 @@
+import { z } from 'zod';
 import type { HostCondition } from './hosts/host-conditions.ts';
 import type { MachineId } from './ids.ts';
+import { branded, flag, optional, type Stored } from './stored.ts';
 
 /** The last reboot that skep scheduled for a server. Stored on the record, so any controller can continue it. */
-export interface Restart {
-  readonly machine: MachineId;
+export const restartSchema = z.object({
+  machine: branded<MachineId>(),
   /** Human-readable. */
-  readonly why: string;
+  why: z.string(),
   /**
    * `drains`: the server is being drained. `restarts`: the reboot was requested, or is about to be. `over`: the server
    * is back up.
    */
-  readonly state: 'drains' | 'restarts' | 'over';
+  state: z.enum(['drains', 'restarts', 'over']),
   /** When the state was entered, in ms since the epoch. During the reboot, this also identifies it. */
-  readonly at: number;
+  at: z.number(),
   /** True if an operator requested the reboot. Omitted if the server needed it. */
-  readonly isAsked?: true;
+  isAsked: flag,
   /** Why the server needed a reboot, as in `HostCondition.what`. Omitted if it did not, or the reason is unknown. */
-  readonly needed?: string;
-}
+  needed: optional(z.string()),
+});
+export type Restart = Stored<typeof restartSchema>;
 
 /** How long a reboot request stays valid. Nobody expects a reboot days later. */
 export const REBOOT_REQUEST_TTL_MS = 24 * 3_600_000;

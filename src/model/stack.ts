@@ -87,16 +87,6 @@ export interface DeclaredSpec {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** The values that the files do not determine, as they were when the service last matched the files. */
-export interface VerifiedService {
-  /** A hash of the declared image to which `digest` belongs. */
-  readonly of: string;
-  /** The image digest. Empty if it has none. Omitted if not yet known. */
-  readonly digest?: string;
-  /** A hash of the service's network IDs. Omitted if not yet known. */
-  readonly networks?: string;
-}
-
 /** The data that a service stores on its nodes. */
 export interface DeclaredData {
   /** Volumes and directories, as Docker names them. */
@@ -206,109 +196,8 @@ export interface WorkResult {
   readonly pulled?: PulledImages;
 }
 
-/** The persisted state of a deployed stack. */
-export interface StackRecord {
-  /** The hash of the desired deployment that was deployed last. */
-  readonly hash: string;
-  /** When that hash was deployed, in ms since the epoch. */
-  readonly at: number;
-  readonly commit: string | null;
-  /** Service → the hash of its spec as Docker stored it. A later difference is drift. */
-  readonly services: Readonly<Record<string, string>>;
-  /** Keyed by service. Missing where only an earlier version of skep, which did not verify, deployed the service. */
-  readonly verified?: Readonly<Record<string, VerifiedService>>;
-  /** Service that differs from its files → the number of consecutive deployments that failed to correct it. */
-  readonly mismatches?: Readonly<Record<string, number>>;
-  /** True: all services were healthy, and what the stack no longer needs was removed. */
-  readonly isClean: boolean;
-  /** When the services received the registry login without a deployment, if they have since the last one. */
-  readonly loginAt?: number;
-  /**
-   * Service → why Docker rolled it back from `hash`. Persisted because Docker discards the reason on the next update.
-   */
-  readonly rolledBack?: Readonly<Record<string, string>>;
-  /** The time of the last `skep retry` that found the stack healthy, if any. */
-  readonly askedAt?: number;
-  /** With `images: Follow`: image → the digest that was deployed last. */
-  readonly images?: Readonly<Record<string, string>>;
-  /** Warnings that docker printed during the deployment. */
-  readonly notices?: readonly string[];
-  /** The digest of the data that an operator agreed to leave behind with this deployment, if any. */
-  readonly agreed?: string;
-  /** The check of files that are not deployed yet. */
-  readonly check?: DeploymentCheck;
-  /** The deployment in progress, once it has passed its checks. */
-  readonly attempt?: DeploymentAttempt;
-  /** The last deployments that became healthy, newest first. */
-  readonly releases?: readonly Release[];
-  readonly rollback?: Rollback;
-}
-
-/** A deployment that became healthy. The swarm has its rendered files, which may contain secrets. */
-export interface Release {
-  /** The hash of the desired deployment. */
-  readonly hash: string;
-  /** When it became healthy, in ms since the epoch. */
-  readonly at: number;
-  readonly commit: string | null;
-  /** The newest commit at which the stack still had these files, if that is not `commit`. */
-  readonly lastCommit?: string;
-  /** Service → the hash of its files. */
-  readonly services: Readonly<Record<string, string>>;
-  /** Has the image digests that it ran. */
-  readonly verified: Readonly<Record<string, VerifiedService>>;
-  /** The services that ran to completion, whether or not they are declared as jobs. */
-  readonly jobs: readonly string[];
-  /** How it failed afterwards. skep never rolls back to such a release. */
-  readonly failure?: string;
-}
-
-export interface Rollback {
-  /** The hash of the desired deployment that is undone. The rollback lasts until that changes. */
-  readonly from: string;
-  /** The hash of the release. */
-  readonly to: string;
-  /** In ms since the epoch. */
-  readonly at: number;
-  /** The operator. Null for an automatic rollback. */
-  readonly by: string | null;
-  /** The failure that caused an automatic rollback. */
-  readonly why?: string;
-  /** True: it needs no more confirmation. */
-  readonly isStarted?: true;
-}
-
 /** The `change` of a rollback request, which applies only to the files that the operator saw. */
 export const rollbackRequestOf = ({ name, hash }: Pick<StackState, 'name' | 'hash'>): string => `${name}.${hash}`;
-
-export interface DeploymentCheck {
-  /** The hash of the desired deployment. */
-  readonly hash: string;
-  /** When the check started, in ms since the epoch. */
-  readonly at: number;
-  /** Why no node could run an image. Persisted, so that the stack stays Failed while the check is repeated. */
-  readonly refusal?: string;
-  /** True: the nodes pulled with the controller's registry login. */
-  readonly hasLogin?: true;
-  /** True: an operator confirmed the deployment despite the check. */
-  readonly isOverridden?: true;
-}
-
-export interface DeploymentAttempt {
-  /** The hash of the desired deployment. */
-  readonly hash: string;
-  /** What the check found on some of the nodes. */
-  readonly warnings?: readonly string[];
-  /** In an ordered stack: the services to deploy, even if their files did not change. */
-  readonly queued?: readonly string[];
-  /**
-   * In an ordered stack: service → its version index before skep submitted it, or 0 if it did not exist. Written first,
-   * so any controller can tell from the swarm whether the update arrived.
-   */
-  readonly submitted?: Readonly<Record<string, number>>;
-  /** True until skep has seen the last submission end. */
-  readonly isSubmitting?: true;
-}
 
 export const STACK_STATES = [
   'Waiting',

@@ -15,10 +15,10 @@ import {
   filesHashOf,
   type ObservedStack,
   type StackFilesResult,
-  type StackRecord,
   type StackWork,
   type WorkResult,
 } from '../../model/stack.ts';
+import type { StackRecord } from '../../model/stack-record.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';

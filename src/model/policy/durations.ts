@@ -1,17 +1,22 @@
-/** Measured step durations in this cluster. Stored on the record for plan estimates. */
-export interface Durations {
-  /** From the request for a machine until its node is admitted. */
-  readonly startup?: Duration;
-  /** From the beginning of a drain until the machine is removed. */
-  readonly drain?: Duration;
-}
+import { z } from 'zod';
+import { optional, type Stored } from '../stored.ts';
 
-interface Duration {
+const durationSchema = z.object({
   /** Moving average, ms. */
-  readonly ms: number;
+  ms: z.number(),
   /** The number of samples. */
-  readonly count: number;
-}
+  count: z.int(),
+});
+type Duration = Stored<typeof durationSchema>;
+
+/** Measured step durations in this cluster. Stored on the record for plan estimates. */
+export const durationsSchema = z.object({
+  /** From the request for a machine until its node is admitted. */
+  startup: optional(durationSchema),
+  /** From the beginning of a drain until the machine is removed. */
+  drain: optional(durationSchema),
+});
+export type Durations = Stored<typeof durationsSchema>;
 
 export interface Sample {
   readonly kind: keyof Durations;

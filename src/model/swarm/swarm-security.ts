@@ -1,3 +1,6 @@
+import { z } from 'zod';
+import type { Stored } from '../stored.ts';
+
 export interface SwarmSecurity {
   /**
    * When the root certificate expires, in ms since the epoch. Null if unreadable. Docker does not report the expiry of
@@ -11,6 +14,7 @@ export interface SwarmSecurity {
 }
 
 /** Settings that a recovery needs, and that a swarm without a quorum cannot report. */
-export type KnownSecurity = Required<Omit<SwarmSecurity, 'rootExpiresAt'>>;
+export const knownSecuritySchema = z.object({ autolock: z.boolean(), rootRotations: z.number() });
+export type KnownSecurity = Stored<typeof knownSecuritySchema>;
 /** Docker's defaults for a new swarm. */
 export const DEFAULT_SWARM_SECURITY: KnownSecurity = { autolock: false, rootRotations: 0 };

@@ -1,10 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
-import {
-  type DesiredService,
-  STACK_IMAGE_LABEL,
-  type StackRecord,
-  type VerifiedService,
-} from '../../../model/stack.ts';
+import { type DesiredService, STACK_IMAGE_LABEL } from '../../../model/stack.ts';
+import type { StackRecord, VerifiedService } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { digestOf } from '../../../model/swarm/spec-fields.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';

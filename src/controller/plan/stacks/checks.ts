@@ -1,6 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Difference } from '../../../model/plan.ts';
-import type { DeploymentCheck, ImagePull, StackRecord } from '../../../model/stack.ts';
+import type { ImagePull } from '../../../model/stack.ts';
+import type { DeploymentCheck, StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
 import type { Stage } from '../nodes.ts';

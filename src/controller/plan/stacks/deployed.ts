@@ -1,7 +1,7 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import type { StackRecord } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { recheckAfter, SLOW_RECHECK_MS } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';

@@ -6,8 +6,8 @@ import {
   type ObservedStack,
   STACK_IMAGE_LABEL,
   STACK_LABEL,
-  type StackRecord,
 } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { describeJobSchedule } from '../schedules/job-takeover.ts';

@@ -1,7 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Difference } from '../../../model/plan.ts';
-import type { StackRecord } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { LiveSituation } from '../situation.ts';

@@ -1,6 +1,6 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../model/commands.ts';
-import type { StackRecord } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';

@@ -1,11 +1,7 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import {
-  type DeploymentAttempt,
-  type DesiredService,
-  requiredPortsOf,
-  type StackRecord,
-} from '../../../model/stack.ts';
+import { type DesiredService, requiredPortsOf } from '../../../model/stack.ts';
+import type { DeploymentAttempt, StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';

@@ -1,7 +1,8 @@
 import { SKEP } from '../../../model/commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import type { StackRecord, StackState } from '../../../model/stack.ts';
+import type { StackState } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { confirmation } from '../confirmation.ts';

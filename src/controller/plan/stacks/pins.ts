@@ -3,7 +3,8 @@ import { describeDisplacement, nodesRunning } from '../../../model/data/volume-l
 import { pinOf } from '../../../model/policy/pin.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { isExcludedFrom, surgeOf } from '../../../model/policy/surge.ts';
-import type { DeclaredData, StackRecord } from '../../../model/stack.ts';
+import type { DeclaredData } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';

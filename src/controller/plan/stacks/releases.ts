@@ -1,7 +1,8 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import { isOneShot } from '../../../model/jobs/one-shot.ts';
-import type { Release, Rollback, StackRecord, StackState } from '../../../model/stack.ts';
+import type { StackState } from '../../../model/stack.ts';
+import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';

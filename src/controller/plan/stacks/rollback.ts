@@ -1,5 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
-import type { Release, Rollback, StackRecord } from '../../../model/stack.ts';
+import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import { confirmation } from '../confirmation.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
 import { changedSince, describeRelease, hasData, isMigration, rollbackStatus, withFailure } from './releases.ts';

@@ -1,7 +1,8 @@
 import { servicesInMove } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Drift } from '../../../model/plan.ts';
-import { filesHashOf, type ObservedStack, type StackRecord, type StackState } from '../../../model/stack.ts';
+import { filesHashOf, type ObservedStack, type StackState } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { describePhase } from '../backups/outcome.ts';

@@ -1,5 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
-import type { StackRecord } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';

@@ -1,6 +1,7 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { Drift } from '../../../model/plan.ts';
-import type { DeclaredStack, ObservedStack, StackRecord, StackState } from '../../../model/stack.ts';
+import type { DeclaredStack, ObservedStack, StackState } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { dueAt } from '../drift-correction.ts';

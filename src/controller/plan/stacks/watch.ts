@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
-import { filesHashOf, type Release, type Rollback, rollbackRequestOf, type StackRecord } from '../../../model/stack.ts';
+import { filesHashOf, rollbackRequestOf } from '../../../model/stack.ts';
+import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import {
   changedSince,
   currentRelease,

@@ -1,0 +1,121 @@
+import { z } from 'zod';
+import { flag, optional, type Stored } from './stored.ts';
+
+/** The part of the cluster record that belongs to one Compose stack. */
+
+/** The values that the files do not determine, as they were when the service last matched the files. */
+const verifiedServiceSchema = z.object({
+  /** A hash of the declared image to which `digest` belongs. */
+  of: z.string(),
+  /** The image digest. Empty if it has none. Omitted if not yet known. */
+  digest: optional(z.string()),
+  /** A hash of the service's network IDs. Omitted if not yet known. */
+  networks: optional(z.string()),
+});
+export type VerifiedService = Stored<typeof verifiedServiceSchema>;
+
+/** A deployment that became healthy. The swarm has its rendered files, which may contain secrets. */
+const releaseSchema = z.object({
+  /** The hash of the desired deployment. */
+  hash: z.string(),
+  /** When it became healthy, in ms since the epoch. */
+  at: z.number(),
+  commit: z.string().nullable(),
+  /** The newest commit at which the stack still had these files, if that is not `commit`. */
+  lastCommit: optional(z.string()),
+  /** Service → the hash of its files. */
+  services: z.record(z.string(), z.string()),
+  /** Has the image digests that it ran. */
+  verified: z.record(z.string(), verifiedServiceSchema),
+  /** The services that ran to completion, whether or not they are declared as jobs. */
+  jobs: z.array(z.string()),
+  /** How it failed afterwards. skep never rolls back to such a release. */
+  failure: optional(z.string()),
+});
+export type Release = Stored<typeof releaseSchema>;
+
+const rollbackSchema = z.object({
+  /** The hash of the desired deployment that is undone. The rollback lasts until that changes. */
+  from: z.string(),
+  /** The hash of the release. */
+  to: z.string(),
+  /** In ms since the epoch. */
+  at: z.number(),
+  /** The operator. Null for an automatic rollback. */
+  by: z.string().nullable(),
+  /** The failure that caused an automatic rollback. */
+  why: optional(z.string()),
+  /** True: it needs no more confirmation. */
+  isStarted: flag,
+});
+export type Rollback = Stored<typeof rollbackSchema>;
+
+const deploymentCheckSchema = z.object({
+  /** The hash of the desired deployment. */
+  hash: z.string(),
+  /** When the check started, in ms since the epoch. */
+  at: z.number(),
+  /** Why no node could run an image. Persisted, so that the stack stays Failed while the check is repeated. */
+  refusal: optional(z.string()),
+  /** True: the nodes pulled with the controller's registry login. */
+  hasLogin: flag,
+  /** True: an operator confirmed the deployment despite the check. */
+  isOverridden: flag,
+});
+export type DeploymentCheck = Stored<typeof deploymentCheckSchema>;
+
+const deploymentAttemptSchema = z.object({
+  /** The hash of the desired deployment. */
+  hash: z.string(),
+  /** What the check found on some of the nodes. */
+  warnings: optional(z.array(z.string())),
+  /** In an ordered stack: the services to deploy, even if their files did not change. */
+  queued: optional(z.array(z.string())),
+  /**
+   * In an ordered stack: service → its version index before skep submitted it, or 0 if it did not exist. Written first,
+   * so any controller can tell from the swarm whether the update arrived.
+   */
+  submitted: optional(z.record(z.string(), z.number())),
+  /** True until skep has seen the last submission end. */
+  isSubmitting: flag,
+});
+export type DeploymentAttempt = Stored<typeof deploymentAttemptSchema>;
+
+/** The persisted state of a deployed stack. */
+export const stackRecordSchema = z.object({
+  /** The hash of the desired deployment that was deployed last. */
+  hash: z.string(),
+  /** When that hash was deployed, in ms since the epoch. */
+  at: z.number(),
+  commit: z.string().nullable(),
+  /** Service → the hash of its spec as Docker stored it. A later difference is drift. */
+  services: z.record(z.string(), z.string()),
+  /** Keyed by service. Missing where only an earlier version of skep, which did not verify, deployed the service. */
+  verified: optional(z.record(z.string(), verifiedServiceSchema)),
+  /** Service that differs from its files → the number of consecutive deployments that failed to correct it. */
+  mismatches: optional(z.record(z.string(), z.int())),
+  /** True: all services were healthy, and what the stack no longer needs was removed. */
+  isClean: z.boolean(),
+  /** When the services received the registry login without a deployment, if they have since the last one. */
+  loginAt: optional(z.number()),
+  /**
+   * Service → why Docker rolled it back from `hash`. Persisted because Docker discards the reason on the next update.
+   */
+  rolledBack: optional(z.record(z.string(), z.string())),
+  /** The time of the last `skep retry` that found the stack healthy, if any. */
+  askedAt: optional(z.number()),
+  /** With `images: Follow`: image → the digest that was deployed last. */
+  images: optional(z.record(z.string(), z.string())),
+  /** Warnings that docker printed during the deployment. */
+  notices: optional(z.array(z.string())),
+  /** The digest of the data that an operator agreed to leave behind with this deployment, if any. */
+  agreed: optional(z.string()),
+  /** The check of files that are not deployed yet. */
+  check: optional(deploymentCheckSchema),
+  /** The deployment in progress, once it has passed its checks. */
+  attempt: optional(deploymentAttemptSchema),
+  /** The last deployments that became healthy, newest first. */
+  releases: optional(z.array(releaseSchema)),
+  rollback: optional(rollbackSchema),
+});
+export type StackRecord = Stored<typeof stackRecordSchema>;
