@@ -4,6 +4,7 @@ import { EVENTS } from '../../src/base/events.ts';
 import { EXIT } from '../../src/base/exit.ts';
 import type { CliContext } from '../../src/cli/context.ts';
 import { runCli } from '../../src/cli/run-cli.ts';
+import { fieldsOf } from '../support/release/schema-fields.ts';
 
 /**
  * What people type, write and read, as released versions had it. A file here is never changed: whatever it names goes on
@@ -73,35 +74,6 @@ async function surface(): Promise<Surface> {
     events: Object.keys(EVENTS).sort(),
     exitCodes: { ...EXIT, asWanted: EXIT.success, trouble: EXIT.failure },
   };
-}
-
-/** `status.phase` for a field, `status.phase = Ready` for each value that is listed for it. */
-function fieldsOf(schema: unknown, path: string): readonly string[] {
-  if (schema === null || typeof schema !== 'object') return [];
-  const {
-    properties,
-    items,
-    additionalProperties,
-    anyOf,
-    oneOf,
-    enum: values,
-    const: value,
-  } = schema as Record<string, unknown>;
-  const below = Object.entries(properties ?? {}).flatMap(([key, field]) => {
-    const at = path === '' ? key : `${path}.${key}`;
-    return [at, ...fieldsOf(field, at)];
-  });
-  const either = [anyOf, oneOf].flatMap((list) =>
-    Array.isArray(list) ? list.flatMap((one) => fieldsOf(one, path)) : [],
-  );
-  const listed = [...(Array.isArray(values) ? values : []), ...(value === undefined ? [] : [value])];
-  return [
-    ...below,
-    ...fieldsOf(items, `${path}[]`),
-    ...fieldsOf(additionalProperties, `${path}.*`),
-    ...either,
-    ...listed.map((one) => `${path} = ${JSON.stringify(one)}`),
-  ];
 }
 
 async function outputOf(...args: readonly string[]): Promise<string> {

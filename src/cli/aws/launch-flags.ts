@@ -16,7 +16,7 @@ export const withLaunchOptions = (command: Command): Command =>
     .option('--instance-type <type>', 'on aws: the EC2 instance type of all nodes (default t3.medium)')
     .option(
       '--archive <file>',
-      'on aws: install this release, such as skep-0.7.0-linux-x64.tgz, instead of the running skep',
+      'on aws: install this release, such as skep-0.8.0-linux-x64.tgz, instead of the running skep',
       (file: string) => [file],
     )
     .option('--yes-i-know <name>', 'on aws: skip the prompt by repeating the cluster name');
