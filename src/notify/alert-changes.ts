@@ -54,16 +54,18 @@ export function alertChangesOf(tracked: readonly TrackedAlert[], moment: Moment)
 const isPaused = ({ stands, toldAt, isIntermittent }: TrackedAlert): boolean =>
   !stands && toldAt === null && !isIntermittent;
 
-/** Whether the message may not wait for the minimum interval: it names a service that is down or failing. */
+/** Whether the message may not wait for the minimum interval: it names a service or a site that is down or failing. */
 export const namesNewOutage = ({ firing }: AlertChanges): boolean =>
-  firing.some(({ reason, toldAt }) => toldAt === null && (reason === 'ServiceDown' || reason === 'ServiceDegraded'));
+  firing.some(({ reason, toldAt }) => toldAt === null && OUTAGE_REASONS.includes(reason));
+
+const OUTAGE_REASONS: readonly string[] = ['ServiceDown', 'ServiceDegraded', 'SiteDown'];
 
 /** Whether the end of the problem gets a line of its own while the cluster has other alerts. */
 export const isAnnounced = ({ subject, isSummary }: TrackedAlert): boolean => subject !== undefined && !isSummary;
 
 /** How a receiver knows an alert. The problems of a stack share one reason, so one may follow another under this name. */
-export const describeAlert = ({ cluster, reason, subject }: TrackedAlert): string =>
-  `${reason} of ${subject?.name} in ${cluster}`;
+export const alertKeyOf = ({ cluster, reason, subject }: TrackedAlert): string =>
+  `${cluster} ${reason} ${subject?.name}`;
 
 const groupOf = (alert: TrackedAlert): string => `${alert.cluster} ${alert.policy?.group ?? idOf(alert)}`;
 
@@ -72,10 +74,11 @@ const groupOf = (alert: TrackedAlert): string => `${alert.cluster} ${alert.polic
  * and services that are halfway to their own alert, so that one incident is one message.
  */
 function firingAlertsOf(alerts: readonly TrackedAlert[], { now, monotonic }: Moment): readonly TrackedAlert[] {
-  const isDue = ({ policy, startedAt, errorSince, isWarning, toldAt }: TrackedAlert): boolean => {
+  const isDue = ({ policy, startedAt, errorSince, isWarning, toldAt, toldRevision }: TrackedAlert): boolean => {
     if (!policy || policy.summary || monotonic - startedAt < policy.delayMs) return false;
     const hasEscalated = isWarning && errorSince !== undefined && monotonic - errorSince >= policy.delayMs;
-    return toldAt === null || hasEscalated || now - toldAt >= REPEAT_INTERVAL_MS;
+    const hasFailedAgain = toldRevision !== undefined && (policy.revision ?? toldRevision) !== toldRevision;
+    return toldAt === null || hasEscalated || hasFailedAgain || now - toldAt >= REPEAT_INTERVAL_MS;
   };
   const due = alerts.filter(isDue);
   if (due.length === 0) return [];
@@ -99,8 +102,8 @@ function recoveredAlertsOf(alerts: readonly TrackedAlert[], monotonic: number): 
   const waits = ({ subject, group, since, clearMs }: TrackedAlert): boolean =>
     (isClearing && monotonic - since < 2 * clearMs) ||
     (subject?.kind !== 'Service' && group !== undefined && remaining.some((other) => other.group === group));
-  const open = new Set(alerts.filter((alert) => !isResolved(alert, monotonic)).map(describeAlert));
-  return alerts.filter((alert) => isResolved(alert, monotonic) && !waits(alert) && !open.has(describeAlert(alert)));
+  const open = new Set(alerts.filter((alert) => !isResolved(alert, monotonic)).map(alertKeyOf));
+  return alerts.filter((alert) => isResolved(alert, monotonic) && !waits(alert) && !open.has(alertKeyOf(alert)));
 }
 
 /** The alert state after the changes were delivered. */
@@ -127,6 +130,7 @@ function asSent({ isWarning: _, isSummary: __, ...alert }: TrackedAlert, toldAt:
   return {
     ...alert,
     toldAt,
+    toldRevision: policy?.revision ?? '',
     ...(group !== undefined && { group }),
     ...(subject && errorSince === undefined && { isWarning: true }),
     ...(policy?.summary && { isSummary: true }),

@@ -6,12 +6,21 @@ import type { IndexFile } from '../model/status/fleet-status.ts';
 import { isReleased } from '../model/status/summary.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
-import { type AlertChanges, describeAlert, isAnnounced } from './alert-changes.ts';
-import { problemLines, type ReportedProblem, reportedProblemsOf, subjectNamesOf, truncate } from './problem-lines.ts';
+import { type AlertChanges, alertKeyOf, isAnnounced } from './alert-changes.ts';
+import {
+  describeRecovery,
+  nextStepLines,
+  problemLines,
+  problemTitle,
+  type ReportedProblem,
+  reportedProblemsOf,
+  truncate,
+} from './problem-lines.ts';
 import { isDeletion, type TrackedAlert } from './tracked-alerts.ts';
 
 /** A notification, before it is formatted for a receiver. */
 export interface Message {
+  /** `over` ends the alert of a cluster. A partial recovery is a `trouble` in which nothing `began`. */
   readonly type: 'hello' | 'trouble' | 'over';
   /** The fleet's name, if it has one. */
   readonly fleet?: string;
@@ -38,7 +47,6 @@ interface NamedCluster {
 
 /** Maximum clusters named in a message. One outage may affect a thousand. */
 const MAX_NAMED_CLUSTERS = 10;
-const MAX_TITLE_SUBJECTS = 3;
 
 /** The fleet that a message is about. */
 export interface Fleet {
@@ -101,7 +109,7 @@ function buildMessage(
   const unresolvedLines =
     others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
   const recovered = [
-    ...new Map(changes.recovered.filter(isAnnounced).map((alert) => [describeAlert(alert), alert])).values(),
+    ...new Map(changes.recovered.filter(isAnnounced).map((alert) => [alertKeyOf(alert), alert])).values(),
   ];
   const recoveries = recovered.length > 0 && {
     recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
@@ -117,7 +125,7 @@ function buildMessage(
     const [only = '', ...additional] = [...resolved, ...namesOf(recovered)];
     const url = additional.length === 0 ? clusterUrl(fleet, only) : fleet.url;
     return {
-      type: 'over',
+      type: resolved.length > 0 ? 'over' : 'trouble',
       title,
       lines: [...lines, ...(url ? [url] : [])],
       ...NO_CLUSTERS,
@@ -151,10 +159,13 @@ function buildMessage(
         : []),
     ].join('; '),
     lines: [
-      ...clusters.flatMap(({ name, simulated, url }) => [
-        ...problemLines(firingIn(name)).map((line) => `${name}${simulated ? ' (simulated)' : ''}: ${line}`),
-        ...(url ? [url] : explainLines(name, firingIn(name))),
-      ]),
+      ...clusters.flatMap(({ name, simulated }) => {
+        const prefix = names.length === 1 && !simulated ? '' : `${name}${simulated ? ' (simulated)' : ''}: `;
+        return [
+          ...problemLines(firingIn(name), names.length === 1).map((line) => prefix + line),
+          ...nextStepLines(name, firingIn(name), fleet),
+        ];
+      }),
       ...omittedLines(detailCount, names),
       ...(names.length > detailCount && fleet.url ? [fleet.url] : []),
       ...unresolvedLines,
@@ -168,23 +179,10 @@ function buildMessage(
   };
 }
 
-/** A phone may show only the title, so that of a single cluster names its services, stacks and nodes. */
-function unhealthyTitle(clusters: readonly string[], firing: readonly TrackedAlert[]): string {
-  const title = `${subject(clusters)} ${isOrAre(clusters)} unhealthy`;
-  const subjects = clusters.length === 1 ? subjectNamesOf(firing.filter(({ cluster }) => cluster === clusters[0])) : [];
-  return subjects.length === 0 ? title : `${title} (${nameList(subjects, MAX_TITLE_SUBJECTS)})`;
-}
-
-/** Without a link to the web UI, the command that shows a failing service's log. */
-function explainLines(cluster: string, firing: readonly TrackedAlert[]): readonly string[] {
-  const services = firing.flatMap(({ reason, subject }) =>
-    TASK_REASONS.includes(reason) && subject ? subject.name : [],
-  );
-  const [only, ...others] = services.map(printable);
-  return only === undefined ? [] : [`Details: ${SKEP.explain(cluster, others.length === 0 ? only : undefined)}`];
-}
-
-const TASK_REASONS: readonly string[] = ['ServiceDown', 'ServiceDegraded', 'RecurringCrashes'];
+const unhealthyTitle = (clusters: readonly string[], firing: readonly TrackedAlert[]): string =>
+  clusters.length === 1
+    ? problemTitle(firing.filter(({ cluster }) => cluster === clusters[0]))
+    : `${clusters.length} clusters are unhealthy`;
 
 interface Resolution {
   readonly title: string;
@@ -195,8 +193,8 @@ interface Resolution {
 /** Names what is resolved in clusters that remain unhealthy. */
 function recoveriesOf(recovered: readonly TrackedAlert[]): readonly Resolution[] {
   if (recovered.length === 0) return [];
-  const described = recovered.map(describeAlert);
-  if (described.length === 1) return [{ title: `${described[0]} is resolved`, line: [] }];
+  const described = [...new Set(recovered.map(describeRecovery))];
+  if (described.length === 1) return [{ title: String(described[0]), line: [] }];
   const title = `${described.length} problems of ${subject(namesOf(recovered))} are resolved`;
   return [{ title, line: [`${nameList(described, MAX_NAMED_CLUSTERS)}.`] }];
 }

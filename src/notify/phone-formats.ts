@@ -14,9 +14,10 @@ const NTFY_STYLES: Readonly<Record<Message['type'], { readonly priority: number;
   };
 
 /** Uses ntfy's JSON form, because its header form cannot carry a UTF-8 title without extra encoding. */
-export function ntfyBody({ type, title, lines }: Message, topic: string) {
+export function ntfyBody({ type, title, lines, began, recovered }: Message, topic: string) {
+  const style = NTFY_STYLES[recovered && began.length === 0 ? 'over' : type];
   const click = lines.find((line) => URL_LINE.test(line));
-  return { topic, title, message: lines.join('\n'), ...NTFY_STYLES[type], ...(click && { click }) };
+  return { topic, title, message: lines.join('\n'), ...style, ...(click && { click }) };
 }
 
 const DISCORD_SUPPRESS_EMBEDS = 4;

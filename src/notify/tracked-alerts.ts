@@ -28,6 +28,8 @@ export interface TrackedAlert extends Omit<SentAlert, 'toldAt'> {
   readonly wasError?: boolean;
   /** When the receiver was notified, in ms since the epoch. Null if not yet. */
   readonly toldAt: number | null;
+  /** The failed deployment that the receiver knows of, or an empty string. Omitted if another process notified it. */
+  readonly toldRevision?: string;
 }
 
 export const idOf = ({ id, reason }: Pick<SentAlert, 'id' | 'reason'>): string => id ?? reason;
@@ -84,7 +86,7 @@ export function updateAlerts(
 
 /**
  * A problem of a subject that is down, or that skep cannot observe, is absent without being resolved. So is any problem
- * of a cluster whose swarm is being created again.
+ * of a cluster whose swarm is being created again, and any problem of a stack that is not healthy yet.
  */
 function isUnknown(alert: TrackedAlert, row: Row | undefined): boolean {
   const { subject, toldAt } = alert;
@@ -95,7 +97,14 @@ function isUnknown(alert: TrackedAlert, row: Row | undefined): boolean {
     (other.reason === 'NodeDown' || other.reason === 'ServiceDown') &&
     other.subject?.kind === subject.kind &&
     other.subject.name === subject.name;
-  return row.staleSince !== undefined || problemsOfRow(row).some(isDown);
+  return row.staleSince !== undefined || problemsOfRow(row).some((other) => isDown(other) || delays(other, alert));
+}
+
+/** A deployment in progress proves nothing. Drift that is only reported may last forever, and delays no resolution. */
+function delays({ reason, subject: stack }: IndexProblem, { subject }: TrackedAlert): boolean {
+  if (stack?.kind !== 'Stack' || reason === 'StackDrifted') return false;
+  if (subject?.kind === 'Stack') return subject.name === stack.name;
+  return reason === 'StackDeploying' && subject?.kind === 'Service' && subject.name.startsWith(`${stack.name}_`);
 }
 
 const DELETION: IndexProblem = { id: DOCUMENT_MISSING, reason: DOCUMENT_MISSING, severity: 'error' };
@@ -151,7 +160,19 @@ export const fromSentAlert = (sent: SentAlert, monotonic: number): TrackedAlert 
 
 /** What the next controller needs to know of an alert. Null if it was not sent. */
 export function toSentAlert(alert: TrackedAlert): SentAlert | null {
-  const { stands, since, startedAt, errorSince, policy, clearMs, isIntermittent, wasError, toldAt, ...sent } = alert;
+  const {
+    stands,
+    since,
+    startedAt,
+    errorSince,
+    policy,
+    clearMs,
+    isIntermittent,
+    wasError,
+    toldAt,
+    toldRevision,
+    ...sent
+  } = alert;
   return toldAt === null ? null : { ...sent, toldAt };
 }
 

@@ -193,7 +193,7 @@ describe('notifications', () => {
     fleet.rows = [{ ...FINE, ...DEGRADED }];
     expect(await fleet.lead(110_000), 'skep mends most things in this time').toEqual([]);
     expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is unhealthy']);
-    expect(got.at(-1)?.body.text).toBe('shop is unhealthy\nshop: Degraded. waits: shop-web-x1y2 joins');
+    expect(got.at(-1)?.body.text).toBe('shop is unhealthy\nDegraded. waits: shop-web-x1y2 joins');
     fleet.rows = [{ ...FINE, ...degraded('waits: another sentence') }];
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
     for (const [id, known] of Object.entries(fleet.told?.receivers ?? {})) {
@@ -215,7 +215,7 @@ describe('notifications', () => {
     fleet.rows = [{ ...FINE, phase: 'Held', troubles: [...troublesOf(status)] }];
     expect(await fleet.lead(10 * MINUTE)).toEqual(['shop waits for confirmation']);
     expect(String(got.at(-1)?.body.text).split('\n')[1]).toBe(
-      'shop: its spec was removed, and skep retains the cluster until an operator decides, because its deletionPolicy is Confirm. What you can do: restore the cluster spec',
+      'its spec was removed, and skep retains the cluster until an operator decides, because its deletionPolicy is Confirm. What you can do: restore the cluster spec',
     );
   });
 
@@ -301,7 +301,7 @@ describe('a pending deletion', () => {
     expect(await fleet.lead(40_000)).toEqual(['blog is unhealthy']);
     fleet.rows = [COMING, blog];
     expect(await fleet.lead(1_000)).toEqual(['shop will be deleted']);
-    expect(got.at(-1)?.text).toContain('shop: DocumentMissing. this cluster will be deleted at 10:00');
+    expect(got.at(-1)?.text).toContain('DocumentMissing. this cluster will be deleted at 10:00');
     expect(await fleet.lead(20_000)).toEqual([]);
     fleet.rows = [{ ...FINE, phase: 'Deleting', because: 'remove shop-web-x1y2' }, blog];
     expect(await fleet.lead(3 * MINUTE)).toEqual([]);
@@ -464,7 +464,7 @@ describe('user-supplied text', () => {
     fleet.rows = [{ ...FINE, ...held(because) }];
     await fleet.lead(MINUTE);
     expect(got.at(-1)?.body).toEqual({
-      text: 'shop is unhealthy\nshop: QuorumLost. service "&lt;!channel&gt;" &amp; [a](http://b) **c** \\u202edrow',
+      text: 'shop is unhealthy\nQuorumLost. service "&lt;!channel&gt;" &amp; [a](http://b) **c** \\u202edrow',
       mrkdwn: false,
       unfurl_links: false,
     });
@@ -525,7 +525,7 @@ describe('a webhook', () => {
       timestamp: new Date(Number(second?.headers['webhook-timestamp']) * 1000).toISOString(),
       data: {
         title: 'shop is unhealthy',
-        lines: ['shop: QuorumLost. held: every change; to resolve: skep recover shop'],
+        lines: ['QuorumLost. held: every change; to resolve: skep recover shop'],
         clusters: [{ name: 'shop', simulated: false, ...HELD }],
         began: ['shop'],
         ended: [],

@@ -65,10 +65,10 @@ describe('an outage', () => {
     const [alert, over] = messagesFor([300, withServices(service('web', { cause: CRASHED }))], [200, {}]);
     expect(alert).toMatchObject({
       second: 120,
-      title: 'prod is unhealthy (web)',
+      title: 'web in prod is crashing',
       began: ['prod'],
       lines: [
-        'prod: ServiceDown. service web is down: 0 of 1 tasks running; its process exits with code 1; to resolve: read its log',
+        '0 of 1 tasks are running: its process exits with code 1; to resolve: read its log',
         'Details: skep explain prod web',
       ],
     });
@@ -81,9 +81,11 @@ describe('an outage', () => {
     expect(told([600, old], [300, both], [300, old])).toEqual([
       '120: StacksNotReady blog',
       '720: ServiceDown shop_db, StacksNotReady shop',
-      '1020: ServiceDown of shop_db in prod is resolved',
+      '1020: shop_db in prod has recovered',
     ]);
     expect(messagesFor([600, old], [300, both], [300, old]).at(-1)).toMatchObject({
+      type: 'trouble',
+      began: [],
       ended: [],
       recovered: [{ cluster: 'prod', reason: 'ServiceDown', subject: { kind: 'Service', name: 'shop_db' } }],
     });
@@ -147,7 +149,7 @@ describe('an outage', () => {
     ).toEqual([
       '120: ServiceDown web, StacksNotReady shop',
       '380: StacksNotReady shop',
-      '980: StacksNotReady of shop in prod is resolved',
+      '980: stack shop in prod has recovered',
     ]);
   });
 
@@ -194,9 +196,9 @@ describe('an outage', () => {
     const both = withServices(service('a'), service('b'));
     const flaps = repeated<Period>(6, [110, {}], [10, withServices(service('b'))]);
     expect(told([205, both], [15, withServices(service('b'))], ...flaps).slice(1)).toEqual([
-      '330: ServiceDown of a in prod is resolved',
+      '330: a in prod has recovered',
     ]);
-    expect(told([200, both], ...flaps).slice(1)).toEqual(['430: ServiceDown of a in prod is resolved']);
+    expect(told([200, both], ...flaps).slice(1)).toEqual(['430: a in prod has recovered']);
   });
 
   it('is not notified again if it returns before its resolution was sent', () => {
@@ -216,7 +218,7 @@ describe('an outage', () => {
     const [a, b, c, d] = [service('a'), service('b'), service('c'), service('d')];
     expect(messagesFor([200, withServices(a, b, c)], [200, withServices(c, d)])[1]?.lines.slice(-2)).toEqual([
       '2 problems of prod are resolved:',
-      'ServiceDown of a in prod, ServiceDown of b in prod.',
+      'a in prod has recovered, b in prod has recovered.',
     ]);
   });
 
@@ -228,6 +230,64 @@ describe('an outage', () => {
       [60, {}],
     ] as const;
     expect(told(...periods)).toEqual(['120: ServiceDown a', '340: prod is no longer unhealthy']);
+  });
+});
+
+describe('a failed deployment', () => {
+  const [EARLIER, AT, LATER] = ['2025-12-31T00:00:00Z', '2026-01-01T00:00:00Z', '2026-01-02T00:00:00Z'];
+  const origin = { commit: 'abcdef0123', author: 'Dev', subject: 'Use the new cache' };
+  const deployed = (fields: Partial<Stack>, result: 'Failed' | 'Succeeded' = 'Failed'): Fields => ({
+    stacks: [
+      {
+        ...stack('shop', 'Degraded'),
+        services: [{ name: 'shop_web', change: { at: EARLIER, hash: 's', summary: 'image', ...origin } }],
+        ...fields,
+      },
+    ],
+    deployments: [{ stack: 'shop', hash: 'h', startedAt: EARLIER, endedAt: AT, result, summary: '', ...origin }],
+  });
+  const crashing = withServices(service('shop_web', { cause: CRASHED }));
+
+  it('is resolved when the stack is healthy, not when the next deployment starts', () => {
+    const deploying = { stacks: [stack('shop', 'Deploying')] };
+    expect(told([200, { stacks: [stack('shop', 'Failed')] }], [600, deploying], [200, {}])).toEqual([
+      '120: StacksNotReady shop',
+      '920: prod is no longer unhealthy',
+    ]);
+    expect(told([200, { ...deploying, ...crashing }], [600, deploying], [200, {}])).toEqual([
+      '120: ServiceDown shop_web',
+      '920: prod is no longer unhealthy',
+    ]);
+  });
+
+  it('is notified again if other files fail too, but not if the same files do', () => {
+    const inState = (state: Stack['state'], hash: string): Period => [200, deployed({ state, hash, services: [] })];
+    const retried = [inState('Failed', 'h'), inState('Deploying', 'h'), inState('Failed', 'h')];
+    expect(told(...retried, inState('Deploying', 'i'), inState('Failed', 'i'))).toEqual([
+      '120: StacksNotReady shop',
+      '800: StacksNotReady shop',
+    ]);
+  });
+
+  it('is notified at once if it fails within its watch period', () => {
+    const [message] = messagesFor([20, deployed({ lateFailure: 'tasks crashed' })], [60, {}]);
+    expect(message).toMatchObject({ second: 0, title: 'stack shop in prod failed after its deployment' });
+  });
+
+  it('is named with its commit and author, once', () => {
+    const [message] = messagesFor([200, { ...deployed({ state: 'Failed' }), ...crashing }]);
+    expect(message?.title).toBe('shop_web in prod is crashing (also affected: shop)');
+    expect(message?.lines.filter((line) => /abcdef01|code 1/.test(line))).toEqual([
+      'shop_web is crashing: 0 of 1 tasks are running: its process exits with code 1; to resolve: read its log',
+      'Deployed from commit abcdef01 by Dev: Use the new cache',
+    ]);
+  });
+
+  it('is not blamed for a later outage, and neither is one that succeeded', () => {
+    for (const fields of [deployed({ lateFailure: 'tasks crashed', since: LATER }), deployed({}, 'Succeeded')]) {
+      const [message] = messagesFor([200, { ...fields, ...crashing }]);
+      expect([message?.second, message?.lines.join().includes('abcdef01')]).toEqual([120, false]);
+    }
   });
 });
 
@@ -248,14 +308,13 @@ describe('a lost node', () => {
 
   it('is one message that lists its services, and one when it is back', () => {
     const messages = messagesFor([90, lost], [600, withOutages], [30, withServices(service('db'))], [300, {}]);
-    expect(messages[0]?.title).toBe('prod is unhealthy (w1, db, shop_db)');
+    expect(messages[0]?.title).toBe('w1 in prod is down (also affected: db, shop_db)');
     expect(messages.map(({ lines }) => lines)).toEqual([
       [
-        'prod: affected: w1, db, shop_db',
-        'prod: NodeDown. node w1 is down; it ran tasks of db, shop_db, web',
-        'prod: Degraded. waiting: w1 is down.',
-        'prod: ServiceDown. service db is down: 0 of 1 tasks running',
-        'prod: ServiceDown. service shop_db is down: 0 of 1 tasks running',
+        'affected: w1, db, shop_db',
+        'w1 is down: it ran tasks of db, shop_db, web',
+        'db is down: 0 of 1 tasks are running',
+        'shop_db is down: 0 of 1 tasks are running',
         'Details: skep explain prod',
       ],
       ['No cluster has an active alert.'],

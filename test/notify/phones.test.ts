@@ -50,6 +50,12 @@ async function requestFor(kind: keyof typeof LINES, message: Message): Promise<R
 }
 
 describe('ntfy', () => {
+  it('shows a partial recovery as good news', async () => {
+    const recovered = [{ cluster: 'shop', reason: 'ServiceDown' }];
+    const { body } = await requestFor('ntfy', { ...aMessage('web in shop has recovered'), began: [], recovered });
+    expect(body).toMatchObject({ priority: 3, tags: ['white_check_mark'] });
+  });
+
   it('receives an alert at the root URL, with high priority, a link and the access token', async () => {
     const { path, headers, body } = await requestFor(
       'ntfy',
@@ -128,7 +134,7 @@ describe('a long message', () => {
       const { body } = await requestFor(kind, outageMessage(LINES[kind](), clusters, problems));
       const [size, limit, text] = SIZES[kind](body);
       expect(size).toBeLessThanOrEqual(limit);
-      expect(text).toContain('shop0: Problem0. é');
+      expect(text).toContain('Problem0. é');
       expect(text).toContain(': skep status');
     },
   );

@@ -30,6 +30,8 @@ export interface ClusterProblem {
   readonly explainedBy?: string | undefined;
   /** True if other problems report the same in more detail, so this one is neither counted nor notified by itself. */
   readonly isSummary?: boolean;
+  /** True for a failed deployment, which is notified even if its service, or an earlier deployment, already was. */
+  readonly isNews?: boolean;
   /** True if the problem may be absent from some observations while it lasts, as a crash loop is. */
   readonly isIntermittent?: boolean;
   /** True if the controller has already waited for the alert delay. */

@@ -7,7 +7,7 @@ import { type ClusterProblem, clusterProblem, described, problemId } from './clu
 import { serviceSubject, stackSubject } from './subject.ts';
 
 export type ServiceInputs = Pick<ClusterStatus, 'stacks' | 'services' | 'servicesBelowStrength' | 'drift'> &
-  Partial<Pick<ClusterStatus, 'pendingTasks' | 'jobs' | 'staleSince'>>;
+  Partial<Pick<ClusterStatus, 'pendingTasks' | 'jobs' | 'staleSince' | 'deployments'>>;
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
 
 /** The problems of stacks and of the tasks of services, and drift. */
@@ -136,6 +136,12 @@ const STACK_PROBLEMS: Readonly<Record<Exclude<Stack['state'], 'Healthy'>, readon
   Removing: ['StackRemoving', 'is being removed'],
 };
 
+/** Whether the stack has been unhealthy ever since its deployment failed within the watch period. */
+export function failedInWatch({ deployments = [] }: Pick<ServiceInputs, 'deployments'>, stack: Stack): boolean {
+  const failedAt = deployments.find((deployment) => deployment.stack === stack.name)?.endedAt;
+  return stack.state === 'Degraded' && stack.lateFailure !== undefined && (failedAt ?? '') >= stack.since;
+}
+
 function stackProblem(
   stack: Stack,
   ofServices: readonly ClusterProblem[],
@@ -157,6 +163,8 @@ function stackProblem(
     ...described(`stack ${name} ${stateText}`, because),
     explainedBy: explanation?.id,
     isSummary: explanation !== undefined,
+    ...((state === 'Failed' || state === 'RolledBack') && { isNews: true }),
+    ...(failedInWatch(status, stack) && { isNews: true, isOverdue: true }),
     notification: { reason: STACKS_NOT_READY, text: `stack ${name}: ${withFirstCause(status, stack)}` },
   });
   return [explanation?.severity === 'progress' ? { ...problem, severity: 'progress' } : problem];

@@ -12,6 +12,15 @@ import { time } from './time.ts';
 
 const apiVersion = () => z.literal('skep/v1alpha1').describe('Format of this file');
 
+const alertWordingSchema = z.strictObject({
+  title: z.string().describe('What is broken, with the name of the cluster'),
+  label: z.string().optional().describe('The same without the cluster; if absent: `detail` names its subject'),
+  detail: z.string().optional().describe('The cause and the remedy; if absent: another problem has them'),
+  commit: z.string().optional().describe('The commit whose deployment caused it; if absent: none, or unknown'),
+  command: z.string().optional().describe('The command that shows more; if absent: none'),
+});
+export type AlertWording = z.output<typeof alertWordingSchema>;
+
 const indexProblemSchema = z.strictObject({
   id: z.string().describe('Identifies the problem within its cluster for as long as it lasts'),
   reason: z.string().describe('See docs/reference/problems.md'),
@@ -26,6 +35,8 @@ const indexProblemSchema = z.strictObject({
       group: z.string().optional().describe('The ID of the problem that causes this one; if absent: none'),
       summary: z.literal(true).optional().describe('Present only if it is notified only together with its group'),
       intermittent: z.literal(true).optional().describe('Present only if brief absences do not restart the delay'),
+      revision: z.string().optional().describe('The hash of a failed deployment. Each one is notified'),
+      wording: alertWordingSchema.optional().describe('The text of chat and phone messages'),
     })
     .optional()
     .describe('How the problem is notified; if absent: it is not'),

@@ -1,13 +1,18 @@
 import { alertPolicyOf, delayOfPolicy, notificationOf } from '../problems/alert-policy.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
+import { alertWordingOf } from './alert-wording.ts';
 import type { IndexProblem } from './fleet-status.ts';
 import { managesWorkloads } from './health.ts';
 import { DOCUMENT_MISSING } from './pending-deletion.ts';
 import type { ClusterStatus } from './status.ts';
 import { appliesTo } from './troubles.ts';
 
-/** The view of a cluster's problems that notifications and `skep_problem` read. */
-export function indexProblemsOf(status: ClusterStatus, problems: readonly ClusterProblem[]): readonly IndexProblem[] {
+/** The view of a cluster's problems that notifications and `skep_problem` read. Only with `cluster` is it worded. */
+export function indexProblemsOf(
+  status: ClusterStatus,
+  problems: readonly ClusterProblem[],
+  cluster?: string,
+): readonly IndexProblem[] {
   const byId = new Map(problems.map((problem) => [problem.id, problem]));
   const explanationOf = ({ explainedBy }: ClusterProblem) => byId.get(explainedBy ?? '');
   const rootOf = (problem: ClusterProblem): ClusterProblem => {
@@ -28,6 +33,7 @@ export function indexProblemsOf(status: ClusterStatus, problems: readonly Cluste
       if (!notifies(problem)) return entry;
       const notification = notificationOf(problem);
       const root = rootOf(problem);
+      const revision = problem.isNews && status.stacks?.find(({ name }) => name === subject?.name)?.hash;
       return {
         ...entry,
         alert: {
@@ -35,13 +41,11 @@ export function indexProblemsOf(status: ClusterStatus, problems: readonly Cluste
           because: notification.text,
           delayMs: isOverdue ? 0 : delayOfPolicy(alertPolicyOf(problem), status.alerts?.delayMs),
           ...(root !== problem && { group: root.id }),
-          ...(isOnlySummary(problem) && { summary: true as const }),
+          ...(problem.isSummary && !problem.isNews && { summary: true as const }),
           ...(isIntermittent && { intermittent: true as const }),
+          ...(revision && { revision }),
+          ...(cluster && { wording: alertWordingOf(cluster, status, problem, root) }),
         },
       };
     });
 }
-
-/** A deployment that fails is news even if its service was already reported. */
-const isOnlySummary = ({ reason, isSummary }: ClusterProblem): boolean =>
-  isSummary === true && reason !== 'StackFailed' && reason !== 'StackRolledBack';

@@ -25,7 +25,7 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
   );
   const all = problemsOf(status);
   const problem = headlineProblemOf(status, all);
-  const problems = indexProblemsOf(status, all);
+  const problems = indexProblemsOf(status, all, name);
   return {
     name,
     phase: status.phase,

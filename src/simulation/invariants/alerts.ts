@@ -38,9 +38,9 @@ function checkOutage({ cluster, service, from, to }: Outage, notifications: read
     readonly reason: string;
     readonly subject?: { readonly name: string };
   }) => subject?.name === service && (reason === 'ServiceDown' || reason === 'ServiceDegraded');
-  const names = ({ clusters, lines }: Message): boolean =>
+  const names = ({ clusters, title, lines }: Message): boolean =>
     clusters.some(({ name, troubles }) => name === cluster && troubles.some(isOfService)) &&
-    lines.some((line) => line.includes(service));
+    [title, ...lines].some((line) => line.includes(service));
   const resolves = ({ ended, recovered = [] }: Message): boolean =>
     ended.includes(cluster) || recovered.some((alert) => alert.cluster === cluster && isOfService(alert));
   const dueAt = from + NAMED_WITHIN_MS;

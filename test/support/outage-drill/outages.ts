@@ -91,7 +91,7 @@ export const OUTAGES: readonly Outage[] = [
     what: 'a deployment of a command that does not exist',
     service: 'blog_app',
     wave: 1,
-    says: /blog_app is (down|failing)/,
+    says: /blog_app (in drill )?is (down|degraded|crashing)/,
     cause: (tools, service) => tools.redeploy(stackOf(service), { command: ['/no/such/program'] }),
   },
   {
@@ -99,7 +99,7 @@ export const OUTAGES: readonly Outage[] = [
     service: 'shop_app',
     wave: 2,
     isInCi: true,
-    says: /shop_app is down/,
+    says: /shop_app (in drill )?is (down|crashing)/,
     cause: (tools, service) =>
       tools.redeploy(stackOf(service), {
         command: ['sleep', '1000'],
@@ -125,7 +125,7 @@ export const OUTAGES: readonly Outage[] = [
     what: 'an update whose task never becomes healthy, and never fails',
     service: 'hangs',
     wave: 2,
-    says: /hangs is down/,
+    says: /hangs (in drill )?is down/,
     cause: update(
       '--args',
       'sleep 1000',
@@ -149,7 +149,7 @@ export const OUTAGES: readonly Outage[] = [
     service: 'everywhere',
     wave: 2,
     flags: ['--mode', 'global'],
-    says: /everywhere is (down|failing)/,
+    says: /everywhere (in drill )?is (down|degraded|crashing)/,
     cause: update('--entrypoint', '/no/such/program'),
   },
   {
@@ -164,7 +164,7 @@ export const OUTAGES: readonly Outage[] = [
     service: 'pinned',
     wave: 2,
     onWorker: true,
-    says: /NodeDown/,
+    says: /is down: .*it ran tasks of/,
     cause: (tools) => tools.disconnectWorker(),
   },
   {

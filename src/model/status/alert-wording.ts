@@ -1,0 +1,100 @@
+import { SKEP } from '../commands.ts';
+import { notificationOf } from '../problems/alert-policy.ts';
+import { catalogRowOf, type ProblemReason } from '../problems/catalog.ts';
+import type { ClusterProblem } from '../problems/cluster-problem.ts';
+import { failedInWatch } from '../problems/service-problems.ts';
+import type { AlertWording } from './fleet-status.ts';
+import type { ClusterStatus } from './status.ts';
+import type { Deployment } from './trends.ts';
+
+/** Words a problem for a person who reads it on a phone, where the title may be all that is shown. */
+
+/** Completes "shop_web in prod …". Every other reason uses the title of its catalog row. */
+const PREDICATES: Partial<Record<ProblemReason, string>> = {
+  ServiceDown: 'is down',
+  ServiceDegraded: 'is degraded',
+  RecurringCrashes: 'keeps crashing',
+  JobFailed: 'failed',
+  NodeDown: 'is down',
+  StackFailed: 'failed to deploy',
+  StackRolledBack: 'was rolled back',
+  StackHeld: 'waits for an operator',
+  StackDegraded: 'is unhealthy',
+  Degraded: 'is degraded',
+  QuorumLost: 'has lost its quorum',
+};
+
+const CAUSE_PREDICATES: Readonly<Record<string, string>> = {
+  Crashed: 'is crashing',
+  Killed: 'is crashing',
+  OutOfMemory: 'runs out of memory',
+};
+
+/** @param root the problem that causes this one, or the problem itself */
+export function alertWordingOf(
+  cluster: string,
+  status: ClusterStatus,
+  problem: ClusterProblem,
+  root: ClusterProblem,
+): AlertWording {
+  const { reason, subject, source, isNews } = problem;
+  const cause = source === 'service' ? status.services?.find(({ name }) => name === subject?.name)?.cause : undefined;
+  const predicate =
+    isNews && reason === 'StackDegraded'
+      ? 'failed after its deployment'
+      : (CAUSE_PREDICATES[cause?.reason ?? ''] ?? PREDICATES[reason]);
+  const name = subject && (subject.kind === 'Stack' ? `stack ${subject.name}` : subject.name);
+  const place = name ? `${name} in ${cluster}` : cluster;
+  const deployment = root.reason === 'NodeDown' ? undefined : causingDeployment(status, problem);
+  const hasTasks = source === 'service' || reason === 'RecurringCrashes' || reason === 'JobFailed';
+  return {
+    title: predicate ? `${place} ${predicate}` : `${place}: ${catalogRowOf(reason).title}`,
+    ...(name && predicate && { label: `${name} ${predicate}` }),
+    ...(!isRestatement(problem) && { detail: detailOf(status, problem, predicate !== undefined) }),
+    ...(deployment && { commit: describeCommit(deployment) }),
+    ...(hasTasks && subject && { command: SKEP.explain(cluster, subject.name) }),
+  };
+}
+
+/** The phase Degraded says nothing that its lost node does not. */
+const isRestatement = ({ reason, explainedBy }: ClusterProblem): boolean =>
+  reason === 'Degraded' && explainedBy !== undefined;
+
+/** What the title does not say. */
+function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: boolean): string {
+  const { reason, source, subject, cause, remedy } = problem;
+  const withRemedy = (text: string): string => (remedy === undefined ? text : `${text}; to resolve: ${remedy}`);
+  if (reason === 'Degraded') return status.summary ?? status.because;
+  if (reason === 'NodeDown') {
+    const node = status.nodes.find(({ name }) => name === subject?.name);
+    const services = Object.keys(node?.services ?? {}).sort();
+    const tasks = services.length > 0 ? `it ran tasks of ${services.join(', ')}` : 'it ran no tasks';
+    return node?.message ? `${node.message}; ${tasks}` : tasks;
+  }
+  if (source === 'service') {
+    const service = status.services?.find(({ name }) => name === subject?.name);
+    if (!service) return problem.message;
+    const shortfall = status.servicesBelowStrength.find(({ name }) => name === subject?.name);
+    const count = service.cause && shortfall ? `${shortfall.running} of ${shortfall.declared} tasks are running: ` : '';
+    return withRemedy(count + cause);
+  }
+  return hasPredicate ? withRemedy(cause) : notificationOf(problem).text;
+}
+
+/** The latest deployment of the problem's stack, if it has not succeeded and it changed the problem's subject. */
+function causingDeployment(status: ClusterStatus, { subject, source }: ClusterProblem): Deployment | undefined {
+  if (source === 'backup' || !subject) return undefined;
+  const stack = status.stacks?.find(({ name, services = [] }) =>
+    subject.kind === 'Stack' ? name === subject.name : services.some((service) => service.name === subject.name),
+  );
+  const deployment = status.deployments?.find((candidate) => candidate.stack === stack?.name);
+  if (!stack || !deployment?.commit || deployment.hash !== stack.hash) return undefined;
+  if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return undefined;
+  if (stack.state === 'Healthy' || (stack.state === 'Degraded' && !failedInWatch(status, stack))) return undefined;
+  const change = stack.services?.find(({ name }) => name === subject.name)?.change;
+  return subject.kind === 'Stack' || change?.commit === deployment.commit ? deployment : undefined;
+}
+
+function describeCommit({ commit = '', subject, author }: Deployment): string {
+  return `commit ${commit.slice(0, 8)}${author ? ` by ${author}` : ''}${subject ? `: ${subject}` : ''}`;
+}
