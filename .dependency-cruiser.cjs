@@ -152,8 +152,8 @@ module.exports = {
     never(
       'no-engine',
       '^src/providers/simulated',
-      '^src/(docker|providers/(remote|swarm)/)',
-      'a simulated world has no engine',
+      '^src/(docker|providers/(remote/|swarm/(?!(service-view|database-setup|list-local-data)\\.ts)))',
+      "a simulated world has no engine, and shares only the pure functions that read an engine's responses",
     ),
     never(
       'agent-sees',

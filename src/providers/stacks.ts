@@ -2,6 +2,27 @@ import type { ClusterName } from '../model/ids.ts';
 import type { AsyncResult } from '../model/problem.ts';
 import type { ServiceView } from '../model/swarm/swarm-view.ts';
 
+/** A mount, as in the Engine API. An anonymous volume has no `Source`. */
+export interface StackMount {
+  readonly Type: string;
+  readonly Source?: string;
+  readonly Target: string;
+  readonly ReadOnly?: boolean;
+  readonly VolumeOptions?: {
+    readonly Labels?: Readonly<Record<string, string>>;
+    readonly DriverConfig?: { readonly Name?: string; readonly Options?: Readonly<Record<string, string>> };
+  };
+}
+
+/** The parts of the Engine API's container spec that determine where a service keeps its data. */
+export interface StackContainer {
+  readonly Image: string;
+  /** `NAME=value`. Only variables that name a directory, because others may be secret. */
+  readonly Env: readonly string[];
+  readonly Mounts: readonly StackMount[];
+  readonly Labels?: Readonly<Record<string, string>>;
+}
+
 /** The parts of a Compose service that a swarm without real engines needs. */
 export interface StackService
   extends Pick<
@@ -21,6 +42,7 @@ export interface StackService
     | 'updateOrder'
   > {
   readonly ports: readonly string[];
+  readonly container?: StackContainer;
   /** True if a failed update rolls back, false if it pauses. */
   readonly rollsBack: boolean;
   /** Why the service's tasks fail to start. Null if they start. */
@@ -37,6 +59,8 @@ export interface StackService
 export interface Stacks {
   /** Creates or updates these services. */
   deploy(cluster: ClusterName, services: readonly StackService[], signal: AbortSignal): AsyncResult<void>;
+  /** The variables of an image that identify its software, such as `PG_MAJOR`. Empty if the image has none. */
+  imageVariables(image: string, signal: AbortSignal): AsyncResult<Readonly<Record<string, string>>>;
   /** Removes the pin of a deployment from each service that still has the given version. */
   unpin(cluster: ClusterName, versions: Readonly<Record<string, number>>, signal: AbortSignal): AsyncResult<void>;
   /** Stores the data of a release, and removes the stack's other releases except those in `keep`. */

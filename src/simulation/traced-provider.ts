@@ -79,7 +79,13 @@ export function tracedProvider(
     infrastructure: { ...throughAll(process, 'infrastructure', infrastructure), hints: infrastructure.hints },
     swarm: throughAll(process, 'swarm', swarm),
     records: throughAll(process, 'records', records),
-    ...(stacks && { stacks: throughAll(process, 'stacks', withDelayedDeployResult(sim, stacks)) }),
+    ...(stacks && {
+      // Reading the table of images is not a call at which the process can die.
+      stacks: {
+        ...throughAll(process, 'stacks', withDelayedDeployResult(sim, stacks)),
+        imageVariables: stacks.imageVariables,
+      },
+    }),
     ...(data && { data: throughAll(process, 'data', data) }),
     listUnmanaged: (signal) => process.through('provider.listUnmanaged', () => provider.listUnmanaged(signal)),
   };

@@ -24,7 +24,7 @@ export async function executeSimulatedStackStep(
   if (step.kind === 'remove-deployment') return resultOf(await stacks.remove(cluster, step.stack, null, signal));
   const rendered = renderedAs(step.hash, await render(ref, step.stack, signal));
   if (!rendered.ok) return failed(rendered.problem);
-  if (step.kind === 'check-deployment') return { problem: null, pulled: pull(step.pulls) };
+  if (step.kind === 'check-deployment') return { problem: null, pulled: await pull(step.pulls, stacks, signal) };
   const save = async (keep: readonly string[] = []) => {
     const data = encodeRelease(step.stack, rendered.value);
     return resultOf(await stacks.saveRelease(cluster, { stack: step.stack, hash: step.hash, keep, data }, signal));
@@ -44,16 +44,22 @@ const resultOf = (result: Result<void, Problem>): WorkResult => ({
 });
 
 /** Simulated registries have every tag except `no-image`. */
-function pull(pulls: readonly ImagePull[]): PulledImages {
+async function pull(pulls: readonly ImagePull[], stacks: Stacks, signal: AbortSignal): Promise<PulledImages> {
   const checks = pulls.flatMap(({ service, image, nodes }) =>
     nodes.map(({ hostname }) => ({ service, image, hostname })),
   );
   const isMissing = ({ image }: { readonly image: string }): boolean => parseImageName(image).tag === 'no-image';
+  const env: Record<string, PulledImages['env'][string]> = {};
+  for (const { service, image, current } of pulls.filter((one) => one.nodes.length > 0 && !isMissing(one))) {
+    const pulled = await stacks.imageVariables(image, signal);
+    const running = current === undefined ? undefined : await stacks.imageVariables(current, signal);
+    env[service] = { ...(pulled.ok && { pulled: pulled.value }), ...(running?.ok && { current: running.value }) };
+  }
   return {
     successes: checks.filter((check) => !isMissing(check)),
     failures: checks
       .filter(isMissing)
       .map(({ image, ...rest }) => ({ ...rest, problem: `manifest for ${image} not found` })),
-    env: {},
+    env,
   };
 }

@@ -6,6 +6,7 @@ import { type DeclaredStack, STACK_LABEL } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService } from '../../providers/stacks.ts';
+import { containerOf } from './stack-container.ts';
 
 /** The service fields that a simulated swarm honors, in the format of `docker stack config`. */
 interface Service {
@@ -70,6 +71,7 @@ export function stackServices(
       replicas: mode.startsWith('global') ? null : Number(deploy.replicas ?? 1),
       labels: { ...labels, [STACK_LABEL]: stack },
       localData: [...namedVolumes, ...folders, ...nameless].sort(),
+      container: containerOf(stack, file.services[key] ?? {}, file.volumes),
       constraints,
       maxReplicasPerNode: placement.max_replicas_per_node ?? 0,
       reservations,

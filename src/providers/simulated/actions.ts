@@ -3,6 +3,7 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { Availability } from '../../model/swarm/swarm-view.ts';
 import { createActionHelpers } from './action-helpers.ts';
+import { removeServices } from './containers.ts';
 import { createMachineActions } from './machine-actions.ts';
 import { gone } from './problems.ts';
 import { bumpMemberVersion } from './raft.ts';
@@ -10,7 +11,7 @@ import { machineOf, memberOf } from './reach.ts';
 import { createSwarmActions } from './swarm-actions.ts';
 import { startServiceUpdate } from './updates.ts';
 import { type WorldService, worldService } from './workload.ts';
-import { nextId, type WorldSwarm } from './world.ts';
+import { nextId } from './world.ts';
 import type { WorldStore } from './world-store.ts';
 
 type ActionResult = Promise<Result<void, Problem>>;
@@ -55,12 +56,6 @@ export function createActions(worlds: WorldStore, signal: AbortSignal = new Abor
     });
   }
 
-  function dropServices(swarm: WorldSwarm, isDropped: (service: WorldService) => boolean): void {
-    const ids = swarm.services.filter(isDropped).map(({ id }) => id);
-    swarm.services = swarm.services.filter(({ id }) => !ids.includes(id));
-    swarm.tasks = swarm.tasks.filter(({ service }) => !ids.includes(service));
-  }
-
   return {
     ...createMachineActions(helpers),
     ...createSwarmActions(helpers),
@@ -75,7 +70,7 @@ export function createActions(worlds: WorldStore, signal: AbortSignal = new Abor
     deployService: (cluster: ClusterName, request: NewService) =>
       onSwarm(cluster, (swarm, world) => {
         const { mode } = serviceFrom(request, '', 0);
-        dropServices(swarm, (service) => service.name === request.name && service.mode !== mode);
+        removeServices(world, swarm, (service) => service.name === request.name && service.mode !== mode);
         const existing = swarm.services.find(({ name }) => name === request.name);
         const service = serviceFrom(request, existing?.id ?? nextId(world), existing?.forceUpdate ?? 0);
         if (existing) delete existing.broken;
@@ -84,8 +79,8 @@ export function createActions(worlds: WorldStore, signal: AbortSignal = new Abor
         return ok(undefined);
       }),
     removeService: (cluster: ClusterName, name: string) =>
-      onSwarm(cluster, (swarm) => {
-        dropServices(swarm, (service) => service.name === name);
+      onSwarm(cluster, (swarm, world) => {
+        removeServices(world, swarm, (service) => service.name === name);
         return ok(undefined);
       }),
   };

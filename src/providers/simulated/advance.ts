@@ -1,3 +1,4 @@
+import { settleJournal, settleStoppingContainers } from './containers.ts';
 import { nextRestartTime, settleCrashLoops } from './crash-loops.ts';
 import { settleDataJobs } from './data-work.ts';
 import {
@@ -45,6 +46,8 @@ export function settle(world: World): void {
   removeEmptySwarms(world);
   settleCrashLoops(world);
   for (const swarm of world.swarms) settleTasks(world, swarm);
+  settleStoppingContainers(world);
+  settleJournal(world);
   settleNetworkFaults(world);
   settleDataJobs(world);
 }
@@ -59,10 +62,11 @@ export function nextEventTime(world: World): number | null {
   const consider = (time: number | null | undefined): void => {
     if (typeof time === 'number' && time > world.at && (earliest === null || time < earliest)) earliest = time;
   };
-  for (const { bootsAt, joining, leaving, helper } of world.machines) {
+  for (const { bootsAt, joining, leaving, helper, stopping = [] } of world.machines) {
     consider(bootsAt);
     consider(joining?.joinsAt);
     consider(leaving?.at);
+    for (const { exitsAt } of stopping) consider(exitsAt);
     if (helper?.result === null) consider(helper.endsAt);
   }
   for (const { electsAt, rotatesUntil, members, peers, tasks, services } of world.swarms) {

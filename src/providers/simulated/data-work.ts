@@ -1,6 +1,7 @@
 import type { DataAction, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
 import type { Snapshot } from '../../model/data/snapshot.ts';
 import { sha256 } from '../../model/hash.ts';
+import type { StackContainer } from '../stacks.ts';
 import { addLocalResource, removeLocalResource } from './local-resources.ts';
 import type { World, WorldHelper, WorldMachine } from './world.ts';
 
@@ -41,13 +42,16 @@ export const snapshotsIn = ({ copies = [] }: World): readonly Snapshot[] =>
   copies.flatMap(({ id, service, at, bytes, way, marks = [] }) => (way ? { id, service, at, bytes, way, marks } : []));
 
 /** The tasks on a machine that mount a volume, including tasks that are stopping. */
-function usersOf({ swarms }: World, { membership }: WorldMachine, volume: string): readonly string[] {
-  return swarms.flatMap(({ services, tasks }) =>
-    tasks.flatMap(({ id, node, state, service }) => {
-      const isRunning = node === membership?.node && (state === 'running' || state === 'starting');
-      return isRunning && services.find((candidate) => candidate.id === service)?.localData.includes(volume) ? id : [];
+function usersOf({ swarms }: World, { membership, stopping = [] }: WorldMachine, volume: string): readonly string[] {
+  const mountsIt = ({ Mounts }: StackContainer): boolean => Mounts.some(({ Source }) => Source === volume);
+  const tasks = swarms.flatMap(({ services, tasks }) =>
+    tasks.flatMap(({ id, node, state, service, container }) => {
+      if (node !== membership?.node || (state !== 'running' && state !== 'starting')) return [];
+      const sources = services.find((candidate) => candidate.id === service)?.localData;
+      return (container ? mountsIt(container) : sources?.includes(volume)) ? id : [];
     }),
   );
+  return [...tasks, ...stopping.filter(({ spec }) => mountsIt(spec)).map(({ task }) => task)];
 }
 
 /** Completes the jobs that are due. A job fails if its machine stopped. */
@@ -57,8 +61,24 @@ export function settleDataJobs(world: World): void {
     if (!helper || helper.result !== null) continue;
     if (machine.state !== 'running' || (machine.bootedAt ?? 0) > helper.begunAt)
       helper.result = { problem: 'its node stopped' };
-    else if (helper.endsAt <= world.at) helper.result = finish(world, machine, helper);
+    else if (helper.endsAt <= world.at) {
+      helper.result = finish(world, machine, helper);
+      const { id, service, act, result } = helper;
+      const snapshot = result.made?.id ?? result.copied?.id;
+      const event = { at: world.at, machine: machine.id, id, service, act, ...(snapshot && { snapshot }) };
+      if (result.problem === null) world.journal?.events.push({ kind: 'work', ...event });
+    }
   }
+}
+
+/** A path is a directory, unless a service outside a stack has created it as a volume. */
+const kindOf = ({ things = [] }: WorldMachine, name: string) =>
+  things.find((resource) => resource.name === name)?.kind ?? (name.startsWith('/') ? 'folder' : 'volume');
+
+function replaceSource(machine: WorldMachine, name: string, at: number, hasUntil: number): void {
+  const kind = kindOf(machine, name);
+  removeLocalResource(machine, kind, name);
+  addLocalResource(machine, { kind, name, at, hasUntil });
 }
 
 function finish(world: World, machine: WorldMachine, { id, service, act, begunAt }: WorldHelper): DataResult {
@@ -106,13 +126,8 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       if (!copy) return { problem: 'the repository has no such backup' };
       if (act.way !== 'files') return { problem: null };
       for (const name of act.sources) {
-        if (act.isAhead) {
-          const exists = machine.things?.some((resource) => resource.kind === 'volume' && resource.name === name);
-          if (!exists) addLocalResource(machine, { kind: 'volume', name, at: world.at, hasUntil: 0 });
-        } else {
-          removeLocalResource(machine, 'volume', name);
-          addLocalResource(machine, { kind: 'volume', name, at: world.at, hasUntil: copy.at });
-        }
+        if (act.isAhead) addLocalResource(machine, { kind: kindOf(machine, name), name, at: world.at, hasUntil: 0 });
+        else replaceSource(machine, name, world.at, copy.at);
       }
       return { problem: null };
     }
@@ -125,10 +140,7 @@ function swap(world: World, machine: WorldMachine, { sources, mark, undoes }: Sw
   if (mark in setAside) return { problem: null, replaced };
   const hasUntil = setAside[undoes ?? `staged${mark}`];
   if (hasUntil === undefined) return { problem: 'there is no data to swap in', isUnchanged: true };
-  for (const name of sources) {
-    removeLocalResource(machine, 'volume', name);
-    addLocalResource(machine, { kind: 'volume', name, at: world.at, hasUntil });
-  }
+  for (const name of sources) replaceSource(machine, name, world.at, hasUntil);
   machine.setAside = { ...setAside, [mark]: world.at };
   world.restoredVolumes = [...(world.restoredVolumes ?? []), ...sources];
   return { problem: null, replaced };

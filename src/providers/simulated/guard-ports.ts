@@ -73,6 +73,7 @@ export function guardData(guard: Guard, raw: ServiceData): ServiceData {
 export function guardStacks(guard: Guard, raw: Stacks): Stacks {
   return {
     deploy: guard('stacks', 'deploy', raw.deploy),
+    imageVariables: raw.imageVariables,
     saveRelease: guard('stacks', 'saveRelease', raw.saveRelease),
     readRelease: guard('stacks', 'readRelease', raw.readRelease),
     unpin: guard('stacks', 'unpin', raw.unpin),

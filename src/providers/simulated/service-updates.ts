@@ -7,6 +7,7 @@ import { withSurge } from '../../model/policy/surge.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { RestartUpdate } from '../../model/service/restart.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
+import { withDatabaseSetup } from '../swarm/database-setup.ts';
 import type { ServiceRef, Swarm } from '../swarm-control.ts';
 import { conflict, gone } from './problems.ts';
 import { isGlobal, isJob } from './scheduler.ts';
@@ -23,8 +24,12 @@ export function constrain(swarm: WorldSwarm, ref: ServiceRef, { node, on }: { no
   });
 }
 
-export function place(swarm: WorldSwarm, ref: ServiceRef, { home, replicas }: Placement) {
+export function place(swarm: WorldSwarm, ref: ServiceRef, { home, replicas, database }: Placement) {
   return update(swarm, ref, (service) => {
+    if (database && service.container) {
+      service.container = withDatabaseSetup(service.container, database);
+      service.image = database.image.replace(/@.*/, '');
+    }
     const { constraints, labels } = home === undefined ? service : withPinnedNode(service, home);
     Object.assign(service, {
       constraints: [...constraints],

@@ -13,6 +13,7 @@ import { taskDetailsOf, updateStateOf } from './task-details.ts';
 import { LOG_INTERVAL_MS, simulatedLog, simulatedUsage } from './task-output.ts';
 import { MONITOR_MS } from './times.ts';
 import { viewMember, viewService } from './view.ts';
+import type { WorldService } from './workload.ts';
 import type { World, WorldSwarm } from './world.ts';
 
 export function createServices({ owner, worlds }: SimulatedOptions, clock: Clock): Services {
@@ -44,9 +45,7 @@ export function createServices({ owner, worlds }: SimulatedOptions, clock: Clock
         update: updateStateOf(stored),
         monitorMs: MONITOR_MS,
         ports: [...portsOf(service.ports ?? [], 'ingress'), ...portsOf(service.hostPorts, 'host')],
-        mounts: service.localData.map((source) => {
-          return { type: source.startsWith('/') ? 'bind' : 'volume', source, target: '/data', isReadOnly: false };
-        }),
+        mounts: mountsOf(stored),
         tasks: taskDetailsOf(swarm, stored),
         nodes: swarm.members.map((member) => viewMember(swarm, member)),
       });
@@ -83,6 +82,18 @@ export function createServices({ owner, worlds }: SimulatedOptions, clock: Clock
       }),
   };
 }
+
+/** A service outside a stack has only the sources of its mounts. */
+const mountsOf = ({ container, localData }: WorldService) =>
+  container?.Mounts.map(({ Type, Source = '', Target, ReadOnly = false }) => ({
+    ...{ type: Type, source: Source, target: Target, isReadOnly: ReadOnly },
+  })) ??
+  localData.map((source) => ({
+    type: source.startsWith('/') ? 'bind' : 'volume',
+    source,
+    target: '/data',
+    isReadOnly: false,
+  }));
 
 /** A world stores only the published port, as in `8080/tcp`. */
 const portsOf = (ports: readonly string[], mode: PublishedPort['mode']): readonly PublishedPort[] =>

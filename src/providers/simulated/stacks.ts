@@ -7,7 +7,9 @@ import type { Problem } from '../../model/problem.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService, Stacks } from '../stacks.ts';
+import { removeServices } from './containers.ts';
 import { swarmWithLeader } from './control-api.ts';
+import { databaseImageOf } from './images.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
 import { leaderless } from './problems.ts';
 import { isEngineUp } from './reach.ts';
@@ -46,6 +48,7 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
       onSwarm(cluster, 'deploy', signal, (swarm, world) => {
         for (const service of services) upsertService(world, swarm, service, hasActiveServices);
       }),
+    imageVariables: async (image) => ok(databaseImageOf(image)?.env ?? {}),
     unpin: (cluster, versions, signal) =>
       onSwarm(cluster, 'unpin-services', signal, (swarm) => {
         for (const service of swarm.services.filter(({ name, version }) => versions[name] === version)) {
@@ -66,13 +69,11 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
       return result.ok ? ok(data) : result;
     },
     remove: (cluster, stack, names, signal) =>
-      onSwarm(cluster, 'remove-deployment', signal, (swarm) => {
+      onSwarm(cluster, 'remove-deployment', signal, (swarm, world) => {
         const isRemoved = ({ name, labels }: WorldService): boolean =>
           labels[STACK_LABEL] === stack && (names?.includes(name) ?? true);
         if (names === null) delete swarm.releases?.[stack];
-        const ids = swarm.services.filter(isRemoved).map(({ id }) => id);
-        swarm.services = swarm.services.filter(({ id }) => !ids.includes(id));
-        swarm.tasks = swarm.tasks.filter(({ service }) => !ids.includes(service));
+        removeServices(world, swarm, isRemoved);
       }),
   };
 }
@@ -99,7 +100,7 @@ function upsertService(world: World, swarm: WorldSwarm, request: StackService, i
     },
   });
   if (!existing) {
-    swarm.services = swarm.services.filter(({ name }) => name !== request.name);
+    removeServices(world, swarm, ({ name }) => name === request.name);
     swarm.services.push(service);
   } else {
     if (pinsFirst) Object.assign(existing, withPin(existing, pinOf(request.labels)));

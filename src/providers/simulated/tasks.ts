@@ -1,4 +1,5 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import { createSources } from './containers.ts';
 import { startCrashLoop } from './crash-loops.ts';
 import { recordTaskExit, writeData } from './local-resources.ts';
 import { hasAddress } from './network/faults.ts';
@@ -88,7 +89,8 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     startCrashLoop(service, task, world.at);
   } else if (task.state === 'starting') {
     Object.assign(task, { state: 'running', startedAt: world.at });
-    writeData(machineOfNode(world, task.node), service, world.at);
+    if (task.container) createSources(machineOfNode(world, task.node), task.container.Mounts, world.at);
+    else writeData(machineOfNode(world, task.node), service, world.at);
     const runTimeMs = isJob(service) ? service.jobMs : service.stack?.endsAfterMs;
     if (runTimeMs !== undefined) task.changesAt = world.at + runTimeMs;
   } else {

@@ -54,6 +54,7 @@ export function settleUpdate(world: World, swarm: WorldSwarm, service: WorldServ
 function rollBack(swarm: WorldSwarm, service: WorldService, previous: WorldService): void {
   const { id, name, image, stack: failed } = service;
   delete service.broken;
+  delete service.container;
   Object.assign(service, previous, { id, name });
   startServiceUpdate(swarm, service);
   if (service.stack) service.stack.rolledBack = failed?.failure ?? NON_ZERO_EXIT;
@@ -90,6 +91,7 @@ export function newTask(
     ...(service.broken ? { broken: true } : {}),
     ...(service.stack ? { program: service.stack.program } : {}),
     ...(service.image ? { image: service.image } : {}),
+    ...(service.container?.Mounts.length ? { container: service.container } : {}),
     ...overrides,
   };
 }

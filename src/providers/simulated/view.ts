@@ -10,6 +10,9 @@ import {
   type SwarmView,
   type TaskView,
 } from '../../model/swarm/swarm-view.ts';
+import type { StackContainer } from '../stacks.ts';
+import { parseService } from '../swarm/service-view.ts';
+import { listLocalData } from './containers.ts';
 import { isEngineUp, seesLeader, swarmOf } from './reach.ts';
 import { viewStackFacts } from './stack-view.ts';
 import { currentIdOf } from './task-attempts.ts';
@@ -44,7 +47,7 @@ export function viewMachine(world: World, machine: WorldMachine): Machine {
     createdAt,
     engine,
     detail: detail ?? frozen,
-    things: isEngineUp(machine) ? (machine.things ?? []).map(({ kind, name }) => ({ kind, name })) : null,
+    things: isEngineUp(machine) ? listLocalData(world, machine) : null,
     ...leaving,
   };
 }
@@ -141,7 +144,8 @@ function viewManager(swarm: WorldSwarm, node: NodeId): Member['manager'] {
 }
 
 export function viewService(swarm: WorldSwarm, service: WorldService): ServiceView {
-  const { jobMs: _, stopMs: _s, broken: _b, paused: _p, ingressPorts, stack, update, ...fields } = service;
+  const { jobMs: _, stopMs: _s, broken: _b, paused: _p, ingressPorts, stack, update, container, ...fields } = service;
+  const parsed = container && parseContainer(service, container);
   const deployment = stack ? viewStackFacts(swarm, service, stack.program) : undefined;
   const mode =
     isScheduled(service.labels) || hasOneShotLabel(service.labels) ? JOB_MODE_OF[service.mode] : service.mode;
@@ -150,7 +154,9 @@ export function viewService(swarm: WorldSwarm, service: WorldService): ServiceVi
   const runningImages = [...new Set(running.flatMap(({ image }) => image ?? []))].sort();
   const failure = failureOf(swarm, service, mode, () => swarm.members.map((member) => viewMember(swarm, member)));
   return {
+    ...parsed,
     ...fields,
+    ...(parsed && { localData: parsed.localData }),
     mode,
     digests: digestsOf(service),
     ...(runningImages.some((image) => image !== service.image) && { runningImages }),
@@ -159,6 +165,13 @@ export function viewService(swarm: WorldSwarm, service: WorldService): ServiceVi
     ...(failure && { failure }),
     ...(ingressPorts && { ports: [...ingressPorts.map((port) => `${port}/tcp`), ...service.hostPorts] }),
   };
+}
+
+/** Derives what follows from the mounts and variables, as for a real engine. The world does not store `TZ`. */
+function parseContainer({ id, name, labels }: WorldService, container: StackContainer): ServiceView {
+  const spec = { Name: name, Labels: labels, Mode: {}, TaskTemplate: { ContainerSpec: container } };
+  const { timeZone: _, ...view } = parseService({ ID: id, Version: { Index: 0 }, Spec: spec });
+  return view;
 }
 
 /** As with real engines, a scheduled or one-shot service is reported as a job. */

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../model/ids.ts';
 import { PLAIN_SERVICE, type Resources, type ServiceView } from '../../model/swarm/swarm-view.ts';
+import type { StackContainer } from '../stacks.ts';
 
 /** The stored form of a simulated swarm's services and tasks. */
 
@@ -12,6 +13,8 @@ export interface WorldService {
   replicas: number | null;
   labels: Record<string, string>;
   localData: string[];
+  /** Undefined outside Compose stacks, and in worlds from older releases. */
+  container?: StackContainer;
   constraints: string[];
   reservations: Resources;
   maxReplicasPerNode: number;
@@ -82,10 +85,19 @@ export interface WorldTask {
   /** For a compose service, identifies the spec that the task was created from. */
   program?: string;
   image?: string;
+  /** The service's container spec when the task was created, if it had mounts. */
+  container?: StackContainer;
   /** Number of restarts of this replica before this task. */
   restarts: number;
   /** Set if the task keeps failing and restarting. `since` is its first failure, and `limit` is `max_attempts`. */
   crashLoop?: { since: number; restarts: number; limit?: number };
+}
+
+export interface WorldContainer {
+  readonly task: string;
+  /** The service's name. */
+  readonly service: string;
+  readonly spec: StackContainer;
 }
 
 /** Whether a new task of the service would have the same spec, apart from constraints. */
@@ -93,6 +105,7 @@ export const matchesServiceSpec = (task: WorldTask, service: WorldService): bool
   (task.hostPorts ?? []).join() === service.hostPorts.join() &&
   task.forceUpdate === service.forceUpdate &&
   task.broken === service.broken &&
+  (task.container === undefined || task.container.Image === service.container?.Image) &&
   task.program === service.stack?.program;
 
 const { updating: _, ...SERVICE_DEFAULTS } = PLAIN_SERVICE;

@@ -16,7 +16,7 @@ import type {
   SwarmInitOptions,
 } from '../../model/swarm/swarm-view.ts';
 import type { WorldNetworkFault } from './network/fault.ts';
-import type { WorldService, WorldTask } from './workload.ts';
+import type { WorldContainer, WorldService, WorldTask } from './workload.ts';
 
 /**
  * The simulated world of one cluster, as plain JSON. This is the ground truth, of which observers see only part. All
@@ -57,7 +57,17 @@ export interface World {
    * The hosts' addresses, as last written with the record. Undefined if skep creates the machines or has no record yet.
    */
   places?: readonly SshMachine[];
+  /** Written only if a fault search has created it. `running` has the tasks that have started and not exited. */
+  journal?: { events: JournalEvent[]; running: string[] };
 }
+
+/** Something that reads or writes data. Replaying these events gives the contents of every volume and snapshot. */
+export type JournalEvent = { readonly at: number } & (
+  | ({ readonly kind: 'start'; readonly machine: MachineId } & WorldContainer)
+  | { readonly kind: 'exit'; readonly task: string }
+  /** A data job has succeeded. `snapshot` is the one that it created, if any. */
+  | ({ readonly kind: 'work'; readonly machine: MachineId; readonly snapshot?: string } & DataWork)
+);
 
 /** An SSH failure on a running server. */
 export interface SimulatedSshFailure {
@@ -160,6 +170,8 @@ export interface WorldMachine {
   helper?: WorldHelper;
   /** Staged and replaced data, by mark: the time up to which it contains all writes. */
   setAside?: Readonly<Record<string, number>>;
+  /** The containers of removed services that have not exited yet, if any. */
+  stopping?: readonly (WorldContainer & { readonly exitsAt: number })[];
   /** The data on the machine's disk, if any. */
   things?: readonly WorldLocalResource[];
   /** Undefined if skep created the machine. */

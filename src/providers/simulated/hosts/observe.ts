@@ -10,6 +10,7 @@ import type { MachineId, SwarmId } from '../../../model/ids.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import type { LostManager } from '../../../model/record.ts';
 import { withReturned } from '../../../model/returned-hosts.ts';
+import { listLocalData } from '../containers.ts';
 import { isReached, machineOf, seesLeader, swarmOf } from '../reach.ts';
 import { viewEngine, viewSwarm } from '../view.ts';
 import type { World, WorldMachine } from '../world.ts';
@@ -113,7 +114,7 @@ function hostDetailsOf(
   const machine = machineOf(world, id);
   // During an upgrade only the engine is down, and SSH still works.
   if (!machine || (engine === null && machine.host?.upgrade === undefined)) return { things: null };
-  const localData = engine && (machine.things ?? []).map(({ kind, name }) => ({ kind, name }));
+  const localData = engine && listLocalData(world, machine);
   const { version } = spec.engine;
   const difference = version === null ? null : staleEngine(engine, member, version);
   const { needsRestart, restart, images } = machine.host ?? {};
