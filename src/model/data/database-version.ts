@@ -1,28 +1,34 @@
+import { type DatabaseProduct, databaseImageOf, nameAndTagOf } from './database-image.ts';
+
 /** The major versions of PostgreSQL, MySQL and MariaDB, between which the data files are incompatible. */
 
 export interface DatabaseVersion {
-  readonly product: 'PostgreSQL' | 'MySQL' | 'MariaDB';
+  readonly product: DatabaseProduct;
   /** `[17]`, or `[8, 4]`. A tag such as `mysql:8` gives only the first number. */
   readonly major: readonly number[];
 }
 
-/** The name of each official image, and the variable in which it and the images built on it state their version. */
+/** The variable in which each official image, and the images built on it, state their version. */
 const PRODUCTS = [
-  { product: 'PostgreSQL', image: 'postgres', variable: 'PG_MAJOR' },
-  { product: 'MariaDB', image: 'mariadb', variable: 'MARIADB_VERSION' },
-  { product: 'MySQL', image: 'mysql', variable: 'MYSQL_VERSION' },
+  { product: 'PostgreSQL', variable: 'PG_MAJOR' },
+  { product: 'MariaDB', variable: 'MARIADB_VERSION' },
+  { product: 'MySQL', variable: 'MYSQL_VERSION' },
 ] as const;
+
+/** The tags of these images start with the version of an extension, and name that of PostgreSQL as in `pg16`. */
+const EXTENSION_IMAGE = /(^|\/)(pgvector|pgvecto-rs|timescaledb)$/;
 
 /**
  * Null if neither the image's tag nor its variables tell.
  * @param env the variables of the pulled image, if they are known
  */
 export function databaseVersionOf(image: string, env: Readonly<Record<string, string>> = {}): DatabaseVersion | null {
-  const [name, tag] = image.split('@')[0]?.split('/').at(-1)?.split(':') ?? [];
-  const candidates = PRODUCTS.flatMap(({ product, ...official }) => [
-    parse(product, name === official.image ? tag : undefined),
+  const { name, tag } = nameAndTagOf(image);
+  const tagged = EXTENSION_IMAGE.test(name) ? /\bpg(\d+)/.exec(tag)?.[1] : tag;
+  const candidates = PRODUCTS.flatMap(({ product, variable }) => [
+    parse(product, databaseImageOf(image)?.product === product ? tagged : undefined),
     // MariaDB's value is a Debian version with an epoch: 1:11.8.2+maria~ubu2404.
-    parse(product, env[official.variable]?.replace(/^\d+:/, '')),
+    parse(product, env[variable]?.replace(/^\d+:/, '')),
   ]);
   return candidates.flatMap((version) => version ?? []).sort((a, b) => b.major.length - a.major.length)[0] ?? null;
 }

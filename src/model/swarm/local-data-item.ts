@@ -11,6 +11,11 @@ export const localDataItemSchema = z.object({
   kind: z.enum(['volume', 'folder', 'container', 'free']),
   /** Its name or path. */
   name: z.string(),
+  /**
+   * The services whose containers run with it mounted writable. A container outlives its service by its stop time. Omitted for
+   * a `container`, and by older agents.
+   */
+  writers: z.exactOptional(z.array(z.string()).readonly()),
 });
 export type LocalDataItem = Readonly<z.output<typeof localDataItemSchema>>;
 

@@ -118,15 +118,17 @@ export interface ServiceView {
    * agents.
    */
   readonly pluginData?: readonly string[];
-  /** Anonymous volumes, which the lists above name by their mount paths. Omitted if empty, like the next three. */
+  /** Anonymous volumes, which the lists above name by their mount paths. Omitted if empty, like the next four. */
   readonly anonymousData?: readonly string[];
   /** Named volumes and host directories that the service mounts only read-only. */
   readonly readOnlyData?: readonly string[];
   /** Named volumes of the `local` driver that are on a network file system. */
   readonly networkData?: readonly string[];
+  /** Volumes with the label `skep.data: discard`. */
+  readonly discardedData?: readonly string[];
   /** Writable volumes and bind mounts at a path where database images keep their data. */
   readonly databaseData?: readonly string[];
-  /** Only for services with `databaseData` or the label `skep.backup: postgres`. Omitted by older agents. */
+  /** Only for services that seem to be a database, by their mounts, image or backup method. Omitted by older agents. */
   readonly database?: DatabaseSetup;
   /** The data directory of an official database image, if the service's mounts leave it on an anonymous volume. */
   readonly volatileDirectory?: string;

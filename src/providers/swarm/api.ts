@@ -56,7 +56,10 @@ export interface ApiMount {
   readonly Source?: string;
   readonly Target: string;
   readonly ReadOnly?: boolean;
-  readonly VolumeOptions?: { readonly DriverConfig?: ApiDriver | null };
+  readonly VolumeOptions?: {
+    readonly DriverConfig?: ApiDriver | null;
+    readonly Labels?: Readonly<Record<string, string>> | null;
+  };
 }
 
 interface ApiDriver {

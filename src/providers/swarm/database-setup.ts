@@ -11,14 +11,6 @@ interface DatabaseContainer {
 
 const DATA_DIRECTORY = 'PGDATA=';
 
-export function databaseSetupOf({ Image = '', Env, Mounts }: DatabaseContainer): DatabaseSetup {
-  const targets = (Mounts ?? []).flatMap(({ Source, Target, ReadOnly }) =>
-    Source && !ReadOnly ? [[Source, Target]] : [],
-  );
-  const dataDirectory = Env?.findLast((entry) => entry.startsWith(DATA_DIRECTORY))?.slice(DATA_DIRECTORY.length);
-  return { image: Image, targets: Object.fromEntries(targets), ...(dataDirectory && { dataDirectory }) };
-}
-
 export function withDatabaseSetup<Container extends DatabaseContainer>(
   container: Container,
   { image, targets = {}, dataDirectory }: Pick<DatabaseSetup, 'image'> & Partial<DatabaseSetup>,

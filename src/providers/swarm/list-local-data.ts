@@ -22,12 +22,15 @@ interface ContainerRow {
 
 interface MountRow {
   readonly Type: string;
+  /** The name of a volume. */
+  readonly Name?: string;
   readonly Source?: string;
   readonly RW: boolean;
 }
 
 /** Items beyond this limit are only counted, because a report must fit in the DynamoDB table. */
 const MAX_LISTED_ITEMS = 200;
+const SERVICE_LABEL = 'com.docker.swarm.service.name';
 const TASK_LABEL = 'com.docker.swarm.task.id';
 /** An anonymous volume, which Docker removes together with its container. */
 const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
@@ -59,12 +62,30 @@ export function localDataOf(
     ...containers.flatMap(containerItems),
   ];
   const byKey = new Map(allItems.map((item) => [`${ORDER.indexOf(item.kind)} ${item.name}`, item]));
-  const items = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, item]) => item);
+  const writers = writersBySource(containers);
+  const items = [...byKey]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([, item]) => (item.kind === 'container' ? item : { ...item, writers: writers.get(item.name) ?? [] }));
   const unnamed = items.slice(MAX_LISTED_ITEMS).filter(({ kind }) => kind !== 'free').length;
   // No service has a volume with this name, so the placeholder blocks removal of the node.
   const overflow: readonly LocalDataItem[] = unnamed > 0 ? [{ kind: 'volume', name: `(${unnamed} more)` }] : [];
   return [...items.slice(0, MAX_LISTED_ITEMS), ...overflow];
 }
+
+function writersBySource(containers: readonly ContainerRow[]): ReadonlyMap<string, readonly string[]> {
+  const writers = new Map<string, readonly string[]>();
+  for (const { Labels, State, Mounts } of containers) {
+    const service = Labels?.[SERVICE_LABEL];
+    if (service === undefined || !RUNNING_STATES.includes(State)) continue;
+    for (const { Type, Name = '', Source = '', RW } of Mounts ?? []) {
+      const source = Type === 'volume' ? Name : Source;
+      if (RW) writers.set(source, [...new Set([...(writers.get(source) ?? []), service])].sort());
+    }
+  }
+  return writers;
+}
+
+const RUNNING_STATES = ['running', 'paused', 'restarting'];
 
 const ORDER = ['volume', 'folder', 'container', 'free'] satisfies LocalDataItem['kind'][];
 
@@ -82,7 +103,7 @@ function containerItems({ Id, Names, Labels, State, Mounts }: ContainerRow): rea
   const writable = (Mounts ?? []).filter((mount) => mount.RW && (mount.Type === 'volume' || isFolder(mount)));
   if (Labels?.[TASK_LABEL] !== undefined)
     return writable.filter(isFolder).map(({ Source = '' }) => ({ kind: 'folder', name: Source }));
-  const isRunning = ['running', 'paused', 'restarting'].includes(State);
+  const isRunning = RUNNING_STATES.includes(State);
   if (isDiscarded(Labels) || !(isRunning || writable.length > 0)) return [];
   return [{ kind: 'container', name: (Names?.[0] ?? Id).replace(/^\//, '') }];
 }

@@ -1,12 +1,9 @@
 import { timeZoneError } from '../../model/cluster-spec/time-zone.ts';
+import { type Mount, storageOf } from '../../model/data/storage.ts';
 import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
-import { LABEL } from '../../model/swarm/labels.ts';
-import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-data-item.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec, ApiTask } from './api.ts';
-import { holdsDatabase, volatileDirectoryOf } from './database-directory.ts';
-import { databaseSetupOf } from './database-setup.ts';
 
 /**
  * The labels that skep reads. Others, such as proxy labels, may contain passwords, and views end up in status files and
@@ -27,10 +24,6 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     arch: Architecture,
   }));
   const hasDevices = (task.Resources?.Reservations?.GenericResources ?? []).length > 0;
-  const pluginData = mounts.filter(isPluginVolume).map((mount) => mount.Source || mount.Target);
-  const mountFacts = describeMounts(mounts, task.ContainerSpec?.Env ?? []);
-  const isDatabase = mountFacts.databaseData !== undefined || Spec.Labels?.[LABEL.backup] === 'postgres';
-  const volatileDirectory = volatileDirectoryOf(image, mounts, task.ContainerSpec?.Env ?? []);
   return {
     id: ID,
     version: Version.Index,
@@ -41,11 +34,12 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     ...(digests.length > 0 && { digests }),
     ...(isCronjobImage(image) && timeZoneOf(task.ContainerSpec?.Env ?? [], mounts)),
     labels: Object.fromEntries(Object.entries(Spec.Labels ?? {}).filter(([name]) => READ_LABEL.test(name))),
-    localData: mounts.filter(holdsLocalData).map((mount) => mount.Source || mount.Target),
-    ...(pluginData.length > 0 && { pluginData }),
-    ...mountFacts,
-    ...(isDatabase && { database: databaseSetupOf(task.ContainerSpec ?? {}) }),
-    ...(volatileDirectory && { volatileDirectory }),
+    ...storageOf({
+      image: task.ContainerSpec?.Image ?? '',
+      env: task.ContainerSpec?.Env ?? [],
+      mounts: mounts.map(parseMount),
+      labels: Spec.Labels ?? {},
+    }),
     constraints: task.Placement?.Constraints ?? [],
     reservations: parseResources(task.Resources?.Reservations),
     ...(platforms.length > 0 && { platforms }),
@@ -112,44 +106,12 @@ function portsOf({ EndpointSpec }: ApiServiceSpec, endpoint: ApiService['Endpoin
   ].sort();
 }
 
-/** What backups and restores need to know about the mounts. */
-function describeMounts(
-  mounts: readonly ApiMount[],
-  env: readonly string[],
-): Pick<ServiceView, 'anonymousData' | 'readOnlyData' | 'networkData' | 'databaseData'> {
-  const named = mounts.filter(
-    ({ Type, Source }) => Source && (Type === 'volume' || (Type === 'bind' && isLocalFolder(Source))),
-  );
-  const sources = (predicate: (mount: ApiMount) => boolean) => [
-    ...new Set(named.filter(predicate).flatMap(({ Source }) => Source ?? [])),
-  ];
-  const writable = sources(({ ReadOnly }) => !ReadOnly);
-  const anonymousData = mounts
-    .filter(({ Type, Source, Target }) => Type === 'volume' && !Source && !writable.includes(Target))
-    .map(({ Target }) => Target);
-  const readOnlyData = sources(({ Source = '' }) => !writable.includes(Source));
-  const networkData = sources(isNetworkVolume);
-  const databaseData = sources(({ ReadOnly, Target }) => !ReadOnly && holdsDatabase(Target, env));
-  return {
-    ...(anonymousData.length > 0 && { anonymousData }),
-    ...(readOnlyData.length > 0 && { readOnlyData }),
-    ...(networkData.length > 0 && { networkData }),
-    ...(databaseData.length > 0 && { databaseData }),
-  };
-}
-
-const isNetworkVolume = (mount: ApiMount): boolean =>
-  mount.Type === 'volume' &&
-  !isPluginVolume(mount) &&
-  !holdsLocalData(mount) &&
-  mount.VolumeOptions?.DriverConfig?.Options?.type !== 'tmpfs';
-
-const isPluginVolume = ({ Type, VolumeOptions }: ApiMount): boolean =>
-  Type === 'volume' && (VolumeOptions?.DriverConfig?.Name || 'local') !== 'local';
-
-/** Whether a mount holds local data. Anonymous volumes count too, although they belong to a single task. */
-function holdsLocalData({ Type, Source, ReadOnly, VolumeOptions }: ApiMount): boolean {
-  const { Name, Options } = VolumeOptions?.DriverConfig ?? {};
-  if (Type === 'volume') return isLocalVolume(Name || 'local', Options);
-  return Type === 'bind' && ReadOnly !== true && isLocalFolder(Source ?? '');
-}
+const parseMount = ({ Type, Source, Target, ReadOnly, VolumeOptions }: ApiMount): Mount => ({
+  type: Type,
+  source: Source,
+  target: Target,
+  isReadOnly: ReadOnly,
+  driver: VolumeOptions?.DriverConfig?.Name,
+  options: VolumeOptions?.DriverConfig?.Options,
+  labels: VolumeOptions?.Labels,
+});

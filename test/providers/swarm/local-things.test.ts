@@ -27,6 +27,21 @@ const nameless = 'ab'.repeat(32);
 const mount = (Type: string, Source: string, RW = true) => ({ Type, Source, RW });
 
 describe('the local data of an engine', () => {
+  it('names the services whose running containers can write to each volume and directory', () => {
+    const of = (service: string, RW: boolean, State = 'running') =>
+      aContainer(service, {
+        State,
+        Labels: { ...task, 'com.docker.swarm.service.name': service },
+        Mounts: [{ ...mount('volume', '/var/lib/docker/volumes/pg/_data', RW), Name: 'pg' }, mount('bind', '/srv', RW)],
+      });
+    const containers = [of('db', true), of('reader', false), of('old', true, 'exited')];
+    expect(localDataOf([aVolume('pg'), aVolume('unused')], containers)).toEqual([
+      { kind: 'volume', name: 'pg', writers: ['db'] },
+      { kind: 'volume', name: 'unused', writers: [] },
+      { kind: 'folder', name: '/srv', writers: ['db'] },
+    ]);
+  });
+
   it.each<[string, Volume, readonly string[]]>([
     ['a volume', aVolume('pg'), ['volume pg']],
     ['an anonymous volume is removed with its container', aVolume(nameless), []],

@@ -1,8 +1,8 @@
 import { shellQuote } from '../../../base/shell-quote.ts';
 import { isSystemPath } from '../../../model/data/admission.ts';
 import type { DataAction, Stage } from '../../../model/data/data-work.ts';
+import { holdsDatabase } from '../../../model/data/database-directory.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
-import { holdsDatabase } from '../database-directory.ts';
 import { withDatabaseSetup } from '../database-setup.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';

@@ -1,8 +1,8 @@
 import { isSystemPath } from '../../../model/data/admission.ts';
 import type { DataAction } from '../../../model/data/data-work.ts';
+import { holdsDatabase } from '../../../model/data/database-directory.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
-import { holdsDatabase } from '../database-directory.ts';
 import { dumpJob } from './database-jobs.ts';
 import type { Job, JobContext, Mount } from './job.ts';
 import { awaitUnused, expectUnused } from './sources.ts';

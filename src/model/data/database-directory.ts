@@ -1,0 +1,78 @@
+import { posix } from 'node:path';
+import { isWithin } from './admission.ts';
+import { type DatabaseProduct, databaseImageOf } from './database-image.ts';
+import type { DatabaseVersion } from './database-version.ts';
+import type { DatabaseSetup } from './version-change.ts';
+
+/** Where a database server keeps its files. */
+
+const DATA_DIRECTORIES = /^\/var\/lib\/(postgresql(\/data|\/\d+\/docker)?|mysql)\/?$/;
+/** The variables with which the postgres image moves its files. */
+const VARIABLES = ['PGDATA', 'POSTGRES_INITDB_WALDIR'];
+
+const MYSQL_DIRECTORY = '/var/lib/mysql';
+const POSTGRES_HOME = '/var/lib/postgresql';
+/** Before version 18, the postgres image declares a volume here, which hides that part of a mount at the parent directory. */
+const OLD_POSTGRES_DIRECTORY = `${POSTGRES_HOME}/data`;
+const FIRST_VERSIONED_MAJOR = 18;
+/** Since version 18, the path contains the major version. `*` stands for it, because versions are compared separately. */
+const VERSIONED_DIRECTORY = `${POSTGRES_HOME}/*/docker`;
+
+/** Whether a mount at `target` holds the files of a database server with this environment. */
+export const holdsDatabase = (target: string, env: readonly string[]): boolean =>
+  DATA_DIRECTORIES.test(target) ||
+  env.some((entry) => VARIABLES.some((name) => `${entry}/`.startsWith(`${name}=${target.replace(/\/*$/, '/')}`)));
+
+export interface DataDirectory {
+  /** The path in the container. */
+  readonly directory: string;
+  /** The volume or host path that has the directory, and the path within it. Null: the data ends with its task. */
+  readonly location: { readonly source: string; readonly path: string } | null;
+}
+
+/** @param version null if unknown. The mounts then tell which default applies. */
+export function dataDirectoryOf(
+  product: DatabaseProduct,
+  version: DatabaseVersion | null,
+  { image, targets, dataDirectory }: DatabaseSetup,
+): DataDirectory {
+  const mounts = Object.entries(targets).map(([source, target]) => ({ source, target: normalize(target) }));
+  const ownDirectory = databaseImageOf(image)?.directory;
+  const [major] = version?.major ?? [];
+  const isOld =
+    major === undefined
+      ? mounts.some(({ target }) => target === OLD_POSTGRES_DIRECTORY)
+      : major < FIRST_VERSIONED_MAJOR;
+  const postgresDirectory = normalize(dataDirectory ?? (isOld ? OLD_POSTGRES_DIRECTORY : VERSIONED_DIRECTORY));
+  const directory = ownDirectory ?? (product === 'PostgreSQL' ? postgresDirectory : MYSQL_DIRECTORY);
+  const hidden = isOld && isWithin(directory, OLD_POSTGRES_DIRECTORY) ? OLD_POSTGRES_DIRECTORY : '/';
+  const [mount] = mounts
+    .filter(({ target }) => isWithin(directory, target) && isWithin(target, hidden))
+    .sort((a, b) => b.target.length - a.target.length);
+  return {
+    directory: directory.replace('*', String(major ?? 'MAJOR')),
+    location: mount ? { source: mount.source, path: posix.relative(mount.target, directory) } : null,
+  };
+}
+
+const normalize = (path: string): string =>
+  posix.resolve('/', path).replace(/^\/var\/lib\/postgresql\/\d+(?=$|\/docker)/, `${POSTGRES_HOME}/*`);
+
+/** The data directory of an official image, if the service seems to keep it on a volume, and Docker uses an anonymous one. */
+export function volatileDirectoryOf(
+  image: string,
+  mounts: readonly { readonly source?: string | undefined; readonly target: string; readonly type: string }[],
+  env: readonly string[],
+): string | null {
+  const [, name, major] = /(?:^|\/)(postgres|mysql|mariadb)(?::(\d+)?[^/]*)?$/.exec(image) ?? [];
+  if (name === undefined || env.some((entry) => entry.startsWith('PGDATA='))) return null;
+  const mountAt = (path: string) => mounts.find(({ target }) => target.replace(/\/+$/, '') === path);
+  const isOldPostgres = name === 'postgres' && Number(major) < FIRST_VERSIONED_MAJOR;
+  const declared = name === 'postgres' ? (isOldPostgres ? OLD_POSTGRES_DIRECTORY : POSTGRES_HOME) : MYSQL_DIRECTORY;
+  const mount = mountAt(declared);
+  if (!mount && name === 'postgres' && Number(major) >= FIRST_VERSIONED_MAJOR && mountAt(OLD_POSTGRES_DIRECTORY))
+    return declared;
+  if (!mount) return isOldPostgres && mountAt(POSTGRES_HOME) ? declared : null;
+  const hasInnerMount = mounts.some(({ source, target }) => source && target.startsWith(`${declared}/`));
+  return mount.type === 'volume' && !mount.source && !hasInnerMount ? declared : null;
+}

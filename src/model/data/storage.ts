@@ -1,0 +1,95 @@
+import { LABEL } from '../swarm/labels.ts';
+import { isDiscarded, isLocalFolder, isLocalVolume, LOCAL_VOLUME_DRIVER } from '../swarm/local-data-item.ts';
+import type { ServiceView } from '../swarm/swarm-view.ts';
+import { holdsDatabase, volatileDirectoryOf } from './database-directory.ts';
+import { databaseImageOf } from './database-image.ts';
+
+/**
+ * Describes what a service stores. Real engines, the simulated swarm and the compose loader all use it, so that a
+ * declared service and a live one can be compared. The result is spread into the `ServiceView`.
+ */
+
+export interface Mount {
+  /** `volume`, `bind`, `tmpfs` and so on. */
+  readonly type: string;
+  /** The Docker name of the volume, or the host path. Omitted for an anonymous volume. */
+  readonly source?: string | undefined;
+  readonly target: string;
+  readonly isReadOnly?: boolean | undefined;
+  /** These three are those of the volume. */
+  readonly driver?: string | undefined;
+  readonly options?: Readonly<Record<string, string>> | null | undefined;
+  readonly labels?: Readonly<Record<string, string>> | null | undefined;
+}
+
+export interface StorageSpec {
+  /** With its digest, if it has one. */
+  readonly image: string;
+  /** As `NAME=value`. */
+  readonly env: readonly string[];
+  readonly mounts: readonly Mount[];
+  /** The service's labels. */
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+export type Storage = Pick<
+  ServiceView,
+  | 'localData'
+  | 'pluginData'
+  | 'anonymousData'
+  | 'readOnlyData'
+  | 'networkData'
+  | 'discardedData'
+  | 'databaseData'
+  | 'database'
+  | 'volatileDirectory'
+>;
+
+const DATA_DIRECTORY = 'PGDATA=';
+
+export function storageOf({ image, env, mounts, labels }: StorageSpec): Storage {
+  const named = mounts.filter(
+    ({ type, source }) => source && (type === 'volume' || (type === 'bind' && isLocalFolder(source))),
+  );
+  const sources = (predicate: (mount: Mount) => boolean) => [
+    ...new Set(named.filter(predicate).flatMap(({ source }) => source ?? [])),
+  ];
+  const writable = sources(({ isReadOnly }) => !isReadOnly);
+  const lists = {
+    pluginData: mounts.filter(isPluginVolume).map(({ source, target }) => source || target),
+    anonymousData: mounts
+      .filter(({ type, source, target }) => type === 'volume' && !source && !writable.includes(target))
+      .map(({ target }) => target),
+    readOnlyData: sources(({ source = '' }) => !writable.includes(source)),
+    networkData: sources(isNetworkVolume),
+    discardedData: sources((mount) => isDiscarded(mount.labels)),
+    databaseData: sources(({ isReadOnly, target }) => !isReadOnly && holdsDatabase(target, env)),
+  };
+  const isDatabase =
+    lists.databaseData.length > 0 ||
+    labels[LABEL.backup] === 'postgres' ||
+    (writable.length > 0 && (labels[LABEL.backup] === 'mysql' || databaseImageOf(image) !== null));
+  const targets = mounts.flatMap(({ source, target, isReadOnly }) => (source && !isReadOnly ? [[source, target]] : []));
+  const dataDirectory = env.findLast((entry) => entry.startsWith(DATA_DIRECTORY))?.slice(DATA_DIRECTORY.length);
+  const volatileDirectory = volatileDirectoryOf(image.split('@')[0] ?? '', mounts, env);
+  return {
+    localData: mounts.filter(holdsLocalData).map(({ source, target }) => source || target),
+    ...Object.fromEntries(Object.entries(lists).filter(([, list]) => list.length > 0)),
+    ...(isDatabase && {
+      database: { image, targets: Object.fromEntries(targets), ...(dataDirectory && { dataDirectory }) },
+    }),
+    ...(volatileDirectory && { volatileDirectory }),
+  };
+}
+
+const isNetworkVolume = (mount: Mount): boolean =>
+  mount.type === 'volume' && !isPluginVolume(mount) && !holdsLocalData(mount) && mount.options?.type !== 'tmpfs';
+
+const isPluginVolume = ({ type, driver }: Mount): boolean =>
+  type === 'volume' && (driver || LOCAL_VOLUME_DRIVER) !== LOCAL_VOLUME_DRIVER;
+
+/** Anonymous volumes count too, although they belong to a single task. */
+function holdsLocalData({ type, source = '', isReadOnly, driver, options }: Mount): boolean {
+  if (type === 'volume') return isLocalVolume(driver || LOCAL_VOLUME_DRIVER, options);
+  return type === 'bind' && isReadOnly !== true && isLocalFolder(source);
+}
