@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { deploymentRecordSchema } from './deployment.ts';
 import { flag, optional, type Stored } from './stored.ts';
 
 /** The part of the cluster record that belongs to one Compose stack. */
@@ -110,6 +111,8 @@ export const stackRecordSchema = z.object({
   notices: optional(z.array(z.string())),
   /** The digest of the data that an operator agreed to leave behind with this deployment, if any. */
   agreed: optional(z.string()),
+  /** The latest deployment. Omitted by skep 0.7, which reads its phase from `hash`, `attempt` and `isClean`. */
+  deployment: optional(deploymentRecordSchema),
   /** The check of files that are not deployed yet. */
   check: optional(deploymentCheckSchema),
   /** The deployment in progress, once it has passed its checks. */

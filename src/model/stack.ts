@@ -2,6 +2,7 @@ import type { Result } from '../base/result.ts';
 import type { DatabaseSetup } from './data/version-change.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
+import type { DeploymentStatus } from './status/deployment-status.ts';
 import type { ServiceView } from './swarm/swarm-view.ts';
 
 /** Compose stacks that skep deploys. Elsewhere in this code, "stack" alone means a CloudFormation stack. */
@@ -236,6 +237,7 @@ export interface StackState {
   readonly waitsFor?: 'Cluster' | 'Stacks';
   /** True if the swarm was unreachable, so this is the last known state. */
   readonly isUnseen?: true;
+  readonly deployment?: DeploymentStatus;
   /** See the status schema for these three. */
   readonly lastHealthy?: {
     at: string;

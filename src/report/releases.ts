@@ -5,8 +5,9 @@ import type { ClusterStatus } from '../model/status/status.ts';
 
 export type StackStatus = NonNullable<ClusterStatus['stacks']>[number];
 
-export const isFailing = ({ state, lateFailure }: StackStatus): boolean =>
-  ['Failed', 'RolledBack', 'Degraded'].includes(state) || lateFailure !== undefined;
+/** False if an outage that the deployment did not cause explains the stack's state. */
+export const isFailing = ({ state, lateFailure, deployment }: StackStatus): boolean =>
+  (['Failed', 'RolledBack', 'Degraded'].includes(state) && !deployment?.outage) || lateFailure !== undefined;
 
 /** False if the failure left every service on the last healthy deployment, as a failed check does. */
 export const needsRollback = (stack: StackStatus): boolean => isFailing(stack) && !stack.lastHealthy?.isRunning;

@@ -23,28 +23,24 @@ export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<Clus
   return deployments.length > 0 ? { deployments: deployments.slice(0, MAX_DEPLOYMENTS) } : {};
 }
 
-/**
- * A failed deployment can still succeed, e.g. when its image is pushed later. A successful one can fail
- * within its watch period, or be rolled back.
- */
-function withResult(deployment: Deployment, stack: Stack | undefined, now: number): Deployment {
-  const { message: _, ...rest } = deployment;
-  const isOpen = deployment.result === 'Deploying';
+/** Copies what the record says about the deployment, for as long as it is the stack's latest. */
+function withResult(entry: Deployment, stack: Stack | undefined, now: number): Deployment {
+  const { message: _, ...rest } = entry;
   const endedAt = isoTime(now);
-  if (stack?.hash === deployment.hash && (stack.rollback || stack.lateFailure)) {
-    const result = stack.rollback?.isComplete ? 'RolledBack' : stack.lateFailure ? 'Failed' : deployment.result;
-    const isSame = result === deployment.result || deployment.result === 'RolledBack';
-    return isSame ? deployment : { ...rest, result, endedAt, message: stack.lateFailure ?? stack.because };
+  if (entry.result === 'Superseded') return entry;
+  if (stack?.deployment?.hash !== entry.hash) {
+    // While the files are unreadable or the stack waits, its state says nothing about this deployment.
+    const hasOtherFiles = stack?.deployment !== undefined || (stack?.hash ?? entry.hash) !== entry.hash;
+    const isReplaced = !stack || stack.state === 'Removing' || hasOtherFiles;
+    return isReplaced && entry.result === 'Deploying' ? { ...rest, result: 'Superseded', endedAt } : entry;
   }
-  if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return deployment;
-  if (!stack || stack.state === 'Removing' || (stack.hash !== null && stack.hash !== deployment.hash))
-    return isOpen ? { ...rest, result: 'Superseded', endedAt } : deployment;
-  // While the files are unreadable, the stack's state says nothing about this deployment.
-  if (stack.hash === null || stack.state === 'Deploying' || stack.state === 'Waiting') return deployment;
-  if (stack.state === 'Healthy') return { ...rest, result: 'Succeeded', endedAt };
-  const result = stack.state === 'RolledBack' ? 'RolledBack' : 'Failed';
-  return isOpen ? { ...rest, result, endedAt, message: stack.because } : deployment;
+  const { result = entry.result, services = entry.services } = stack.deployment;
+  if (result === entry.result) return { ...entry, ...(services && { services }) };
+  const message = result === 'Unknown' ? WATCH_INCOMPLETE : (stack.lateFailure ?? stack.because);
+  return { ...rest, result, endedAt, ...(services && { services }), ...(result !== 'Succeeded' && { message }) };
 }
+
+const WATCH_INCOMPLETE = 'the stack became healthy, but an outage that it did not cause lasted beyond the watch';
 
 function withStarted(
   all: readonly Deployment[],
@@ -54,7 +50,7 @@ function withStarted(
   const previous = all.find((deployment) => deployment.stack === stack);
   const isSameFiles = previous?.hash === hash;
   // skep retries until a deployment succeeds. The attempts are one deployment.
-  if (isSameFiles && previous.result !== 'Succeeded' && previous.result !== 'Superseded') return [...all];
+  if (isSameFiles && !['Succeeded', 'Unknown', 'Superseded'].includes(previous.result)) return [...all];
   const author = stackAuthors?.[stack];
   const origin = typeof author === 'object' && !isSameFiles ? author : null;
   const earlier = all.map((other) =>

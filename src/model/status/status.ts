@@ -6,6 +6,7 @@ import { NETWORK_FAULTS } from '../network.ts';
 import { NOTICE_KINDS } from '../problems/catalog.ts';
 import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
+import { deploymentStatusSchema } from './deployment-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
@@ -117,6 +118,7 @@ const stack = z.strictObject({
     .describe(
       'The value for skep confirm NAME --change that deploys a new major version of a database without an upgrade; if absent: none is held',
     ),
+  deployment: deploymentStatusSchema.optional().describe('The deployment of its current files; if absent: unknown'),
   lastHealthy: z
     .strictObject({
       at: time('When it became healthy'),

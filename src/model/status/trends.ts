@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { deployedServicesSchema } from './deployment-status.ts';
 import { time } from './time.ts';
 
 /** The recent past, for the web UI's timeline and charts. It is part of the status, so it survives a failover. */
@@ -13,11 +14,12 @@ export const deploymentSchema = z.strictObject({
   startedAt: time('When skep started the deployment'),
   endedAt: time('When skep observed the result; if absent: in progress').optional(),
   result: z
-    .enum(['Deploying', 'Succeeded', 'Failed', 'RolledBack', 'Superseded'])
+    .enum(['Deploying', 'Succeeded', 'Failed', 'RolledBack', 'Superseded', 'Unknown'])
     .describe(
-      'Succeeded: the stack was observed healthy, and did not crash soon afterwards. Superseded: its files changed before there was a result',
+      'Succeeded: the stack was observed healthy, and did not crash soon afterwards. Superseded: its files changed before there was a result. Unknown: it was healthy, but an outage kept skep from watching it',
     ),
   summary: z.string().describe('What was deployed, and why; never the values of variables'),
+  services: deployedServicesSchema,
   message: z.string().optional().describe('Why it failed or was rolled back'),
   commit: z.string().optional().describe("The last commit to the stack's files; if absent: not caused by a commit"),
   author: z.string().optional().describe('The commit author'),

@@ -212,6 +212,8 @@ export interface StackFacts {
   readonly job?: JobFacts;
   /** When tasks of the current version crashed, by their nodes' clocks. Known only while a task is new or missing. */
   readonly crashedAt?: readonly number[];
+  /** The ID of the node of each of these crashes. Omitted by older agents. */
+  readonly crashedOn?: readonly string[];
 }
 
 /** The result of the current version of a one-shot job. */

@@ -249,12 +249,14 @@ export function crashesOf(
   { ID, Spec }: ApiService,
   history: readonly ApiTask[],
   health: ExitHealthByTask | null = null,
-): Pick<StackFacts, 'crashedAt'> {
+): Pick<StackFacts, 'crashedAt' | 'crashedOn'> {
   const hasCrashed = ({ ID: task, Status: { State, Err = '' } }: ApiTask): boolean =>
     State === 'complete' ? health?.get(task)?.status === 'unhealthy' : State === 'failed' && CRASH.test(Err);
-  const crashedAt = history
+  const crashes = history
     .filter((task) => task.ServiceID === ID && hasCrashed(task))
     .filter((task) => comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate))
-    .map(({ Status }) => Date.parse(Status.Timestamp));
-  return crashedAt.length > 0 && !isJob(Spec) ? { crashedAt: crashedAt.sort((a, b) => a - b) } : {};
+    .map(({ Status, NodeID = '' }) => ({ at: Date.parse(Status.Timestamp), node: NodeID }))
+    .sort((a, b) => a.at - b.at);
+  if (crashes.length === 0 || isJob(Spec)) return {};
+  return { crashedAt: crashes.map(({ at }) => at), crashedOn: crashes.map(({ node }) => node) };
 }

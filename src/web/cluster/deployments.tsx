@@ -11,6 +11,7 @@ export const DEPLOYMENT_STYLE: Readonly<Record<Deployment['result'], Omit<StateP
   Succeeded: { sign: '✓', tone: 'good' },
   Failed: { sign: '✗', tone: 'bad' },
   RolledBack: { sign: '✗', tone: 'bad' },
+  Unknown: { sign: '?', tone: 'dim' },
   Superseded: { sign: '·', tone: 'dim' },
 };
 

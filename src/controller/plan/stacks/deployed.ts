@@ -12,7 +12,7 @@ import { firstFailedJob, firstRunningJob } from './one-shot.ts';
 import { servicesAwaitingPin } from './pinned-nodes.ts';
 import { withUnpinning } from './pins.ts';
 import { releasesAfter } from './releases.ts';
-import { evaluateStoppedUpdates, retryHint, rollbackReasonsOf } from './stopped-updates.ts';
+import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from './stopped-updates.ts';
 import {
   isRetryRequested,
   remainingBackoffMs,
@@ -72,7 +72,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   if (stoppedUpdatePlan !== null) return stoppedUpdatePlan;
   const driftPlan = evaluateDrift(stack, stackRecord);
   const failedJob = firstFailedJob(longRunning, declared);
-  if (failedJob !== null && !driftPlan?.steps) return { ...driftPlan, state: 'Failed', because: failedJob };
+  if (failedJob !== null && !driftPlan?.steps) return { ...driftPlan, ...failedJob };
   if (driftPlan !== null) return driftPlan;
   const pinPlan = pinToFirstNode(stack, declaredServices, stackRecord);
   if (pinPlan !== null) return pinPlan;
@@ -89,8 +89,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
       : '';
     if (stackRecord.isClean) return { state: 'Degraded', because: healthProblem + remediation, recheckMs };
     if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: healthProblem, recheckMs };
-    const reason = `not healthy after ${declared.timeout}: ${healthProblem}; ${retryHint(declared)}`;
-    return { state: 'Failed', because: reason, recheckMs };
+    return { ...timedOut(healthProblem, declared), recheckMs };
   }
   const { running, declared: desiredCount } = taskCounts;
   const summary =

@@ -6,6 +6,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, occupiesNode } from '../drains/placement.ts';
 import { explainTaskError } from './health.ts';
+import type { StackPlan } from './verdict.ts';
 
 /** One-shot jobs, such as migrations, which must complete before their stack is deployed. */
 
@@ -38,12 +39,14 @@ export function isJobInProgress(service: ServiceView, swarm: SwarmView): boolean
   return tasks.length === 0 || tasks.some(({ detail }) => !detail?.startsWith('no suitable node'));
 }
 
-/** Describes the first job that Docker no longer retries, or returns null. */
-export function firstFailedJob(services: readonly ServiceView[], declared: StackDeclaration): string | null {
+/** Reports the first job that Docker no longer retries, or returns null. */
+export function firstFailedJob(services: readonly ServiceView[], declared: StackDeclaration): StackPlan | null {
   const failed = services.find(hasJobFailed);
   if (!failed) return null;
   const cause = explainTaskError(failed.deployment?.job?.why ?? '', declared);
-  return `job ${failed.name} failed (${cause}); a change to the job or ${SKEP.retry('NAME')} runs it again`;
+  const summary = `job ${failed.name} failed (${cause})`;
+  const because = `${summary}; a change to the job or ${SKEP.retry('NAME')} runs it again`;
+  return { state: 'Failed', because, failure: { reason: 'JobFailed', summary } };
 }
 
 /** Describes the first job that has yet to complete, or returns null. */

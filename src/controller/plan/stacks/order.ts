@@ -10,7 +10,7 @@ import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
 import { firstHealthProblem } from './health.ts';
 import { firstFailedJob, firstRunningJob, isJobInProgress } from './one-shot.ts';
-import { evaluateStoppedUpdates, retryHint, rollbackReasonsOf } from './stopped-updates.ts';
+import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from './stopped-updates.ts';
 import { emptyRecord, retryRequestedAt, type StackPlan, type StackSituation } from './verdict.ts';
 
 /**
@@ -130,7 +130,8 @@ export function deployNextWave(
   return { ...plan, steps, note: { ...plan.note, at: situation.now, attempt } };
 }
 
-function dependenciesOf(name: string, services: readonly DesiredService[]): readonly DesiredService[] {
+/** Direct and indirect. */
+export function dependenciesOf(name: string, services: readonly DesiredService[]): readonly DesiredService[] {
   const found = new Set([name]);
   for (const next of found)
     for (const dependency of services.find((service) => service.name === next)?.dependsOn ?? []) found.add(dependency);
@@ -153,7 +154,7 @@ function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: 
   });
   if (stopped !== null) return stopped;
   const failedJob = firstFailedJob(services, declared);
-  if (failedJob !== null) return { state: 'Failed', because: failedJob };
+  if (failedJob !== null) return failedJob;
   // A job's result belongs to its current version, so there is no need to wait for Docker to start an update.
   const others = services.filter(({ deployment }) => !deployment?.job);
   const healthProblem = others.length > 0 ? firstHealthProblem(others, record.at, stack) : null;
@@ -162,11 +163,7 @@ function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: 
   const elapsedMs = situation.now - Math.max(record.at, lastRestoredAt(stack));
   const recheckMs = recheckAfter(elapsedMs);
   if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: problem, recheckMs };
-  return {
-    state: 'Failed',
-    because: `not healthy after ${declared.timeout}: ${problem}; ${retryHint(declared)}`,
-    recheckMs,
-  };
+  return { ...timedOut(problem, declared), recheckMs };
 }
 
 function limitTo(wave: readonly string[], step: StackStep, { desired, liveServices }: StackSituation): StackStep {

@@ -1,4 +1,3 @@
-import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import { isOneShot } from '../../../model/jobs/one-shot.ts';
 import type { StackState } from '../../../model/stack.ts';
@@ -10,9 +9,7 @@ import type { StackSituation } from './verdict.ts';
 
 /** The healthy deployments to which a stack can return: the latest, and one before it in case the latest fails later. */
 
-const DEFAULT_WATCH = '5m';
-/** One crash may be an accident. */
-const CRASHES_UNTIL_FAILED = 2;
+export const releasesOf = (record: StackRecord | undefined): readonly Release[] => record?.releases ?? [];
 
 /** The release of the current files, if they have become healthy. */
 export const currentRelease = ({ desired }: StackSituation, { releases: [latest] = [] }: StackRecord) =>
@@ -57,25 +54,6 @@ export const hasData = ({ localData, pluginData = [], networkData = [], labels }
 /** The services that have another version than in the release, or are not part of it. */
 export const changedSince = (release: Release | undefined, services: readonly ServiceView[]): readonly ServiceView[] =>
   services.filter(({ name, labels }) => labels[LABEL.deployed] !== release?.services[name]);
-
-/** When the watch period of a release ends, in ms since the epoch. */
-export const watchEndOf = ({ at }: Release, { declared }: StackSituation): number =>
-  at + durationMs(declared.watch ?? DEFAULT_WATCH);
-
-/** Describes how the services that the current deployment changed have crashed in the watch period, or returns null. */
-export function describeCrashes(stack: StackSituation, record: StackRecord, release: Release): string | null {
-  // Crashes before the stack was healthy do not count: an application may exit until its database is up.
-  const until = watchEndOf(release, stack);
-  const crashing = changedSince(lastHealthyRelease(stack, record), stack.liveServices).flatMap(
-    ({ name, deployment }) => {
-      const count = deployment?.crashedAt?.filter((at) => at > release.at && at <= until).length ?? 0;
-      // Docker does not give such a task another chance to crash.
-      return count === 0 ? [] : { name, count: deployment?.givenUp ? CRASHES_UNTIL_FAILED : count };
-    },
-  );
-  if (crashing.reduce((sum, { count }) => sum + count, 0) < CRASHES_UNTIL_FAILED) return null;
-  return `tasks of ${crashing.map(({ name }) => name).join(', ')} crashed after the deployment`;
-}
 
 export const withFailure = (record: StackRecord, hash: string, failure: string): StackRecord => ({
   ...record,

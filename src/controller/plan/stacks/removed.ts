@@ -3,7 +3,7 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { ObservedStack } from '../../../model/stack.ts';
 import { confirmation } from '../confirmation.ts';
 import type { LiveSituation } from '../situation.ts';
-import { remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } from './verdict.ts';
+import { emptyRecord, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } from './verdict.ts';
 
 /** Stored instead of a hash once the stack's removal has been approved. */
 const REMOVING_HASH = 'going';
@@ -30,6 +30,7 @@ export function evaluateRemovedStack({ name, doing, last }: ObservedStack, situa
       because: `${problem}; retrying at ${formatUtcTime(situation.now + dueMs)}`,
       recheckMs: dueMs,
     };
+  const { deployment: _, ...rest } = stackRecord ?? emptyRecord(situation);
   const reason = 'the stack is no longer in the cluster spec';
   const step = { kind: 'remove-deployment', stack: name, hash: '', why: reason } as const;
   const message = `${reason}; its volumes stay on their nodes`;
@@ -39,6 +40,6 @@ export function evaluateRemovedStack({ name, doing, last }: ObservedStack, situa
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
     isAgain: problem !== null,
-    ...(stackRecord && { note: { ...stackRecord, hash: REMOVING_HASH } }),
+    ...(stackRecord && { note: { ...rest, hash: REMOVING_HASH } }),
   };
 }

@@ -89,8 +89,13 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
     const verified = release.verified[name];
     return verified ? [[name, verified] as const] : [];
   });
+  const { deployment: _, ...undone } = withFailure(
+    record,
+    rollback.from,
+    rollback.why ?? `${rollback.by} rolled it back`,
+  );
   const note: StackRecord = {
-    ...withFailure(record, rollback.from, rollback.why ?? `${rollback.by} rolled it back`),
+    ...undone,
     hash: '',
     verified: { ...record.verified, ...Object.fromEntries(digests) },
     attempt: { hash: desired.hash },

@@ -8,25 +8,15 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { describePhase } from '../backups/outcome.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import { isLive, type Situation } from '../situation.ts';
-import { withRestoreGate } from './awaiting-data.ts';
-import { refreshBaseline } from './baseline.ts';
-import { unverifiedServiceNotices } from './comparison.ts';
-import { evaluateDeployedStack, renewLogin } from './deployed.ts';
-import { changedServices, servicesOf } from './differences.ts';
+import { advanceDeployment } from './deployment.ts';
+import { deploymentStatusOf } from './deployment-record.ts';
+import { servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
 import { withRecordedResult } from './one-shot.ts';
-import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
 import { evaluateRemovedStack } from './removed.ts';
 import { evaluateRollback } from './rollback.ts';
-import {
-  backoffKeyOf,
-  isRetryRequested,
-  retryRequestedAt,
-  STACK_RECHECK_MS,
-  type StackPlan,
-  type StackSituation,
-} from './verdict.ts';
-import { withWatch } from './watch.ts';
+import { backoffKeyOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { withWayBack } from './way-back.ts';
 
 /** The steps and states of a cluster's stacks. */
 export interface StacksPlan {
@@ -78,7 +68,9 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const rolledBack = isLive(situation)
       ? rolledBackIn(servicesOf(observed.name, situation.swarm), records[observed.name])
       : [];
+    const deployment = deploymentIn(plan);
     const optionalFields = {
+      ...(deployment && { deployment }),
       ...(change && { change }),
       ...(plan.alternativeChange && { alternativeChange: plan.alternativeChange }),
       ...(rolledBack.length > 0 && { rolledBack }),
@@ -102,6 +94,14 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     drift: plans.flatMap((plan) => plan.drift ?? []),
     corrected: plans.flatMap(({ isAgain, steps: planSteps = [] }) => (isAgain ? planSteps.map(backoffKeyOf) : [])),
   };
+}
+
+/** The deployment of the stack's files, if the plan has evaluated it. A rollback is part of the deployment that it undoes. */
+function deploymentIn({ note, rollback, outage }: StackPlan): StackState['deployment'] {
+  const { deployment, rollback: undoing } = note ?? {};
+  if (!deployment) return undefined;
+  if (!undoing || deployment.hash === undoing.from) return deploymentStatusOf(deployment, outage);
+  return { hash: undoing.from, phase: deployment.phase, ...(rollback?.isComplete && { result: 'RolledBack' }) };
 }
 
 /** Includes the rollback of a failed manual update, after which the stack matches its files again. */
@@ -147,35 +147,13 @@ function evaluateStack(
     const reason = `${stoppedService.name} ${blocker.what}`;
     return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS };
   }
-  const evaluate = (current: StackSituation, record?: StackRecord) => evaluateDesired(current, record, earlierStacks);
+  const evaluate = (current: StackSituation, record?: StackRecord) => advanceDeployment(current, record, earlierStacks);
   const recorded = situation.record.deployments?.[observed.name];
   if (!recorded) return evaluate(stack);
   const { rollback, ...record } = recorded;
   if (rollback && (observed.rollback || rollback.from === stack.desired.hash))
     return evaluateRollback(stack, { ...record, rollback }, evaluate);
-  return withWatch(stack, record, evaluate(stack, record));
-}
-
-/** Plans the deployment of `stack.desired`, or evaluates it if it is deployed. */
-function evaluateDesired(
-  stack: StackSituation,
-  recorded: StackRecord | undefined,
-  earlierStacks: readonly StackState[],
-): StackPlan {
-  const stackRecord = recorded && refreshBaseline(stack, withoutStaleCheck(recorded, stack.desired.hash));
-  const plan =
-    stackRecord?.hash === stack.desired.hash
-      ? evaluateUnchangedStack(stack, stackRecord, earlierStacks)
-      : evaluatePendingDeployment(stack, stackRecord, earlierStacks);
-  return {
-    ...(stackRecord && { note: stackRecord }),
-    ...withRestoreGate(stack, plan),
-    notices: unverifiedServiceNotices(stack),
-  };
-}
-
-function withoutStaleCheck({ check, ...rest }: StackRecord, hash: string): StackRecord {
-  return check?.hash === hash ? { ...rest, check } : rest;
+  return withWayBack(stack, record, evaluate(stack, record));
 }
 
 /** The services that skep has stopped for a data operation, or null. */
@@ -198,23 +176,4 @@ function stoppedForDataOperation({
 function placedInBatch(dataSteps: readonly Step[]): ReturnType<typeof stoppedForDataOperation> {
   const services = dataSteps.flatMap((step) => (step.kind === 'place-service' ? [step.name] : []));
   return services.length > 0 ? { services, what: 'is waiting for its placement to be updated' } : null;
-}
-
-/** Plans a stack whose files are unchanged since the last deployment. A retry redeploys its unhealthy services. */
-function evaluateUnchangedStack(
-  stack: StackSituation,
-  stackRecord: StackRecord,
-  earlierStacks: readonly StackState[],
-): StackPlan {
-  const renewal = renewLogin(stack, stackRecord);
-  if (renewal !== null) return renewal;
-  if (!isRetryRequested(stackRecord, stack.situation)) return evaluateDeployedStack(stack, stackRecord);
-  if (
-    stackRecord.mismatches ||
-    changedServices(stack, stackRecord.services).length > 0 ||
-    servicesToRetry(stack.liveServices, stack.situation).length > 0
-  )
-    return evaluatePendingDeployment(stack, stackRecord, earlierStacks);
-  const plan = evaluateDeployedStack(stack, stackRecord);
-  return { ...plan, note: { ...(plan.note ?? stackRecord), askedAt: retryRequestedAt(stack.situation) } };
 }

@@ -78,13 +78,21 @@ export function evaluateStoppedUpdates(
     .map(([name, error]) => withCause(`${name} was rolled back`, error));
   const texts = [...problems.sort((a, b) => a.share - b.share).map(({ text }) => text), ...removed];
   const more = texts.length > MAX_NAMED_SERVICES ? [`${texts.length - MAX_NAMED_SERVICES} more affected`] : [];
+  const clauses = [...texts.slice(0, MAX_NAMED_SERVICES), ...more];
   return {
     state: paused.length > 0 ? 'Failed' : 'RolledBack',
-    because: [...texts.slice(0, MAX_NAMED_SERVICES), ...more, retryHint(declared)].join('; '),
+    because: [...clauses, retryHint(declared)].join('; '),
+    failure: { reason: 'UpdateStopped', summary: clauses.join(', ') },
   };
 }
 
-export function retryHint({ images }: StackSituation['declared']): string {
+/** The plan for a stack that still has this problem after its timeout. */
+export function timedOut(problem: string, declared: StackSituation['declared']): StackPlan {
+  const summary = `not healthy after ${declared.timeout}: ${problem}`;
+  return { state: 'Failed', because: `${summary}; ${retryHint(declared)}`, failure: { reason: 'Timeout', summary } };
+}
+
+function retryHint({ images }: StackSituation['declared']): string {
   const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
   return `${newImageHint}a new commit or ${SKEP.retry('NAME')} retries the deployment`;
 }

@@ -1,4 +1,5 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
+import type { DeploymentRecord, FailureReason } from '../../../model/deployment.ts';
 import type { Drift } from '../../../model/plan.ts';
 import type { DeclaredStack, ObservedStack, StackState } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
@@ -27,6 +28,17 @@ export interface StackPlan extends Pick<StackState, 'lastHealthy' | 'rollback' |
   readonly note?: StackRecord | null;
   readonly drift?: Drift;
   readonly notices?: readonly string[];
+  /** Set if services failed before the stack was healthy. `summary` is `because` without the advice. */
+  readonly failure?: { readonly reason: FailureReason; readonly summary: string };
+  /** The outage that explains why the stack is failing. */
+  readonly outage?: string;
+  /** True: skep waits to see whether an outage explains why the stack is failing. */
+  readonly isUndecided?: true;
+}
+
+/** A plan within one phase of a deployment. */
+export interface DeploymentPlan extends StackPlan {
+  readonly deployment: DeploymentRecord;
 }
 
 /** One declared stack in a reachable swarm. */

@@ -187,7 +187,8 @@ describe('a deployment after which the service still differs', () => {
   });
 
   it('is noticed by the next controller after a crash', () => {
-    const { note } = plan({ ...OTHER_ENV, note: { ...RELEASED, ...VERIFIED, hash: '', services: {} } });
+    const deployment = { hash: 'h1', phase: 'submit', startedAt: 0, services: {} } as const;
+    const { note } = plan({ ...OTHER_ENV, note: { ...RELEASED, ...VERIFIED, hash: '', services: {}, deployment } });
     expect(note).toMatchObject({ hash: 'h1', mismatches: { shop_web: 1 } });
   });
 

@@ -4,26 +4,22 @@ import type { Release, Rollback, StackRecord } from '../../../model/stack-record
 import {
   changedSince,
   currentRelease,
-  describeCrashes,
   describeRelease,
   hasData,
   isMigration,
   lastHealthyRelease,
   lastHealthyStatus,
   rollbackStatus,
-  watchEndOf,
-  withFailure,
   withLastCommit,
 } from './releases.ts';
 import { REQUEUE_MS, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
-/** The last phase of a deployment: notices a late failure, and names or takes the way back to the last healthy release. */
+/** Names the way back to the last healthy release, and takes it on request or if the deployment has failed. */
 
 /** @param plan the plan for the stack's current files */
-export function withWatch(stack: StackSituation, previous: StackRecord | undefined, plan: StackPlan): StackPlan {
-  if (!previous || !plan.note) return plan;
-  const planned = { ...(previous.releases && { releases: previous.releases }), ...plan.note };
-  const note = withLateFailure(stack, withLastCommit(stack, planned));
+export function withWayBack(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
+  if (!plan.note) return plan;
+  const note = withLastCommit(stack, plan.note);
   const current = currentRelease(stack, note);
   const watched = {
     ...withRecentCrashes(stack, note, plan),
@@ -39,9 +35,9 @@ export function withWatch(stack: StackSituation, previous: StackRecord | undefin
   if (request) return startRollback(stack, previous, target, { by: request.by });
 
   const isAutomatic = declared.onFailure === 'Rollback';
-  const failure = current ? current.failure : earlyFailure(plan);
-  if (failure === undefined) {
-    const isWatched = isAutomatic && current && situation.now < watchEndOf(current, stack);
+  const hasFailed = current ? current.failure !== undefined : plan.state === 'Failed' || plan.state === 'RolledBack';
+  if (!hasFailed || plan.outage || plan.isUndecided) {
+    const isWatched = isAutomatic && note.deployment?.phase === 'watch';
     return isWatched ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
   }
   const changed = changedSince(target, liveServices);
@@ -53,32 +49,13 @@ export function withWatch(stack: StackSituation, previous: StackRecord | undefin
   }
   const [migration, stateful] = [changed.find((service) => isMigration(service, target)), changed.find(hasData)];
   const risk = migration ? `job ${migration.name} has run` : stateful && `${stateful.name} has data and was changed`;
-  const hasStarted = note.hash === desired.hash || note.attempt?.hash === desired.hash;
-  if (isAutomatic && hasStarted && !risk)
-    return startRollback(stack, current ? note : previous, target, { by: null, why: failure });
+  const why = current?.failure ?? note.deployment?.failure;
+  if (isAutomatic && why !== undefined && !risk)
+    return startRollback(stack, plan.steps?.length ? previous : note, target, { by: null, why });
   if (watched.state === 'Healthy') return described;
-  const refusal = isAutomatic && risk ? `; not rolled back automatically, because ${risk}` : '';
+  const refusal = isAutomatic && risk && why !== undefined ? `; not rolled back automatically, because ${risk}` : '';
   const advice = `to return to ${describeRelease(target)}, run ${SKEP.rollback('NAME', observed.name)}`;
   return { ...described, because: `${watched.because}${refusal}; ${advice}` };
-}
-
-/** Why files that have not been healthy yet have failed. */
-function earlyFailure({ state, because }: StackPlan): string | undefined {
-  if (state !== 'Failed' && state !== 'RolledBack') return undefined;
-  // A rollback makes the advice to retry obsolete.
-  return because
-    .split('; ')
-    .filter((clause) => !clause.includes(SKEP.retry('NAME')))
-    .join(', ');
-}
-
-function withLateFailure(stack: StackSituation, record: StackRecord): StackRecord {
-  const current = currentRelease(stack, record);
-  if (!current || current.failure !== undefined || record.hash !== current.hash) return record;
-  const until = watchEndOf(current, stack);
-  const [rolledBack] = stack.situation.now <= until ? Object.keys(record.rolledBack ?? {}) : [];
-  const failure = describeCrashes(stack, record, current) ?? (rolledBack && `${rolledBack} was rolled back`);
-  return failure ? withFailure(record, current.hash, failure) : record;
 }
 
 /** Between two crashes all tasks run. A failed release is not Healthy until its tasks have stopped crashing. */

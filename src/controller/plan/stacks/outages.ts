@@ -1,0 +1,130 @@
+import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import type { DeploymentRecord, ServiceChangeRecord } from '../../../model/deployment.ts';
+import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import type { Release, StackRecord } from '../../../model/stack-record.ts';
+import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { isJob } from '../drains/placement.ts';
+import { servicesOf } from './differences.ts';
+import { taskCountsOf } from './health.ts';
+import { dependenciesOf } from './order.ts';
+import { currentRelease, hasData } from './releases.ts';
+import type { StackSituation } from './verdict.ts';
+
+/** Outages that a deployment did not cause, and that make its services fail: of a node, or of a dependency. */
+
+const DEFAULT_WATCH = '5m';
+/** Outages extend the watch by at most this much. */
+const MAX_EXTENSION_MS = 30 * 60_000;
+/** A service may still crash for this long after its dependency has returned. */
+const RECOVERY_MS = 30_000;
+
+/** When the watch of a release ends. It starts again after each outage, and is incomplete if it then reaches its bound. */
+export function watchOf({ declared }: StackSituation, { at }: Release, { services }: DeploymentRecord) {
+  const lengthMs = durationMs(declared.watch ?? DEFAULT_WATCH);
+  const restarts = Object.values(services).flatMap(({ outage }) =>
+    outage ? (outage.endedAt ?? Number.POSITIVE_INFINITY) : [],
+  );
+  const [wanted, bound] = [Math.max(at, ...restarts) + lengthMs, at + lengthMs + MAX_EXTENSION_MS];
+  return { endsAt: Math.min(wanted, bound), isComplete: wanted <= bound };
+}
+
+/**
+ * The services without which this one may fail. Few files declare `depends_on` for Swarm, so they include the services
+ * with data in its own stack and in the stacks of `after`.
+ */
+export function requiredBy(name: string, stack: StackSituation): readonly ServiceView[] {
+  const { declared, desired, liveServices, situation } = stack;
+  const isDependency = (of: string, other: string): boolean =>
+    dependenciesOf(of, desired.services).some((service) => service.name === other);
+  const declaredDependencies = dependenciesOf(name, desired.services).map((service) => service.name);
+  return [...liveServices, ...declared.after.flatMap((other) => servicesOf(other, situation.swarm))].filter(
+    (other) =>
+      other.name !== name &&
+      !isJob(other) &&
+      (declaredDependencies.includes(other.name) || (hasData(other) && !isDependency(other.name, name))),
+  );
+}
+
+/** `unknown` is normal after a change of the Raft leader. */
+export const downNodesOf = ({ members }: SwarmView): readonly Member[] =>
+  members.filter(({ state }) => state === 'down' || state === 'disconnected');
+
+/** Records the outages that are in progress, and the end of those that are over. */
+export function withOutages(
+  stack: StackSituation,
+  record: StackRecord | undefined,
+  deployment: DeploymentRecord,
+): DeploymentRecord {
+  const { swarm, now } = stack.situation;
+  if (!record || deployment.phase === 'check' || deployment.phase === 'done') return deployment;
+  const release = currentRelease(stack, record);
+  if (release && now > watchOf(stack, release, deployment).endsAt) return deployment;
+  const downNodes = {
+    ...Object.fromEntries(Object.entries(deployment.downNodes ?? {}).map(([id, until]) => [id, until ?? now])),
+    ...Object.fromEntries(downNodesOf(swarm).map(({ id }) => [id, null])),
+  };
+  const services = Object.entries(deployment.services).map(([name, change]) => {
+    const outage = outageOf(name, stack, deployment);
+    return [name, outage ? { ...change, outage } : change] as const;
+  });
+  const hasDownNodes = Object.keys(downNodes).length > 0;
+  return { ...deployment, services: Object.fromEntries(services), ...(hasDownNodes && { downNodes }) };
+}
+
+function outageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): ServiceChangeRecord['outage'] {
+  const { swarm, now } = stack.situation;
+  const required = requiredBy(name, stack);
+  const unchanged = required.filter((service) => !(service.name in deployment.services));
+  const isDown = (service: ServiceView): boolean => {
+    const { running, declared } = taskCountsOf([service], swarm);
+    return running === 0 && declared > 0;
+  };
+  const own = stack.liveServices.filter((service) => service.name === name);
+  for (const service of [...required.filter(isDown), ...own]) {
+    const nodes = nodesMissedBy(service, swarm).map(({ hostname }) => hostname);
+    if (nodes.length > 0) return { cause: `${service.name} lost its node ${nodes.join(' or ')}` };
+  }
+  const down = unchanged.find(isDown);
+  if (down) return { cause: `${down.name} went down` };
+  const previous = deployment.services[name]?.outage;
+  if (previous && previous.endedAt === undefined) return { ...previous, endedAt: now };
+  // A restart may have fallen between two observations.
+  const since = previous?.endedAt ?? deployment.startedAt;
+  for (const { name: other, replicas, deployment: facts } of unchanged) {
+    const startedAt = facts?.startedAt ?? 0;
+    if (replicas === 1 && startedAt > since && startedAt <= now)
+      return { cause: `${other} restarted`, endedAt: startedAt };
+  }
+  return previous;
+}
+
+/** The down nodes that may be the reason why the service lacks a task. */
+function nodesMissedBy({ id, labels }: ServiceView, swarm: SwarmView): readonly Member[] {
+  const down = downNodesOf(swarm);
+  if (down.length === 0) return [];
+  const tasks = swarm.tasks.filter(({ serviceId, desired }) => serviceId === id && desired !== 'shutdown');
+  const pinnedNode = pinnedNodeFromLabels(labels);
+  const isUnplaced = tasks.some(({ nodeId }) => nodeId === null);
+  return down.filter(
+    (member) =>
+      (isUnplaced && member.hostname === (pinnedNode ?? member.hostname)) ||
+      tasks.some(({ nodeId }) => nodeId === member.id),
+  );
+}
+
+/**
+ * The outage that explains a failure, or null.
+ * @param node the ID of the failed task's node, if the failure is that of one task. Null if it is unknown
+ */
+export function outageExplaining(
+  { service, at, node }: { readonly service: string; readonly at: number; readonly node?: string | null },
+  { services, downNodes = {} }: DeploymentRecord,
+  { members }: SwarmView,
+): string | null {
+  const covers = (endedAt: number | null | undefined): boolean => endedAt == null || at <= endedAt + RECOVERY_MS;
+  const { outage } = services[service] ?? {};
+  if (outage && covers(outage.endedAt)) return outage.cause;
+  const [id] =
+    Object.entries(downNodes).find(([other, until]) => (node === null || node === other) && covers(until)) ?? [];
+  return id === undefined ? null : `node ${members.find((member) => member.id === id)?.hostname ?? id} went down`;
+}

@@ -1,0 +1,52 @@
+import { z } from 'zod';
+import { flag, optional, type Stored } from './stored.ts';
+
+/** The persisted state of the deployment of one version of a stack. Times are in ms since the epoch. */
+
+/**
+ * - `check`: no service has been changed yet.
+ * - `submit`: skep sends services to Docker, in waves if the stack is ordered. A retry or a drift correction returns here.
+ * - `settle`: skep waits until the stack is healthy.
+ * - `watch`: the stack has been healthy, but a failure still counts against the deployment.
+ * - `done`: it no longer does.
+ */
+export const DEPLOYMENT_PHASES = ['check', 'submit', 'settle', 'watch', 'done'] as const;
+
+/** `UpdateStopped`: Docker paused the update, or rolled it back. */
+export const FAILURE_REASONS = ['UpdateStopped', 'JobFailed', 'Timeout', 'Crashed'] as const;
+export type FailureReason = (typeof FAILURE_REASONS)[number];
+
+export const JOB_RESULTS = ['running', 'complete', 'failed'] as const;
+
+/** `Unknown`: the stack became healthy, but an outage kept skep from completing the watch. */
+export const DEPLOYMENT_RESULTS = ['Succeeded', 'Failed', 'RolledBack', 'Unknown'] as const;
+
+const serviceChangeSchema = z.object({
+  /** True: the service did not exist before. */
+  isNew: flag,
+  /** Omitted unless the image of an existing service changes. */
+  image: optional(z.object({ from: z.string(), to: z.string() })),
+  /** Set once Docker has this version of a one-shot job. */
+  job: optional(z.enum(JOB_RESULTS)),
+  /** The evidence against the service, and when skep first saw it. It is provisional until the deployment has a `failure`. */
+  failure: optional(z.object({ reason: z.enum(FAILURE_REASONS), at: z.number() })),
+  /** The last outage of something that the service needs. Its failures until the end of it prove nothing. */
+  outage: optional(z.object({ cause: z.string(), endedAt: optional(z.number()) })),
+});
+export type ServiceChangeRecord = Stored<typeof serviceChangeSchema>;
+
+export const deploymentRecordSchema = z.object({
+  /** The hash of the desired deployment. */
+  hash: z.string(),
+  phase: z.enum(DEPLOYMENT_PHASES),
+  startedAt: z.number(),
+  /** The services that differ from what ran before, or from the last healthy deployment. */
+  services: z.record(z.string(), serviceChangeSchema),
+  /** The ID of each node that was down during the deployment → when it returned, or null. */
+  downNodes: optional(z.record(z.string(), z.number().nullable())),
+  /** How the changed services failed, without advice. Omitted unless the evidence points at the deployment. */
+  failure: optional(z.string()),
+  /** Omitted while it is open. */
+  result: optional(z.enum(DEPLOYMENT_RESULTS)),
+});
+export type DeploymentRecord = Stored<typeof deploymentRecordSchema>;
