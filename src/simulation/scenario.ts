@@ -47,6 +47,8 @@ export interface Scenario {
   readonly peoplesSwarm?: { readonly managers: readonly string[]; readonly workers: readonly string[] };
   /** A simulated operator who follows skep's advice, if any. */
   readonly operator?: OperatorOptions;
+  /** The fields that every stack has in a `commit`, besides its name and files. */
+  readonly stackOptions?: Readonly<Record<string, string>>;
   /** Timeout in ms for the clusters to settle. The default covers all generated specs. */
   readonly patienceMs?: number;
 }
@@ -155,6 +157,12 @@ export type ScenarioEvent = { readonly cluster: number } & (
   | { readonly kind: 'unbind-service'; readonly roll: number }
   /** A user confirms the change that a stack is waiting for. */
   | { readonly kind: 'agree' }
+  /** A user edits the Compose files, without a commit. The fault search defines the edits. */
+  | { readonly kind: 'change-files'; readonly edit: string; readonly roll: number }
+  /** The user commits the edits, waits for skep unless in a hurry, and reacts if it does not deploy them. */
+  | { readonly kind: 'commit'; readonly reaction: 'revert' | 'confirm' | 'follow' | 'ignore' | 'hurry' }
+  /** The user runs a command on one of those stacks or services, and waits for it. */
+  | { readonly kind: 'operate'; readonly command: 'rollback' | 'move' | 'restore'; readonly roll: number }
   /** A service's tasks exit with an error. */
   | { readonly kind: 'end-tasks'; readonly roll: number }
   /** The service is updated to tasks that do not start. */

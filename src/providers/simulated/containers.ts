@@ -84,7 +84,6 @@ export function listLocalData(world: World, machine: WorldMachine): readonly Loc
       ...(Type === 'volume' ? { Name: Source } : { Source }),
     })),
   }));
-  if (containers.length === 0) return items.filter(({ kind }) => kind !== 'folder');
   const volumes = items
     .filter(({ kind }) => kind === 'volume' || kind === 'free')
     .map(({ kind, name }) => ({

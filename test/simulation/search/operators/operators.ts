@@ -6,6 +6,7 @@ import { awsProviderOver } from '../aws/provider.ts';
 import { createAccount } from '../cloud/account.ts';
 import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
 import { judgeAccount } from '../cloud/violations.ts';
+import { createAuthor } from '../edits/author.ts';
 import type { Operator } from '../operator/operator.ts';
 import { performOnFiles } from './files.ts';
 import { performOnHosts, standUpHosts } from './hosts.ts';
@@ -24,6 +25,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   const account = scenario.isRented ? createAccount(sim) : null;
   const groups = createGroups(sim.clock, sim.worlds);
   let operator: Operator | null = null;
+  let author: ReturnType<typeof createAuthor> | null = null;
   return {
     async prepare() {
       if (account) sim.overrides.provider = cloudProviderOver(account, textsInMemory());
@@ -73,6 +75,11 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
         case 'way-off':
         case 'adopt':
           return performOnHosts(sim, documents, name, act);
+        case 'change-files':
+        case 'commit':
+        case 'operate':
+          author ??= createAuthor(stage, name);
+          return author.perform(act);
         case 'network':
           return performOnNetworks(sim, name, act);
         case 'cloud':
@@ -87,7 +94,10 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
           return performOnSwarm(sim, actions, name, act);
       }
     },
-    end: async () => operator?.end(),
-    judge: (trace) => (account ? judgeAccount(account, trace) : []),
+    async end() {
+      await author?.end();
+      await operator?.end();
+    },
+    judge: (trace) => [...(account ? judgeAccount(account, trace) : []), ...(author?.judge() ?? [])],
   };
 }

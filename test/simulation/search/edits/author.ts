@@ -1,0 +1,277 @@
+import { seededRandom } from '../../../../src/base/random.ts';
+import type { ClusterName } from '../../../../src/model/ids.ts';
+import type { ClusterStatus } from '../../../../src/model/status/status.ts';
+import { diceOf } from '../../../../src/simulation/dice.ts';
+import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
+import type { Violation } from '../../../../src/simulation/trace.ts';
+import { type Application, noApplication, renderStacks, sourceOf, usersOf } from './application.ts';
+import { createDesk } from './desk.ts';
+import { EDITS, HARMLESS } from './edits.ts';
+import { createOracle, type Report } from './oracle.ts';
+
+type AuthorEvent = Extract<ScenarioEvent, { kind: 'change-files' | 'commit' | 'operate' }>;
+type Stack = NonNullable<ClusterStatus['stacks']>[number];
+
+/** A hold can be followed by another one. */
+const MAX_REACTIONS = 4;
+
+/** Edits and commits a cluster's Compose files, reacts to holds, and has the oracle judge what happens to the data. */
+export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
+  const { sim, scenario } = stage;
+  const document = JSON.parse(scenario.files[`${cluster}.yaml`] ?? '');
+  const hasBackups = document.spec.backups !== undefined;
+  const startedAt = sim.clock.now() - sim.clock.monotonic();
+  const violations: Violation[] = [];
+  const report: Report = (invariant, at, why) => void violations.push({ invariant, at: at - startedAt, why });
+  const [desk, oracle] = [createDesk(stage, cluster), createOracle(report)];
+  const world = () => sim.worlds.read(cluster);
+  const journal = () => world()?.journal?.events ?? [];
+  const followJournal = (): void => oracle.follow(journal());
+
+  let app = noApplication();
+  /** The last application that was deployed completely, and whether the cluster still runs just that. */
+  let [deployed, isCalm] = [noApplication(), true];
+  /** The edits since then. */
+  let edits: string[] = [];
+  /** Data without a user exists, which a new database may be mistaken for. */
+  let hasLeftData = false;
+
+  const isDeclared = ({ name }: Stack): boolean => app.services.some(({ stack }) => stack === name);
+  const awaitingIn = ({ backups = [] }: ClusterStatus) => backups.filter(({ state }) => state === 'AwaitingRestore');
+  const isDeployed = (status: ClusterStatus): boolean =>
+    (status.stacks ?? []).every(({ state }) => state === 'Healthy') && awaitingIn(status).length === 0;
+  const roleOfService = (name: string) => app.services.find(({ stack, key }) => `${stack}_${key}` === name)?.role;
+  const startsSoFar = (): number =>
+    journal().filter((event) => event.kind === 'start' && !/_job\d/.test(event.service)).length;
+
+  function commit(): void {
+    const options = scenario.stackOptions ?? {};
+    const stacks = renderStacks(app, hasBackups).map((stack) => ({ ...stack, ...options }));
+    desk.commit(JSON.stringify({ ...document, spec: { ...document.spec, stacks } }));
+  }
+
+  function edit(name: string, roll: number): string {
+    followJournal();
+    const hostnames = (world()?.machines ?? []).map(({ id }) => id);
+    const nodeOf = (data: string) => hostnames.find((id) => id === oracle.latest(data)?.place.disk);
+    const dice = diceOf(seededRandom(Math.floor(roll * 2 ** 32)));
+    const what = EDITS[name]?.({ app, dice, hasBackups, hostnames, nodeOf });
+    if (what) edits.push(name);
+    return what ? `edit ${name}: ${what}` : `no service allows the edit ${name}`;
+  }
+
+  /** Waits for skep, and confirms the removal of stacks. That is no decision about their data. */
+  async function rest(isExpected?: (status: ClusterStatus) => boolean): Promise<void> {
+    const removalsIn = (status?: ClusterStatus) =>
+      (status?.stacks ?? []).filter((one) => !isDeclared(one) && one.change);
+    const isOver = (status: ClusterStatus) => removalsIn(status).length > 0 || (isExpected?.(status) ?? true);
+    for (let round = 0; round < MAX_REACTIONS; round += 1) {
+      await desk.rest(isOver, (status) => removalsIn(status).length > 0);
+      const removals = removalsIn(desk.status());
+      if (removals.length === 0) break;
+      for (const { name, change = '' } of removals)
+        await desk.request(`confirm: remove ${name}`, 'confirm-change', { change });
+    }
+    followJournal();
+    const status = desk.status();
+    if (!status || !isDeployed(status)) return;
+    const hasChangedVolumes = edits.some((name) => !(name in HARMLESS));
+    hasLeftData ||= hasChangedVolumes || app.removed.length > 0;
+    [deployed, isCalm, edits] = [structuredClone(app), true, []];
+    oracle.forgetDecisions();
+  }
+
+  async function expectDeployment(what: string): Promise<void> {
+    await rest(isDeployed);
+    const status = desk.status();
+    if (!status || isDeployed(status)) return;
+    const stack = status.stacks?.find(({ state }) => state !== 'Healthy');
+    const why = stack ? `${stack.name} is ${stack.state}: ${stack.because}` : awaitingIn(status)[0]?.because;
+    report('D6', sim.clock.now(), `after ${what}, ${why}`);
+  }
+
+  /** Some harmless edits are harmless only on their own, or while no data has been left behind. */
+  function isHarmless(): boolean {
+    const isAdding = edits.some((name) => name === 'add-postgres' || name === 'add-database');
+    if (isAdding && (hasLeftData || edits.includes('remove'))) return false;
+    if (edits.includes('add-again') && app.services.some((service) => !isAsLastRun(service))) return false;
+    return isCalm && edits.every((name) => name in HARMLESS) && !app.services.some(({ fails }) => fails);
+  }
+
+  /** A service may have been removed with edits that were never deployed. */
+  function isAsLastRun({ role, image, stack, pgdata, replicas = 1, node, backup }: Application['services'][number]) {
+    const [last, volume] = [oracle.latest(role?.data ?? ''), app.volumes[role?.data ?? '']];
+    if (!role || !last || !volume || usersOf(deployed, role.data).length > 0) return true;
+    const isPlain = !pgdata && replicas === 1 && !node && backup === undefined && !hasLeftHarm;
+    return isPlain && last.image === image && last.place.source === sourceOf(volume, stack);
+  }
+  let hasLeftHarm = false;
+
+  /** A confirmation excuses only the roles that its hold names, by a service or by the volume. */
+  async function confirm({ name, because, change, alternativeChange }: Stack, isAsItIs: boolean): Promise<void> {
+    const digest = (isAsItIs ? alternativeChange : undefined) ?? change ?? alternativeChange ?? '';
+    const isUpgrade = alternativeChange !== undefined && digest === change;
+    const words = because.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ''));
+    for (const data of Object.keys(app.volumes)) {
+      const last = oracle.latest(data);
+      const names = [
+        last?.service,
+        last?.place.source,
+        ...usersOf(app, data).map(({ stack, key }) => `${stack}_${key}`),
+      ];
+      if (!names.some((one) => one !== undefined && words.includes(one))) continue;
+      oracle.decide(data, 'other format');
+      if (isUpgrade) continue;
+      oracle.decide(data, 'other data');
+      if (/backup|backed up/.test(because)) oracle.decide(data, 'no backups');
+    }
+    await desk.request(`confirm${isUpgrade ? ' the upgrade' : ''}: ${name} is held: ${because}`, 'confirm-change', {
+      change: digest,
+    });
+  }
+
+  async function restore(service: string, isEmpty: boolean): Promise<void> {
+    const offered = desk.status()?.backups?.find((backup) => backup.service === service)?.snapshot?.id;
+    const { id, at, bytes, way, marks = [], service: of } = world()?.copies?.find((one) => one.id === offered) ?? {};
+    const data = roleOfService(service)?.data ?? '';
+    if (!isEmpty && !(id && at && bytes && way && of)) return;
+    oracle.decide(data, isEmpty ? 'other data' : 'older data');
+    const snapshot = id && at && bytes && way && of ? { snapshot: { id, at, bytes, way, marks, service: of } } : {};
+    const fields = { service, ...(isEmpty ? { empty: true as const } : snapshot) };
+    const request = await desk.request(`restore ${service}${isEmpty ? ' --empty' : ''}`, 'restore', fields);
+    await rest(({ backupRequests = [] }) => backupRequests.some((one) => one.id === request));
+  }
+
+  /** Makes the edit that a hold recommends. False if it recommends none. */
+  function followAdvice({ name: stack, because }: Stack): boolean {
+    const before = JSON.stringify(app);
+    for (const [, name] of because.matchAll(/\bname: "?([\w-]+)/g))
+      for (const [data, volume] of Object.entries(app.volumes))
+        if (oracle.latest(data)?.place.source === name) Object.assign(volume, { name, bind: undefined });
+    const method = /skep\.backup[:=] ?(postgres|mysql|files|stop)/.exec(because)?.[1];
+    for (const service of app.services.filter((one) => one.stack === stack && !one.backup))
+      if (method && new RegExp(`\\b${stack}_${service.key}\\b`).test(because)) service.backup = method;
+    return JSON.stringify(app) !== before;
+  }
+
+  async function revert(startsBefore: number | null): Promise<void> {
+    desk.say('the files are reverted');
+    const isUntouched = startsBefore === startsSoFar();
+    app = { ...structuredClone(deployed), names: app.names };
+    oracle.forgetDecisions();
+    commit();
+    await (isUntouched ? expectDeployment('a revert of files that started no task') : rest());
+  }
+
+  async function rollBack({ name, hash }: Stack): Promise<void> {
+    isCalm = false;
+    await desk.request(`rollback ${name}`, 'rollback', { change: `${name}.${hash}`, until: sim.clock.now() + 60_000 });
+    await rest();
+  }
+
+  async function commitAndReact(reaction: Extract<AuthorEvent, { kind: 'commit' }>['reaction']): Promise<void> {
+    const [harmless, harmful] = [isHarmless(), edits.filter((name) => !(name in HARMLESS))];
+    const isSingle = isCalm && edits.length === 1;
+    let startsBefore = isCalm ? startsSoFar() : null;
+    hasLeftHarm ||= harmful.length > 0;
+    isCalm = false;
+    desk.say(`commit, ${harmless ? 'harmless' : 'not harmless'}`);
+    commit();
+    if (reaction === 'hurry') return void (await sim.clock.step(7_000));
+    if (harmless) return expectDeployment(edits.join(', '));
+    await rest();
+    for (let round = 0; round < MAX_REACTIONS && !isCalm && reaction !== 'ignore'; round += 1) {
+      const status = desk.status();
+      const stacks = (status?.stacks ?? []).filter(isDeclared);
+      const held = stacks.find(
+        ({ state, change, alternativeChange }) => state === 'Held' && (change ?? alternativeChange),
+      );
+      const [awaiting] = status ? awaitingIn(status) : [];
+      const failed = stacks.find(({ state }) => state === 'Failed');
+      if (reaction === 'revert') return revert(startsBefore);
+      startsBefore = null;
+      if (awaiting) await restore(awaiting.service, reaction === 'confirm');
+      else if (held && reaction === 'follow' && followAdvice(held)) {
+        desk.say(`the files follow the advice: ${held.because}`);
+        commit();
+        await (isSingle && round === 0 ? expectDeployment(`${harmful.join()} and the advice of its hold`) : rest());
+      } else if (held && (reaction === 'confirm' || (held.change && held.alternativeChange))) {
+        await confirm(held, reaction === 'confirm');
+        await rest((next) => !next.stacks?.some((one) => one.state === 'Held' && one.because === held.because));
+      } else if (failed && reaction === 'follow' && round === 0) await rollBack(failed);
+      else return revert(null);
+    }
+  }
+
+  async function operate({ command, roll }: Extract<AuthorEvent, { kind: 'operate' }>): Promise<void> {
+    const dice = diceOf(seededRandom(Math.floor(roll * 2 ** 32)));
+    const { stacks = [], backups = [] } = desk.status() ?? {};
+    const saved = backups.filter(({ service, snapshot }) => snapshot && roleOfService(service));
+    const movable = deployed.services.filter(
+      ({ isHome, role }) => isHome && !usersOf(app, role?.data).some(({ node }) => node),
+    );
+    followJournal();
+    if (command === 'rollback' && stacks.length > 0) {
+      const { name } = dice.pick(stacks);
+      const current = () => desk.status()?.stacks?.find((stack) => stack.name === name);
+      await rollBack(current() as Stack);
+      const held = current();
+      if (held?.state !== 'Held') return;
+      await (dice.chance(0.5) && held.change ? confirm(held, true) : desk.request('retry', 'retry', {}));
+      await rest(() => current()?.because !== held.because);
+    } else if (command === 'restore' && saved.length > 0) await restore(dice.pick(saved).service, false);
+    else if (command === 'move' && movable.length > 0 && hasBackups) {
+      const { stack, key } = dice.pick(movable);
+      const [service, to] = [`${stack}_${key}`, dice.pick(world()?.machines ?? []).id];
+      await desk.request(`move ${service} ${to}`, 'move', { service, to, limitMs: 5 * 60_000 });
+      await rest();
+    }
+  }
+
+  /** A schedule is shorter than a day, so the nightly backup never comes. */
+  async function takeFirstBackups(): Promise<void> {
+    const unsaved = (desk.status()?.backups ?? []).filter(({ way, snapshot }) => way && !snapshot);
+    for (const { service } of unsaved) await desk.request(`backup ${service}`, 'save', { service });
+    if (unsaved.length > 0) await rest();
+  }
+
+  /** Asks for a backup of all data that has had one. */
+  async function checkBackups(): Promise<void> {
+    followJournal();
+    for (const { data, services } of oracle.backedUp()) {
+      const since = sim.clock.now();
+      for (let attempt = 0; attempt < 3 && !oracle.hasBackupSince(data, since); attempt += 1) {
+        for (const service of services) await desk.request(`backup ${service}`, 'save', { service });
+        await desk.rest(undefined, () => {
+          followJournal();
+          return oracle.hasBackupSince(data, since);
+        });
+      }
+      const answer = desk.status()?.backupRequests?.findLast(({ service }) => services.includes(service))?.message;
+      if (!oracle.hasBackupSince(data, since) && oracle.backedUp().some((one) => one.data === data))
+        report('D5', sim.clock.now(), `${data} of ${services.join(', ')} had backups, and gets none now: ${answer}`);
+    }
+  }
+
+  return {
+    async perform(event: AuthorEvent): Promise<{ readonly what: string }> {
+      if (!world()?.journal)
+        await sim.worlds.change(cluster, null, new AbortController().signal, (draft) => {
+          if (draft.world) draft.world.journal = { events: [], running: [] };
+        });
+      if (event.kind === 'change-files') return { what: edit(event.edit, event.roll) };
+      if (event.kind === 'operate') await operate(event);
+      else await commitAndReact(event.reaction);
+      if (isCalm) await takeFirstBackups();
+      const stacks = (desk.status()?.stacks ?? []).map(({ name, state, because }) => `${name} is ${state}: ${because}`);
+      return { what: stacks.join('; ') || 'there is no stack' };
+    },
+    /** Call once the faults have stopped and the cluster is at rest. */
+    end: checkBackups,
+    judge(): readonly Violation[] {
+      followJournal();
+      return violations;
+    },
+  };
+}

@@ -1,0 +1,172 @@
+import { databaseImageOf } from '../../../../src/providers/simulated/images.ts';
+import type { JournalEvent } from '../../../../src/providers/simulated/world.ts';
+import type { RoleLabels } from './application.ts';
+import { type Contents, createStorage, describePlace, formatOf, type Place, placeOf, roleOf } from './contents.ts';
+
+/**
+ * Follows each dataset through the world's journal. It knows the roles and the operator's decisions, and reads neither
+ * skep's record nor any of the planner's code.
+ */
+
+export const EDIT_INVARIANTS = {
+  D1: 'one server uses a data directory at a time',
+  D2: 'all users of a volume run on its disk',
+  D3: 'a service opens the guarded data that it last wrote, with all its writes',
+  D4: 'a database opens only files of its own product, major version and C library',
+  D5: 'data that had backups can still be backed up',
+  D6: 'a harmless commit deploys without a hold',
+} as const;
+
+export type Report = (invariant: keyof typeof EDIT_INVARIANTS, at: number, why: string) => void;
+
+/** What an operator has accepted for one role, once. */
+export type Decision = 'other data' | 'other format' | 'older data' | 'no backups';
+
+interface Opened {
+  readonly service: string;
+  readonly image: string;
+  readonly role: RoleLabels;
+  readonly place: Place;
+}
+
+/** The last write to some data. */
+interface Latest extends Opened {
+  readonly contents: Contents;
+}
+
+const isSamePlace = (a: Place, b: Place): boolean => describePlace(a) === describePlace(b);
+const isSameState = (a: Contents | undefined, b: Contents): boolean =>
+  a?.dataset === b.dataset && a.writes === b.writes;
+
+/** An edit that changes every name and the image looks like a new application. That limit is documented. */
+function isRecognizable(now: Opened, last: Opened): boolean {
+  const [[stack, key], [lastStack, lastKey]] = [now.service.split('_'), last.service.split('_')];
+  const softwareOf = ({ image }: Opened) => databaseImageOf(image)?.product ?? image.split(':')[0];
+  if (now.service === last.service || now.place.source === last.place.source) return true;
+  return stack === lastStack ? softwareOf(now) === softwareOf(last) : key === lastKey && now.role.key === last.role.key;
+}
+
+export function createOracle(report: Report) {
+  const storage = createStorage();
+  const latest = new Map<string, Latest>();
+  const running = new Map<string, Opened>();
+  const placesByService = new Map<string, Place>();
+  /** Data → the dataset of its newest backup, and when that was taken. */
+  const backups = new Map<string, { readonly dataset: number; readonly at: number }>();
+  const decisions = new Set<string>();
+  let [datasets, replayed] = [0, 0];
+  const consume = (data: string, decision: Decision): boolean => decisions.delete(`${data} ${decision}`);
+
+  function checkNeighbors({ service, role, place }: Opened, at: number): void {
+    for (const other of running.values()) {
+      if (role.use === 'server' && other.role.use === 'server' && isSamePlace(place, other.place))
+        report('D1', at, `${service} starts on ${describePlace(place)} while ${other.service} runs there`);
+      const isSplit = other.place.source === place.source && other.place.disk !== place.disk;
+      // The old container of a confirmed change may still be stopping.
+      if (isSplit && other.role.data === role.data && !decisions.has(`${role.data} other data`) && isCurrent(other))
+        report(
+          'D2',
+          at,
+          `${service} uses ${describePlace(place)}, and ${other.service} the one on ${other.place.disk}`,
+        );
+    }
+  }
+
+  const isCurrent = ({ role, place }: Opened): boolean =>
+    (latest.get(role.data)?.place.disk ?? place.disk) === place.disk;
+
+  function checkContents(opened: Opened, found: Contents | undefined, at: number): void {
+    const { service, role, place } = opened;
+    const last = latest.get(role.data);
+    if (!last || isSameState(found, last.contents)) return;
+    const isSameSource = place.source === last.place.source;
+    const isElsewhere = isSameSource && place.disk !== last.place.disk;
+    if (!isElsewhere && (last.role.guarded !== 'true' || !isRecognizable(opened, last))) return;
+    if (consume(role.data, 'other data')) return;
+    const what = !found ? 'nothing' : found.data === role.data ? 'older data' : `the data of ${found.data}`;
+    const why = `${service} finds ${what} in ${describePlace(place)}; ${last.service} wrote ${role.data} to ${describePlace(last.place)}`;
+    report(isElsewhere ? 'D2' : 'D3', at, why);
+  }
+
+  function checkReader({ service, role, place }: Opened, at: number): void {
+    const last = latest.get(role.data);
+    if (last?.place.source !== place.source || decisions.has(`${role.data} other data`)) return;
+    if (!isSameState(storage.read({ ...last.place, disk: place.disk }), last.contents))
+      report('D2', at, `${service} reads ${describePlace(place)}; the data is in ${describePlace(last.place)}`);
+  }
+
+  function start(event: Extract<JournalEvent, { kind: 'start' }>): void {
+    const { service, spec, task, at } = event;
+    const role = roleOf(spec);
+    if (!role) return;
+    const place = placeOf(event, role);
+    const opened = { service, image: spec.Image, role, place };
+    checkNeighbors(opened, at);
+    running.set(task, opened);
+    placesByService.set(service, place);
+    if (role.use === 'reader') return void checkReader(opened, at);
+    const [found, format] = [storage.read(place), role.use === 'server' ? formatOf(spec) : null];
+    checkContents(opened, found, at);
+    if (found?.format && format && found.format !== format && !consume(role.data, 'other format'))
+      report('D4', at, `${service} opens ${describePlace(place)} with ${format}, but ${found.format} wrote it`);
+    const { dataset = ++datasets, writes = 0 } = found ?? {};
+    const last = latest.get(role.data);
+    // What looks like a new application needs no backups.
+    if (last && !isRecognizable(opened, last)) backups.delete(role.data);
+    if (last && last.contents.dataset !== dataset && last.role.guarded !== 'true') backups.delete(role.data);
+    if (role.unsaved === 'true') backups.delete(role.data);
+    const contents = { data: role.data, dataset, writes: writes + 1, format };
+    storage.write(place, contents);
+    latest.set(role.data, { ...opened, contents });
+  }
+
+  function exit(task: string): void {
+    const opened = running.get(task);
+    running.delete(task);
+    const found = opened && opened.role.use !== 'reader' ? storage.read(opened.place) : undefined;
+    if (!opened || !found) return;
+    const contents = { ...found, writes: found.writes + 1 };
+    storage.write(opened.place, contents);
+    const last = latest.get(found.data);
+    if (last && isSamePlace(last.place, opened.place)) latest.set(found.data, { ...last, contents });
+  }
+
+  function work(event: Extract<JournalEvent, { kind: 'work' }>): void {
+    const contents = storage.apply(event, placesByService.get(event.service));
+    const last = contents && latest.get(contents.data);
+    if (!contents || !last) return;
+    if (event.act.kind === 'backup' && last.role.unsaved !== 'true')
+      backups.set(contents.data, { dataset: contents.dataset, at: event.at });
+    if (event.act.kind === 'swap' && consume(contents.data, 'older data'))
+      latest.set(contents.data, { ...last, contents });
+  }
+
+  return {
+    /** Call with the whole journal before each decision, so that the decision excuses nothing that came before it. */
+    follow(events: readonly JournalEvent[]): void {
+      for (const event of events.slice(replayed)) {
+        if (event.kind === 'start') start(event);
+        else if (event.kind === 'exit') exit(event.task);
+        else work(event);
+      }
+      replayed = Math.max(replayed, events.length);
+    },
+    decide(data: string, decision: Decision): void {
+      if (decision === 'no backups') backups.delete(data);
+      else decisions.add(`${data} ${decision}`);
+    },
+    /** The decisions that were not used lapse when the files are reverted or deployed. */
+    forgetDecisions: (): void => decisions.clear(),
+    latest: (data: string): Latest | undefined => latest.get(data),
+    /** The data that has had a backup and is in use, with the names of its services. */
+    backedUp: (): readonly { readonly data: string; readonly services: readonly string[] }[] =>
+      [...backups.keys()].flatMap((data) => {
+        const users = [...running.values()].filter(({ role }) => role.data === data && role.use !== 'reader');
+        return users.length > 0 ? { data, services: [...new Set(users.map(({ service }) => service))] } : [];
+      }),
+    hasBackupSince(data: string, since: number): boolean {
+      const backup = backups.get(data);
+      return backup !== undefined && backup.at >= since && backup.dataset === latest.get(data)?.contents.dataset;
+    },
+  };
+}
