@@ -15,6 +15,7 @@ import { findRecord, observe } from './observe.ts';
 import { persistIntents } from './persist-intents.ts';
 import { effectiveSpec } from './plan/lifecycle/effective-spec.ts';
 import type { Reconciliation } from './reconcile-context.ts';
+import { observeSites } from './sites/observe-sites.ts';
 
 /** The inputs of a reconciliation: the record, the declared spec and the observed state. */
 export interface ReconcileInputs {
@@ -76,7 +77,8 @@ export async function gatherInputs(
         )
       : emptyObservation(cluster, record, reconciliation.clock.now());
   const data = provider && ref ? await observeDataWork(ref, currentRecord, provider, reconciliation) : undefined;
-  const combined = { ...observed, ...(stacks && { stacks }), ...(data && { data }) };
+  const sites = observeSites(cluster, ref, previousStatus, reconciliation);
+  const combined = { ...observed, ...sites, ...(stacks && { stacks }), ...(data && { data }) };
   return { provider, record, declared, desired, observed: withLastKnownState(combined, previousStatus) };
 }
 

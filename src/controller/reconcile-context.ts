@@ -11,6 +11,8 @@ import type { BackupListings } from './backup-listings.ts';
 import type { BackupStores } from './backup-stores.ts';
 import type { DeletionLedger } from './deletion-ledger.ts';
 import type { Priority } from './loop/work-queue.ts';
+import type { HttpChecks } from './sites/http-checks.ts';
+import type { probeUrl } from './sites/probe.ts';
 import type { Stacks } from './stacks/stacks.ts';
 import type { PendingIntent } from './store/inbox.ts';
 
@@ -26,6 +28,10 @@ export interface ReconcileDeps {
   };
   /** If omitted, Compose stacks are neither observed nor deployed. */
   readonly stacks?: Stacks;
+  /** If omitted, no HTTP check sends a request. */
+  readonly httpChecks?: HttpChecks;
+  /** Answers the HTTP checks in place of the network. */
+  readonly simulatedProbe?: typeof probeUrl;
   /** If omitted, no service is backed up. */
   readonly stores?: BackupStores;
   readonly listings?: BackupListings;

@@ -176,6 +176,7 @@ async function reportStatus(
   const isUntracked = declared.kind === 'absent' && statuses.previous === null && !(record.ok && record.value);
   if (isUntracked) return null;
   const writeError = await statuses.publish(status);
+  context.httpChecks?.refresh(observed.cluster, status.status);
   emitReconcileEvents(context.sink, statuses.previous, status, { results, author });
   return writeError;
 }

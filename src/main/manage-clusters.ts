@@ -18,6 +18,7 @@ import type { Outcome } from '../controller/loop/workers.ts';
 import { type Planner, reconcile } from '../controller/reconcile.ts';
 import type { ReconcileContext, ReconcileDeps } from '../controller/reconcile-context.ts';
 import { createRecordsReader } from '../controller/records-reader.ts';
+import { createHttpChecks } from '../controller/sites/http-checks.ts';
 import { createFollowedImages } from '../controller/stacks/registry/followed-images.ts';
 import { resolveTag } from '../controller/stacks/registry/registry-api.ts';
 import { createLogins, loginsFingerprint } from '../controller/stacks/registry/registry-logins.ts';
@@ -158,7 +159,21 @@ export async function withControllerParts<T>(
     checkFile: fileLedger?.check,
   });
   const listings = createBackupListings(stores, clock);
-  const shared = { stacks, stores, listings, providers, statuses, maxDeletions, owner, id, writer, clock, failpoint };
+  const httpChecks = createHttpChecks(clock);
+  const shared = {
+    stacks,
+    httpChecks,
+    stores,
+    listings,
+    providers,
+    statuses,
+    maxDeletions,
+    owner,
+    id,
+    writer,
+    clock,
+    failpoint,
+  };
   const { git, activeFiles } = deps;
   const history = { ancestryOf: deps.ancestryOf ?? gitAncestry, authorOf: gitAuthor };
   const commit = activeFiles && { commit: () => commitOf(activeFiles()) };
@@ -212,6 +227,7 @@ export async function withControllerParts<T>(
     hints: (onHint, stop) => {
       for (const provider of providerList) provider.infrastructure.hints(onHint, stop);
       stacks.hints(onHint, stop);
+      httpChecks.hints(onHint, stop);
       git?.onChange(() => void statuses.list(({ metadata }) => onHint(metadata.name as ClusterName)), stop);
     },
     changedStacks: stacks.changed,
@@ -225,6 +241,7 @@ export async function withControllerParts<T>(
     return await use({ loop, reconcile: reconcileOne, isFirstStart: knownProviders.length === 0 });
   } finally {
     await stacks.close();
+    await httpChecks.close();
     await parser.close();
   }
 }

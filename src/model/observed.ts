@@ -10,6 +10,7 @@ import type { NetworkView } from './network/watch.ts';
 import type { Prices } from './prices.ts';
 import type { Problem } from './problem.ts';
 import type { ClusterRecord } from './record.ts';
+import type { HttpCheck } from './sites/http-check.ts';
 import type { ObservedStack } from './stack.ts';
 import type { Leaving } from './swarm/leaving.ts';
 import type { LocalDataItem } from './swarm/local-data-item.ts';
@@ -28,6 +29,8 @@ export interface Observed {
   readonly host?: HostCapacity | null;
   /** The Compose stacks that skep manages or used to manage, if any. */
   readonly stacks?: readonly ObservedStack[];
+  /** The latest results. Omitted if there are no checks, or if this process sends no requests. */
+  readonly httpChecks?: readonly HttpCheck[];
   /** Operations on service data. Omitted if the spec configures no backups, or skep does not run them there. */
   readonly data?: ObservedData;
 }

@@ -3,6 +3,7 @@ import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
 import { catalogRowOf, STACKS_NOT_READY } from '../model/problems/catalog.ts';
 import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
 import type { Subject } from '../model/problems/subject.ts';
+import { nameInMessages } from '../model/status/alert-wording.ts';
 import type { AlertWording } from '../model/status/fleet-status.ts';
 import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
@@ -114,6 +115,6 @@ const OUTAGES: readonly string[] = [
 ];
 
 export function describeRecovery({ cluster, reason, subject }: TrackedAlert): string {
-  const place = `${subject?.kind === 'Stack' ? 'stack ' : ''}${printable(subject?.name ?? '')} in ${cluster}`;
+  const place = `${subject ? printable(nameInMessages(subject)) : ''} in ${cluster}`;
   return OUTAGES.includes(reason) ? `${place} has recovered` : `Resolved for ${place}: ${catalogRowOf(reason).title}`;
 }

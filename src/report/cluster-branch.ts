@@ -16,6 +16,7 @@ import { describeLostQuorum } from './lost-quorum.ts';
 import { poolBranches } from './pool-branches.ts';
 import { rolloutOf } from './rollout.ts';
 import { isBookkeepingStep } from './shown-forecast.ts';
+import { siteBranches } from './sites.ts';
 import { shownStacksOf } from './stacks.ts';
 import { ago, span } from './time.ts';
 import { describeDrift, nameList, plural, progressBar, styleOfBackup, styleOfJob, styleOfMove } from './words.ts';
@@ -40,6 +41,7 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
     ...controllerBranches(status),
     ...poolBranches(status),
     ...stackBranches(status),
+    ...siteBranches(status),
     ...jobBranches(status, (timestamp) => ago(timestamp, now)),
     ...backupBranches(status, (timestamp) => ago(timestamp, now)),
     ...moveBranches(status),

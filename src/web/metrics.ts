@@ -87,6 +87,14 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
   );
   const backup = gauge('data_backup_age_seconds', 'Time since the last good backup started', 'cluster', 'service');
   const restore = gauge('data_restore_age_seconds', 'Time since the last restore test', 'cluster', 'service');
+  const checkLabels = ['cluster', 'stack', 'url'] as const;
+  const checkUp = gauge('http_check_up', '1 if the last request of an HTTP check passed, else 0', ...checkLabels);
+  const checkTime = gauge('http_check_response_seconds', 'Time until the response headers arrived', ...checkLabels);
+  const checkExpiry = gauge(
+    'http_check_certificate_remaining_seconds',
+    'Time until the certificate expires',
+    ...checkLabels,
+  );
   const events = new Counter({
     name: 'skep_events_total',
     help: 'Events by code: docs/reference/events.md',
@@ -120,6 +128,9 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
       staleSeconds,
       backup,
       restore,
+      checkUp,
+      checkTime,
+      checkExpiry,
     ])
       metric.reset();
     for (const row of clusters) {
@@ -138,6 +149,11 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
       for (const labels of row.failingPorts ?? []) failingPort.set({ cluster, ...labels }, 1);
       for (const labels of row.skippedChecks ?? []) skipped.set({ cluster, ...labels }, 1);
       staleSeconds.set({ cluster }, row.staleSince ? secondsSince(row.staleSince) : 0);
+      for (const { stack, url, state, responseMs, certificateExpiresAt } of row.httpChecks ?? []) {
+        if (state !== 'Pending') checkUp.set({ cluster, stack, url }, state === 'Passing' ? 1 : 0);
+        if (responseMs !== undefined) checkTime.set({ cluster, stack, url }, responseMs / 1000);
+        if (certificateExpiresAt) checkExpiry.set({ cluster, stack, url }, -secondsSince(certificateExpiresAt));
+      }
       for (const { service, lastGoodAt, restoredAt } of row.data ?? []) {
         if (lastGoodAt) backup.set({ cluster, service }, secondsSince(lastGoodAt));
         if (restoredAt) restore.set({ cluster, service }, secondsSince(restoredAt));

@@ -2,6 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { indexRowOf } from '../../src/model/status/index-row.ts';
 import type { ServiceStatus } from '../../src/model/status/service-status.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { NO_CHANGES } from '../../src/notify/alert-changes.ts';
+import { messageOf } from '../../src/notify/message.ts';
+import { updateAlerts } from '../../src/notify/tracked-alerts.ts';
 import { notificationsOf } from '../../src/simulation/notifications.ts';
 import type { Trace } from '../../src/simulation/trace.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
@@ -283,11 +286,57 @@ describe('a failed deployment', () => {
     ]);
   });
 
+  it('links to the page of its service', () => {
+    const rows = [indexRowOf(aStatus('prod', crashing))];
+    const alerts = updateAlerts([], rows, 0);
+    const context = { rows, fleet: { url: 'https://skep.test/' } };
+    expect(messageOf({ ...NO_CHANGES, firing: alerts }, alerts, context, () => true).lines.slice(-2)).toEqual([
+      'Details: skep explain prod shop_web',
+      'https://skep.test/clusters/prod/services/shop_web',
+    ]);
+  });
+
   it('is not blamed for a later outage, and neither is one that succeeded', () => {
     for (const fields of [deployed({ lateFailure: 'tasks crashed', since: LATER }), deployed({}, 'Succeeded')]) {
       const [message] = messagesFor([200, { ...fields, ...crashing }]);
       expect([message?.second, message?.lines.join().includes('abcdef01')]).toEqual([120, false]);
     }
+  });
+});
+
+describe('a site', () => {
+  const AT = '2026-01-01T00:00:00Z';
+  const URL = 'https://shop.test/';
+  const checked = (fields: object, state: Stack['state'] = 'Healthy'): Fields => ({
+    stacks: [stack('shop', state)],
+    httpChecks: [{ stack: 'shop', url: URL, state: 'Failing', because: 'status 500', since: AT, ...fields }],
+  });
+
+  it('that is down while all tasks run is notified', () => {
+    expect(messagesFor([200, checked({})])).toMatchObject([
+      { second: 120, title: 'shop.test in prod is down', lines: ['status 500', 'Details: skep explain prod'] },
+    ]);
+  });
+
+  it('shares the message of its service, and prevents an all-clear while it is down', () => {
+    const both = { ...checked({}), ...withServices(service('shop_web')) };
+    expect(told([200, both], [600, checked({})], [200, {}])).toEqual([
+      `120: ServiceDown shop_web, SiteDown ${URL}`,
+      '320: shop_web in prod has recovered',
+      '920: prod is no longer unhealthy',
+    ]);
+  });
+
+  it('is notified during a release, but not during the first deployment or planned downtime', () => {
+    const planned = { ...checked({ passedAt: AT }), ...withServices(service('shop_db', { downtime: 'planned' })) };
+    expect(told([600, checked({}, 'Deploying')], [600, planned])).toEqual([]);
+    expect(told([600, checked({ passedAt: AT }, 'Deploying')])).toEqual([`120: SiteDown ${URL}`]);
+  });
+
+  it('is notified when its certificate has less than 14 days left', () => {
+    const until = (day: number) =>
+      checked({ state: 'Passing', checkedAt: AT, certificateExpiresAt: `2026-01-${day}T00:00:00Z` });
+    expect(told([200, until(15)], [200, until(14)])).toEqual(['320: SiteCertificateExpires shop.test']);
   });
 });
 

@@ -58,7 +58,8 @@ export function makeStatus(input: StatusInput): StatusFile {
     ...jobNotices(observed.cluster, jobs),
     ...(input.controllerNotices ?? []),
   ];
-  const problems = healthProblemsOf({ ...counts, stacks, backups, jobs, notices, drift: driftEntries });
+  const sites = observed.httpChecks && { httpChecks: [...observed.httpChecks] };
+  const problems = healthProblemsOf({ ...counts, ...sites, stacks, backups, jobs, notices, drift: driftEntries });
   const verdict = evaluateCluster(input, before?.status ?? null, problems);
   const declaredSpec = declared.kind === 'document' ? declared.desired : null;
   const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;
@@ -105,6 +106,7 @@ export function makeStatus(input: StatusInput): StatusFile {
       ...(ports.length > 0 ? { ports } : {}),
       drift: driftEntries,
       ...(stacks.length > 0 ? { stacks } : {}),
+      ...sites,
       ...(jobs.length > 0 ? { jobs } : {}),
       ...(backups.length > 0 ? { backups } : {}),
       ...backupRequestsOf(input),

@@ -40,6 +40,8 @@ const WORKLOAD_ROWS = {
   StackRolledBack: { ...ERROR, title: 'A deployment was rolled back' },
   AwaitingRestore: { ...ERROR, title: 'A service does not start until its data is restored' },
   ServiceDown: { ...ERROR, title: 'A service has no running task' },
+  SiteDown: { ...ERROR, title: 'An HTTP check fails' },
+  SiteCertificateExpires: { ...ERROR, title: 'The certificate of a site expires within 14 days' },
   NotRestored: { ...ERROR, title: 'A service started without its backed-up data' },
   BackupOverdue: { ...ERROR, title: 'A backup is overdue' },
   StackHeld: { ...WARNING, title: 'A change to a stack is held' },

@@ -13,6 +13,7 @@ export interface ClusterProblem {
     | 'network'
     | 'stack'
     | 'service'
+    | 'site'
     | 'backup'
     | 'job'
     | 'drift'

@@ -6,6 +6,7 @@ import { type ClusterProblem, clusterProblem } from './cluster-problem.ts';
 import { type DataInputs, dataProblemsOf } from './data-problems.ts';
 import { nodeProblemsOf } from './node-problems.ts';
 import { type ServiceInputs, serviceProblemsOf, tasksProblemId } from './service-problems.ts';
+import { type SiteInputs, siteProblemsOf } from './site-problems.ts';
 
 /**
  * Every problem and recommendation of a cluster, worst first. It reads only the status, so it also evaluates files that
@@ -54,7 +55,7 @@ function specWarning(message: string): ClusterProblem {
   });
 }
 
-export type WorkloadInputs = ServiceInputs & DataInputs & Pick<ClusterStatus, 'notices'>;
+export type WorkloadInputs = ServiceInputs & SiteInputs & DataInputs & Pick<ClusterStatus, 'notices'>;
 type Notice = NonNullable<WorkloadInputs['notices']>[number];
 
 /** The part of `problemsOf` that does not depend on the phase. The controller needs it to word the phase's message. */
@@ -69,7 +70,13 @@ export function workloadProblemsOf(status: WorkloadInputs): readonly ClusterProb
     const { cause, remedy, notification } = noticeProblem(notice);
     return { ...problem, cause: problem.cause === problem.message ? cause : problem.cause, remedy, notification };
   });
-  return worstFirst([...serviceProblemsOf(status), ...ofData, ...[...notices].map(noticeProblem)]);
+  const ofServices = serviceProblemsOf(status);
+  return worstFirst([
+    ...ofServices,
+    ...siteProblemsOf(status, ofServices),
+    ...ofData,
+    ...[...notices].map(noticeProblem),
+  ]);
 }
 
 function noticeProblem({ kind, what, cure, subject, condition }: Notice): ClusterProblem {

@@ -3,6 +3,7 @@ import { notificationOf } from '../problems/alert-policy.ts';
 import { catalogRowOf, type ProblemReason } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
 import { failedInWatch } from '../problems/service-problems.ts';
+import type { Subject } from '../problems/subject.ts';
 import type { AlertWording } from './fleet-status.ts';
 import type { ClusterStatus } from './status.ts';
 import type { Deployment } from './trends.ts';
@@ -16,6 +17,7 @@ const PREDICATES: Partial<Record<ProblemReason, string>> = {
   RecurringCrashes: 'keeps crashing',
   JobFailed: 'failed',
   NodeDown: 'is down',
+  SiteDown: 'is down',
   StackFailed: 'failed to deploy',
   StackRolledBack: 'was rolled back',
   StackHeld: 'waits for an operator',
@@ -43,7 +45,7 @@ export function alertWordingOf(
     isNews && reason === 'StackDegraded'
       ? 'failed after its deployment'
       : (CAUSE_PREDICATES[cause?.reason ?? ''] ?? PREDICATES[reason]);
-  const name = subject && (subject.kind === 'Stack' ? `stack ${subject.name}` : subject.name);
+  const name = subject && nameInMessages(subject);
   const place = name ? `${name} in ${cluster}` : cluster;
   const deployment = root.reason === 'NodeDown' ? undefined : causingDeployment(status, problem);
   const hasTasks = source === 'service' || reason === 'RecurringCrashes' || reason === 'JobFailed';
@@ -52,8 +54,14 @@ export function alertWordingOf(
     ...(name && predicate && { label: `${name} ${predicate}` }),
     ...(!isRestatement(problem) && { detail: detailOf(status, problem, predicate !== undefined) }),
     ...(deployment && { commit: describeCommit(deployment) }),
+    ...(source === 'site' && { command: SKEP.explain(cluster) }),
     ...(hasTasks && subject && { command: SKEP.explain(cluster, subject.name) }),
   };
+}
+
+export function nameInMessages({ kind, name }: Subject): string {
+  if (kind === 'Site') return name.replace(/^https?:\/\/|\/$/g, '');
+  return kind === 'Stack' ? `stack ${name}` : name;
 }
 
 /** The phase Degraded says nothing that its lost node does not. */
@@ -83,16 +91,17 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
 
 /** The latest deployment of the problem's stack, if it has not succeeded and it changed the problem's subject. */
 function causingDeployment(status: ClusterStatus, { subject, source }: ClusterProblem): Deployment | undefined {
-  if (source === 'backup' || !subject) return undefined;
+  if (source === 'backup' || !subject || subject.kind === 'Node') return undefined;
+  const stackName = status.httpChecks?.find(({ url }) => url === subject.name)?.stack ?? subject.name;
   const stack = status.stacks?.find(({ name, services = [] }) =>
-    subject.kind === 'Stack' ? name === subject.name : services.some((service) => service.name === subject.name),
+    subject.kind !== 'Service' ? name === stackName : services.some((service) => service.name === subject.name),
   );
   const deployment = status.deployments?.find((candidate) => candidate.stack === stack?.name);
   if (!stack || !deployment?.commit || deployment.hash !== stack.hash) return undefined;
   if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return undefined;
   if (stack.state === 'Healthy' || (stack.state === 'Degraded' && !failedInWatch(status, stack))) return undefined;
   const change = stack.services?.find(({ name }) => name === subject.name)?.change;
-  return subject.kind === 'Stack' || change?.commit === deployment.commit ? deployment : undefined;
+  return subject.kind !== 'Service' || change?.commit === deployment.commit ? deployment : undefined;
 }
 
 function describeCommit({ commit = '', subject, author }: Deployment): string {

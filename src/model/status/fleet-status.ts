@@ -4,6 +4,7 @@ import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { PROBLEM_REASONS, SEVERITIES } from '../problems/catalog.ts';
 import type { Subject } from '../problems/subject.ts';
+import { httpCheckStatusSchema } from '../sites/http-check.ts';
 import { PHASES } from './status.ts';
 import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';
@@ -85,6 +86,18 @@ export const indexFileSchema = z.strictObject({
           .array(indexProblemSchema)
           .optional()
           .describe('Every problem, worst first; if absent: none, or unknown'),
+        httpChecks: z
+          .array(
+            httpCheckStatusSchema.pick({
+              stack: true,
+              url: true,
+              state: true,
+              responseMs: true,
+              certificateExpiresAt: true,
+            }),
+          )
+          .optional()
+          .describe("As in the cluster's status"),
         alertDelayMs: z.int().optional().describe('spec.alerts.delay, ms; if absent: the default'),
         signs: z
           .array(

@@ -11,9 +11,9 @@ export type HealthProblem = ClusterProblem;
 export const healthProblemsOf = (status: WorkloadInputs): readonly HealthProblem[] =>
   workloadProblemsOf(status).filter((problem) => affectsHealth(problem.reason) && !isExpectedState(problem));
 
-/** A stack that is degraded only by planned downtime or an update, which is reported instead. */
+/** A stack that is degraded, or a site that is down, only by planned downtime or an update, which is reported instead. */
 const isExpectedState = ({ reason, severity }: ClusterProblem): boolean =>
-  reason === 'StackDegraded' && severity === 'progress';
+  (reason === 'StackDegraded' || reason === 'SiteDown') && severity === 'progress';
 
 /** In a crash loop, all tasks run most of the time. A failed update is reported by its stack. */
 export function crashLoopsOf(status: WorkloadInputs) {

@@ -46,6 +46,9 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
       ),
     ],
     ...(problems.length > 0 && { problems: [...problems] }),
+    ...(status.httpChecks && {
+      httpChecks: status.httpChecks.map(({ route, because, since, checkedAt, passedAt, ...shown }) => shown),
+    }),
     ...(status.alerts && { alertDelayMs: status.alerts.delayMs }),
     ...(signs.length > 0 ? { signs } : {}),
     ...(networkFaults.length > 0 ? { networkFaults } : {}),

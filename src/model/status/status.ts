@@ -4,6 +4,7 @@ import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { NOTICE_KINDS } from '../problems/catalog.ts';
+import { httpCheckStatusSchema } from '../sites/http-check.ts';
 import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { deploymentStatusSchema } from './deployment-status.ts';
@@ -317,6 +318,10 @@ const clusterStatus = z.strictObject({
     )
     .describe('Tasks that should be running but are not; the first 20'),
   stacks: z.array(stack).optional().describe('Compose stacks that skep manages; if absent: there are none'),
+  httpChecks: z
+    .array(httpCheckStatusSchema)
+    .optional()
+    .describe('HTTP checks of the stacks; if absent: there are none'),
   jobs: z.array(jobSchema).optional().describe('Scheduled jobs; if absent: there are none'),
   backups: z.array(backupSchema).optional().describe('Services with data; if absent: the spec does not enable backups'),
   backupRequests: z

@@ -1,3 +1,4 @@
+import { unpassedCheckOf } from '../../model/sites/http-check.ts';
 import type { GitStatus } from '../../model/status/fleet-status.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import { withFirstCause } from '../../model/status/service-causes.ts';
@@ -8,7 +9,7 @@ import { unrequestedRestores } from './awaited-restores.ts';
 
 /** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */
 export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
-  /** `Deployed`: both `Ready` and `StacksReady`, and no service of a stack is in a crash loop. */
+  /** `Deployed`: both `Ready` and `StacksReady`, every HTTP check passes, and no service of a stack is in a crash loop. */
   readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
   /** The hash of the spec to wait for. If null, the version in the status. */
   readonly specHash: string | null;
@@ -70,6 +71,8 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
   const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
   if (result || !file) return result ?? { kind: 'done' };
+  const unpassed = unpassedCheckOf(file.status.httpChecks, file.status.stacks);
+  if (unpassed) return waiting(unpassed);
   // Between two crashes, all tasks are running and the stack is healthy.
   const failing = crashLoopsOf(file.status).find(({ stack }) => file.status.stacks?.some(({ name }) => name === stack));
   return failing ? waiting(`service ${failing.name} is failing: ${failing.cause?.message}`) : { kind: 'done' };

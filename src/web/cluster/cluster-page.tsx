@@ -25,6 +25,7 @@ import { Nodes } from './nodes.tsx';
 import { Advice, Problems } from './problems.tsx';
 import { NextSteps, RolloutProgress } from './progress.tsx';
 import { Services, Stacks } from './service-tables.tsx';
+import { Sites } from './sites.tsx';
 import { Summary } from './summary.tsx';
 import { TaskCharts } from './task-charts.tsx';
 
@@ -131,6 +132,7 @@ export const ClusterPage = (props: ClusterProps) => {
             <div>
               <TaskCharts samples={status.taskHistory?.samples ?? []} now={now} observedUntil={observedUntil} />
               {services}
+              <Sites status={status} />
               <Stacks file={file} now={now} />
               <Nodes file={file} filter="" />
               <Backups file={file} now={now} />

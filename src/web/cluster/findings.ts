@@ -81,6 +81,8 @@ function headingOf(problem: ClusterProblem, status: ClusterStatus, rows: readonl
         subject: `${reason === 'RestoreTestFailed' ? 'Restore test' : 'Backup'} of ${name}`,
         service: name,
       };
+    case 'site':
+      return { label: reason === 'SiteDown' ? 'Down' : label, subject: name };
     case 'drift':
       return { label, subject: 'Drift' };
     default:

@@ -1,0 +1,68 @@
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
+import type { Duplex } from 'node:stream';
+import { connect, TLSSocket } from 'node:tls';
+import { proxyFor } from '../../base/http/proxy.ts';
+import { sendRequest } from '../../base/http/request.ts';
+
+/** The requests of HTTP checks. They never read a response's body. */
+
+export interface ProbeResponse {
+  readonly status: number;
+  /** In ms since the epoch. Omitted without TLS. */
+  readonly certificateExpiresAt?: number;
+}
+
+/** Rejects if there is no response. */
+export type Probe = (signal: AbortSignal) => Promise<ProbeResponse>;
+
+const HEADERS = { 'user-agent': 'skep-check' };
+/** An outbound proxy gives these for a server that it cannot reach. */
+const PROXY_STATUSES = [407, 502, 503, 504];
+
+export async function probeUrl(url: URL, signal: AbortSignal): Promise<ProbeResponse> {
+  const response = responseOf(await sendRequest(url, { method: 'GET', headers: HEADERS, signal }));
+  if (url.protocol === 'http:' && PROXY_STATUSES.includes(response.status) && proxyFor(url, process.env))
+    throw new Error(`status ${response.status} through the controller's HTTP proxy`);
+  return response;
+}
+
+/** Requests `https://HOST/` over a connection to the cluster's own proxy, whose certificate may come from a private authority. */
+export async function probeThrough(socket: Duplex, host: string, signal: AbortSignal): Promise<ProbeResponse> {
+  const createConnection = () => connect({ socket, servername: host, rejectUnauthorized: false });
+  try {
+    const sent = request({ host, headers: { ...HEADERS, host }, signal, createConnection }).end();
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    return responseOf(response);
+  } finally {
+    socket.on('error', () => {}).destroy();
+  }
+}
+
+function responseOf(response: IncomingMessage): ProbeResponse {
+  const { socket, statusCode: status = 0 } = response;
+  const expiresAt = socket instanceof TLSSocket ? Date.parse(socket.getPeerCertificate()?.valid_to) : Number.NaN;
+  response.on('error', () => {}).destroy();
+  return { status, ...(Number.isFinite(expiresAt) && { certificateExpiresAt: expiresAt }) };
+}
+
+const ERRORS: Readonly<Record<string, string>> = {
+  ENOTFOUND: 'its name has no DNS record',
+  EAI_AGAIN: 'the DNS lookup failed',
+  ECONNREFUSED: 'the connection is refused',
+  ECONNRESET: 'the connection is closed without a response',
+  EHOSTUNREACH: 'there is no route to the host',
+  ENETUNREACH: 'there is no route to the host',
+  CERT_HAS_EXPIRED: 'its certificate has expired',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is for another name',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate is not trusted, or the chain is incomplete',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate is not trusted',
+};
+
+/** Prefers the error's code, because its message may quote the URL or the server. */
+export function describeRequestError(error: unknown): string {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return typeof code === 'string' ? (ERRORS[code] ?? `the request failed (${code})`) : message;
+}
