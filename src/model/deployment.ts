@@ -13,7 +13,7 @@ import { flag, optional, type Stored } from './stored.ts';
 export const DEPLOYMENT_PHASES = ['check', 'submit', 'settle', 'watch', 'done'] as const;
 
 /** `UpdateStopped`: Docker paused the update, or rolled it back. */
-export const FAILURE_REASONS = ['UpdateStopped', 'JobFailed', 'Timeout', 'Crashed'] as const;
+export const FAILURE_REASONS = ['UpdateStopped', 'JobFailed', 'Timeout', 'Crashed', 'CheckFailed'] as const;
 export type FailureReason = (typeof FAILURE_REASONS)[number];
 
 export const JOB_RESULTS = ['running', 'complete', 'failed'] as const;
@@ -44,6 +44,8 @@ export const deploymentRecordSchema = z.object({
   services: z.record(z.string(), serviceChangeSchema),
   /** The ID of each node that was down during the deployment → when it returned, or null. */
   downNodes: optional(z.record(z.string(), z.number().nullable())),
+  /** The HTTP checks that passed before the first service was changed. */
+  passingChecks: optional(z.array(z.string())),
   /** How the changed services failed, without advice. Omitted unless the evidence points at the deployment. */
   failure: optional(z.string()),
   /** Omitted while it is open. */

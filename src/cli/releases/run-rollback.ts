@@ -2,6 +2,7 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import { unpassedCheckOf } from '../../model/sites/http-check.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
 import { printable } from '../../report/printable.ts';
 import { describeLastHealthy, isFailing, revertAdvice, type StackStatus } from '../../report/releases.ts';
@@ -50,7 +51,9 @@ export async function runRollback(
     const stack = status.stacks?.find((other) => other.name === chosen.name);
     if (stack?.hash !== chosen.hash)
       throw new CliError(`The files of ${chosen.name} changed, which cancels the rollback.`);
-    if (stack.rollback?.isComplete && !status.staleSince) {
+    const check = stack.rollback?.isComplete ? unpassedCheckOf(status.httpChecks, [stack]) : undefined;
+    if (check?.hasFailed) throw new CliError(printable(`${stack.name} was rolled back, but ${check.message}`));
+    if (stack.rollback?.isComplete && !status.staleSince && !check) {
       const summary = `${cluster}: ${stack.name} runs ${describeLastHealthy(stack)}, and stays there until its files change.`;
       const commits = await commitsToRevert(paths.specs, file, stack, context);
       print(context, [summary, ...revertAdvice(status, stack, commits)].map(printable));
@@ -61,9 +64,9 @@ export async function runRollback(
       throw new CliError(printable(`${stack.name} was not rolled back: ${stack.notices?.at(-1) ?? stack.because}`));
     if (stack.rollback && (stack.state === 'Held' || stack.state === 'Failed'))
       throw new CliError(printable(`${stack.name} is ${stack.state}: ${stack.because}`));
-    if (stack.rollback && stack.because !== lastProgress) {
-      lastProgress = stack.because;
-      printStderr(context, `${timeOfDay(clock.now())} ${printable(`${stack.name}  ${stack.because}`)}`);
+    if (stack.rollback && (check?.message ?? stack.because) !== lastProgress) {
+      lastProgress = check?.message ?? stack.because;
+      printStderr(context, `${timeOfDay(clock.now())} ${printable(`${stack.name}  ${lastProgress}`)}`);
     }
     await clock.sleep(POLL_MS, signal).catch(() => {});
   }

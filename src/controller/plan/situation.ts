@@ -66,6 +66,7 @@ export interface Situation {
   readonly stacks: readonly ObservedStack[];
   /** See `Observed`. */
   readonly data?: ObservedData | undefined;
+  readonly httpChecks?: Observed['httpChecks'];
   readonly facts: PlanFacts;
   readonly hasSpec: boolean;
   /** False if no removal may start, because the spec is missing or the infrastructure does not match it yet. */
@@ -83,7 +84,13 @@ export function situationOf(
   desired: Desired,
   record: ClusterRecord,
   observedInfrastructure: InfrastructureView,
-  { swarm: swarmResult, now, stacks = [], data }: Pick<Observed, 'swarm' | 'now' | 'stacks' | 'data'>,
+  {
+    swarm: swarmResult,
+    now,
+    stacks = [],
+    data,
+    httpChecks,
+  }: Pick<Observed, 'swarm' | 'now' | 'stacks' | 'data' | 'httpChecks'>,
   facts: PlanFacts,
   hasSpec: boolean,
 ): Situation {
@@ -102,6 +109,7 @@ export function situationOf(
     now,
     stacks,
     data,
+    httpChecks,
     facts,
     hasSpec,
     mayShrink: hasSpec && isInfrastructureSettled(desired, infrastructure),

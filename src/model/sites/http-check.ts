@@ -1,5 +1,5 @@
-import { fromIsoTime } from '../iso-time.ts';
 import { z } from 'zod';
+import { fromIsoTime } from '../iso-time.ts';
 import { time } from '../status/time.ts';
 
 export const httpCheckStatusSchema = z.strictObject({
@@ -24,15 +24,35 @@ export const isCheckDown = ({ state }: HttpCheck): boolean => state === 'Failing
 export const isCheckedSince = ({ checkedAt }: HttpCheck, since: string): boolean =>
   checkedAt !== undefined && fromIsoTime(checkedAt) >= fromIsoTime(since);
 
-/** The first check of these stacks that has not passed since its stack reached its current state, in words. Null if there is none. */
+/** An application may need this long to warm up. */
+const MAX_WARM_UP_MS = 60_000;
+
+export interface UnpassedCheck {
+  readonly message: string;
+  /** True: it has had error responses for so long that waiting is pointless. */
+  readonly hasFailed: boolean;
+}
+
+/** The worst check of these stacks that has not passed since its stack reached its current state. */
 export function unpassedCheckOf(
   checks: readonly HttpCheck[] = [],
-  stacks: readonly { readonly name: string; readonly since: string }[] = [],
-): string | null {
-  for (const check of checks) {
+  stacks: readonly { readonly name: string; readonly state: string; readonly since: string }[] = [],
+): UnpassedCheck | undefined {
+  const unpassed = checks.flatMap((check): readonly UnpassedCheck[] => {
+    const { url, state, because, since, checkedAt = since } = check;
     const stack = stacks.find(({ name }) => name === check.stack);
-    if (stack && isCheckDown(check)) return `the check of ${check.url} fails: ${check.because}`;
-    if (stack && !isCheckedSince(check, stack.since)) return `waiting for the check of ${check.url}`;
-  }
-  return null;
+    if (!stack || stack.state === 'Deploying' || stack.state === 'Waiting') return [];
+    if (!isCheckDown(check))
+      return isCheckedSince(check, stack.since)
+        ? []
+        : [{ message: `waiting for the check of ${url}`, hasFailed: false }];
+    const failingMs = fromIsoTime(checkedAt) - Math.max(fromIsoTime(since), fromIsoTime(stack.since));
+    return [
+      {
+        message: `the check of ${url} fails: ${because}`,
+        hasFailed: state === 'Failing' && failingMs >= MAX_WARM_UP_MS,
+      },
+    ];
+  });
+  return unpassed.find(({ hasFailed }) => hasFailed) ?? unpassed[0];
 }

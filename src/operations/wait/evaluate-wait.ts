@@ -70,9 +70,11 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
   if (otherVersion) return otherVersion;
   const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
+  const check = unpassedCheckOf(file?.status.httpChecks, file?.status.stacks);
+  const isCurrent = result?.kind !== 'failed' && !results.some((one) => one.kind === 'waiting' && one.isUnseen);
+  if (check?.hasFailed && isCurrent) return failed(check.message);
   if (result || !file) return result ?? { kind: 'done' };
-  const unpassed = unpassedCheckOf(file.status.httpChecks, file.status.stacks);
-  if (unpassed) return waiting(unpassed);
+  if (check) return waiting(check.message);
   // Between two crashes, all tasks are running and the stack is healthy.
   const failing = crashLoopsOf(file.status).find(({ stack }) => file.status.stacks?.some(({ name }) => name === stack));
   return failing ? waiting(`service ${failing.name} is failing: ${failing.cause?.message}`) : { kind: 'done' };

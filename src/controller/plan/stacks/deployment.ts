@@ -8,6 +8,7 @@ import { unverifiedServiceNotices } from './comparison.ts';
 import { evaluateDeployedStack, renewLogin } from './deployed.ts';
 import { deploymentOf, phaseOf, withJobResults, withResult } from './deployment-record.ts';
 import { changedServices } from './differences.ts';
+import { withCheckVerdict, withPassingChecks } from './http-checks.ts';
 import { withOutages } from './outages.ts';
 import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
 import {
@@ -33,8 +34,12 @@ export function advanceDeployment(
   earlierStacks: readonly StackState[],
 ): StackPlan {
   const record = recorded && refreshBaseline(stack, withoutStaleCheck(recorded, stack.desired.hash));
-  const current = withOutages(stack, record, withJobResults(stack, deploymentOf(stack, record)));
-  const { deployment, ...plan } = planPhase(stack, record, current, earlierStacks);
+  const current = withOutages(
+    stack,
+    record,
+    withJobResults(stack, withPassingChecks(stack, deploymentOf(stack, record))),
+  );
+  const { deployment, ...plan } = withCheckVerdict(stack, planPhase(stack, record, current, earlierStacks));
   const notices = unverifiedServiceNotices(stack);
   if (!plan.note) return { ...plan, notices };
   const next = withResult(stack, plan, { ...deployment, phase: phaseOf(stack, plan.note, deployment) }, current.phase);

@@ -1,6 +1,7 @@
 import type { FailureReason } from '../../../model/deployment.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { firstHealthProblem } from './health.ts';
+import { failedChecks } from './http-checks.ts';
 import { hasJobFailed, isJobRunning } from './one-shot.ts';
 import { dependenciesOf } from './order.ts';
 import { downNodesOf } from './outages.ts';
@@ -27,6 +28,7 @@ export const LATE_FAILURES: Readonly<Record<FailureReason, (services: string) =>
   Crashed: (services) => `tasks of ${services} crashed`,
   UpdateStopped: (services) => `${services} was rolled back`,
   JobFailed: (services) => `job ${services} failed`,
+  CheckFailed: () => 'an HTTP check got error responses',
   Timeout: (services) => `${services} became unhealthy`,
 };
 
@@ -87,7 +89,7 @@ const timeouts: Source = (stack, { failure, note, deployment }) => {
  */
 const SOURCES = {
   early: [stoppedUpdates, failedJobs, timeouts],
-  late: [crashes, dockerRollbacks],
+  late: [crashes, dockerRollbacks, failedChecks],
 } satisfies Record<string, readonly Source[]>;
 
 /** The evidence against the services that the deployment changed. */
