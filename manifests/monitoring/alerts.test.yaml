@@ -273,7 +273,7 @@ tests:
           - exp_labels: { severity: warning, cluster: apps, reason: JobMissed }
             exp_annotations:
               summary: 'A scheduled job on apps missed a run'
-              description: 'The run was skipped, for example because the controller was down or the cluster was paused. To run the job now, run: skep retry apps'
+              description: 'The run was skipped, for example because the controller was down or the cluster was paused. To run the job now, run: skep retry apps --job SERVICE'
               help: docs/guides/stacks.md#jobs
               link: ''
       - { alertname: SkepHeld, eval_time: 20m }

@@ -170,7 +170,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.fleet }}{{ . }}: {{ end }}A scheduled job on {{ $labels.cluster }} missed a run'
-          description: 'The run was skipped, for example because the controller was down or the cluster was paused. To run the job now, run: skep retry {{ $labels.cluster }}'
+          description: 'The run was skipped, for example because the controller was down or the cluster was paused. To run the job now, run: skep retry {{ $labels.cluster }} --job SERVICE'
           help: docs/guides/stacks.md#jobs
           link: '{{ with printf "skep_page_info{fleet=%q}" $labels.fleet | query }}{{ (first .).Labels.url }}clusters/{{ $labels.cluster }}{{ end }}'
 

@@ -33,6 +33,7 @@ import { addReplaced } from './commands/replaced.ts';
 import { addRequests } from './commands/requests.ts';
 import { addRestart } from './commands/restart.ts';
 import { addRestore } from './commands/restore.ts';
+import { addRetry } from './commands/retry.ts';
 import { addRm } from './commands/rm.ts';
 import { addRollback } from './commands/rollback.ts';
 import { addRun } from './commands/run.ts';
@@ -85,6 +86,7 @@ const COMMANDS: readonly AddCommand[] = [
   addDeployments,
   addRm,
   addRequests,
+  addRetry,
   addExec,
   addLogs,
   addForward,

@@ -60,12 +60,12 @@ export async function gatherInputs(
     lost: currentRecord ? lostManagersIn(currentRecord) : [],
   };
   const recordedStacks = currentRecord?.deployments ?? {};
-  const retriedAt = currentRecord?.intents.findLast(({ kind }) => kind === 'retry')?.at;
+  const intents = currentRecord?.intents ?? [];
   const hasStacks = Object.keys(recordedStacks).length > 0 || (ref?.spec.spec.stacks?.length ?? 0) > 0;
   // Observe stacks before the swarm, so that a deployment reported as finished had finished before its services were
   // read.
   const stacks =
-    ref && hasStacks && (await reconciliation.stacks?.observe({ ...ref, retriedAt, provider }, recordedStacks, signal));
+    ref && hasStacks && (await reconciliation.stacks?.observe({ ...ref, intents, provider }, recordedStacks, signal));
   const observed =
     provider && ref
       ? await observe(

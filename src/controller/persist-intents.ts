@@ -46,8 +46,8 @@ export async function persistIntents(
     if (!swapped.ok) return swapped;
   }
   await removeFromInbox();
-  for (const { kind, service, by, reason } of newIntents) {
-    const request = kind === 'save' ? `backup of ${service}` : kind;
+  for (const { kind, service, subject, by, reason } of newIntents) {
+    const request = kind === 'save' ? `backup of ${service}` : subject ? `${kind} of ${subject}` : kind;
     reconciliation.sink.emit('SKP306', { cluster, what: `${request} by ${by}${reason ? `: ${reason}` : ''}` });
   }
   return { ok: true, value: newIntents.length > 0 ? next : record };

@@ -99,7 +99,7 @@ function planBatch(inputs: Inputs, planner: Planner, { previous }: StatusPublish
     observed,
     plan,
     desired,
-    controller: { owner: context.owner, id: context.id, term: context.term },
+    controller: { owner: context.owner, id: context.id, term: context.term, writer: context.writer },
     controllerNotices: context.notices,
     controllers: context.controllers,
     lastPush: context.lastPush,

@@ -3,6 +3,7 @@ import { shellQuote } from '../base/shell-quote.ts';
 import type { SshSettings } from './cluster-spec/ssh-schema.ts';
 import type { ProviderKind } from './ids.ts';
 import { TRAITS } from './provider-traits.ts';
+import type { RetrySubject } from './retry.ts';
 import { LABEL } from './swarm/labels.ts';
 
 /**
@@ -100,7 +101,7 @@ export const SKEP = {
   release: (cluster?: string) => line('skep release', cluster),
   resume: (cluster: string) => `skep resume ${cluster}`,
   setImage: (cluster: string, service: string, image: string) => line('skep set-image', cluster, service, image),
-  retry: (cluster: string) => `skep retry ${cluster}`,
+  retry: (cluster: string, subject: RetrySubject) => `skep retry ${cluster} --${subject.replace('/', ' ')}`,
   rm: (cluster: string) => `skep rm ${cluster}`,
   /** Needs no spec. */
   rmInRegion: (cluster: string, region: string) => `skep rm ${cluster} --region ${region}`,

@@ -189,6 +189,8 @@ export const intentSchema = z.object({
   change: optional(z.string()),
   /** With `confirm-change`, instead of `change`: the `takeoverDigest` of each stack that may be taken over before `until`. */
   takeovers: optional(z.array(z.string()).readonly()),
+  /** With `retry`: a `RetrySubject`. If omitted, the request applies to everything. */
+  subject: optional(z.string()),
   /** With `scale`. */
   size: optional(z.object({ pool: z.string(), count: z.int() })),
 });

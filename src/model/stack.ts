@@ -238,6 +238,7 @@ export interface StackState {
   /** True if the swarm was unreachable, so this is the last known state. */
   readonly isUnseen?: true;
   readonly deployment?: DeploymentStatus;
+  readonly isRetryable?: true;
   /** See the status schema for these three. */
   readonly lastHealthy?: {
     at: string;

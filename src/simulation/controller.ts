@@ -65,7 +65,7 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
     maxDeletions: DEFAULTS.maxDeletions,
     owner,
     id: process.id,
-    writer: '0.5',
+    writer: '0.8',
     clock,
     failpoint: noFailpoint,
   };

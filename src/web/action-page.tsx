@@ -3,6 +3,7 @@ import {
   type ActionKind,
   isActionApplicable,
   releasedBy,
+  retrySubjectOf,
   stackToRollBack,
   startsDeletion,
   WEB_ACTIONS,
@@ -40,7 +41,8 @@ export const ActionPage = (props: ActionPageProps) => {
   const { name } = file.metadata;
   const action = WEB_ACTIONS[kind];
   const stack = kind === 'rollback' ? stackToRollBack(file.status, change) : undefined;
-  const argument = stack ? ` ${stack.name}` : change ? ` --change ${change}` : '';
+  const subject = kind === 'retry' && retrySubjectOf(file.status);
+  const argument = stack ? ` ${stack.name}` : subject ? ` --${subject}` : change ? ` --change ${change}` : '';
   const command = `skep ${action.command.replace(/^\w+/, (word) => `${word} ${name}`)}${argument}`;
   return (
     <Frame title={`${action.label}: ${name}`} depth={3}>

@@ -2,7 +2,9 @@ import { SKEP } from '../model/commands.ts';
 import { HOLD_RELEASE_INTENTS, type HoldReleaseIntent, isSwarmWideHold } from '../model/hold.ts';
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { Intent } from '../model/record.ts';
+import { CLUSTER_RETRIES, RETRY_EFFECTS } from '../model/retry.ts';
 import { rollbackRequestOf } from '../model/stack.ts';
+import { acceptsScopedRequests } from '../model/status/scoped-requests.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { describeDeletionImpact } from '../report/deletion-impact.ts';
 import { canRollBack, describeLastHealthy, revertAdvice, type StackStatus } from '../report/releases.ts';
@@ -74,7 +76,13 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
   retry: {
     label: 'Retry',
     command: 'retry',
-    effects: () => ['skep retries the failed steps now and resets the attempt count.'],
+    effects: ({ status }) =>
+      retrySubjectOf(status)
+        ? [`skep ${CLUSTER_RETRIES.nodes}.`]
+        : [
+            'skep retries everything that has failed in the cluster.',
+            ...RETRY_EFFECTS.map(([, text]) => `It ${text}.`),
+          ],
   },
   pause: {
     label: 'Pause',
@@ -120,6 +128,10 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
 /** Undefined if the stack's files have changed since the request was offered, or it is rolled back already. */
 export const stackToRollBack = ({ stacks }: ClusterStatus, change?: string): StackStatus | undefined =>
   stacks?.find((stack) => canRollBack(stack) && rollbackRequestOf(stack) === change);
+
+/** The holds that offer a retry are all about nodes, and their button retries nothing else. */
+export const retrySubjectOf = (status: ClusterStatus): 'nodes' | undefined =>
+  acceptsScopedRequests(status) && status.holds.some(({ ask }) => ask === 'retry') ? 'nodes' : undefined;
 
 /** Whether releasing the hold takes the cluster over from another controller. */
 const isTakeover = ({ reason, ask }: Hold): boolean =>

@@ -7,7 +7,7 @@ import { printable, printableDeep } from '../report/printable.ts';
 import { isAlive, readController, readStatus } from '../report/status-files.ts';
 import { constantTimeEquals } from './access.ts';
 import { ActionPage } from './action-page.tsx';
-import { type ActionKind, isActionApplicable, isActionKind, stackToRollBack } from './actions.ts';
+import { type ActionKind, isActionApplicable, isActionKind, retrySubjectOf, stackToRollBack } from './actions.ts';
 import { CLUSTER_NAME } from './api-schema.ts';
 import { ClusterPage, type ClusterProps } from './cluster/cluster-page.tsx';
 import { STATES } from './counts.tsx';
@@ -128,10 +128,11 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     const id = text('id');
     if (!REQUEST_ID.test(id)) return refuse('This form was incomplete, so nothing was done. Try again.', 400);
     const until = PAUSES.includes(text('for')) ? clock.now() + durationMs(text('for')) : null;
+    const subject = kind === 'retry' && retrySubjectOf(file.status);
     try {
       await submitRequest(
         file,
-        { kind, id, by, change, until, reason: text('reason').slice(0, 200) || null },
+        { kind, id, by, change, until, reason: text('reason').slice(0, 200) || null, ...(subject && { subject }) },
         dependencies,
       );
     } catch (error) {

@@ -2,7 +2,7 @@ import { Timed } from './time.tsx';
 
 /** skep commands that take only a cluster name and options. Whatever follows is prose. */
 const WITH_NAME = 'abort|backup|confirm|connect|explain|pause|rebalance|recover|release|resume|retry|rollout';
-const OPTION = '--(?:now|start-over)(?![\\w-])|--[a-z-]+ \\S*[^\\s;:,.)]';
+const OPTION = '--(?:now|start-over|rollout|nodes|reboot|deleted-machines)(?![\\w-])|--[a-z-]+ \\S*[^\\s;:,.)]';
 /** Other subcommands, which distinguish a command from a sentence about skep. */
 const SKEP = 'adopt|docker|doctor|events|exec|forward|logs|plan|rollback|run|scale|status|trust|up|update|validate';
 const DOCKER = 'exec|node|service|start|swarm|system|unpause|volume';

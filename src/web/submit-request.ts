@@ -14,6 +14,8 @@ export interface OperatorRequest {
   /** In ms since the epoch. If null, the request lasts until it is revoked. */
   readonly until: number | null;
   readonly change: string | undefined;
+  /** Limits a retry. */
+  readonly subject?: string;
 }
 
 export const REQUEST_ID = /^[A-Za-z0-9_-]{1,64}$/;

@@ -159,13 +159,13 @@ describe('a host that returns after its node was removed from the swarm', () => 
   it('stays excluded if it was removed as unhealthy, and the status shows how to reuse it', () => {
     const harness = { w1: { engine: IN_NONE, benchedAt: 1 } };
     expect(toldOf({ spec: ALONE, hosts: harness, members: { w1: null } }).holds).toEqual([
-      '2 declared, 1 present; w1: previously taken out of service as unhealthy -> skep retry demo makes the host eligible again; or add an entry with pool: web to spec.hosts.machines',
+      '2 declared, 1 present; w1: previously taken out of service as unhealthy -> skep retry demo --nodes makes the host eligible again; or add an entry with pool: web to spec.hosts.machines',
     ]);
     const spare = { s1: { engine: IN_NONE, benchedAt: 1 } };
     const { says, notices } = toldOf({ spec: WITH_SPARE, hosts: spare });
     expect(says).toBe('Ready: everything is as declared.');
     expect(notices).toEqual([
-      'skep excluded s1 because it appeared unhealthy, and will not reuse it automatically -> once the host is healthy: skep retry demo',
+      'skep excluded s1 because it appeared unhealthy, and will not reuse it automatically -> once the host is healthy: skep retry demo --nodes',
     ]);
   });
 });

@@ -69,7 +69,7 @@ describe('failures of skep on three managers', () => {
     writeShop(site, 'two');
     await typeOnLaptop(site)(SKEP.push('prod'));
     await deployed(leader, 'two');
-    await typeOnLaptop(site)(SKEP.retry('prod'));
+    await typeOnLaptop(site)(SKEP.retry('prod', 'nodes'));
     for (const server of [current, leader]) await systemctl(server, 'stop');
     await systemctl(behind, 'start');
     // It is the only copy, so it observes and reports why it does not lead.
@@ -159,7 +159,7 @@ describe('failures of skep on three managers', () => {
       async () => !['', raftLeader].includes(await raftLeaderOn(site, leader)),
     );
     await settled(site, except(raftLeader));
-    await typeOnLaptop(site)(SKEP.retry('prod'));
+    await typeOnLaptop(site)(SKEP.retry('prod', 'nodes'));
     await site.powerOn(raftLeader);
   });
 

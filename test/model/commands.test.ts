@@ -57,7 +57,9 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   removeStack: [SKEP.removeStack('web')],
   removeStackRetaining: [SKEP.removeStackRetaining('web', ['Zones', 'Vpc'])],
   resume: [SKEP.resume('shop')],
-  retry: [SKEP.retry('shop')],
+  retry: (['stack/shop', 'job/shop_report', 'rollout', 'nodes', 'reboot', 'deleted-machines'] as const).map((subject) =>
+    SKEP.retry('shop', subject),
+  ),
   rm: [SKEP.rm('shop')],
   rmInRegion: [SKEP.rmInRegion('shop', 'eu-west-3')],
   rmAccountStack: [SKEP.rmAccountStack('shop', 'eu-west-3')],

@@ -33,9 +33,12 @@ it('an excluded host becomes eligible again on operator request, or when its ent
   places.exclude(demo, w1, 1_000);
   places.declare(demo, blockOf(['w1']));
   expect(places.find(demo, w1)?.benchedAt).toBe(1_000);
-  places.clearExclusions(demo, 999);
+  places.applyRetries(demo, [
+    { kind: 'retry', at: 999 },
+    { kind: 'retry', at: 1_001, subject: 'rollout' },
+  ]);
   expect(places.find(demo, w1)?.benchedAt).toBe(1_000);
-  places.clearExclusions(demo, 1_001);
+  places.applyRetries(demo, [{ kind: 'retry', at: 1_001, subject: 'nodes' }]);
   expect(places.find(demo, w1)?.benchedAt).toBeUndefined();
   places.exclude(demo, w1, 2_000);
   const { ssh, machines } = blockOf(['w1']);

@@ -79,7 +79,7 @@ it('the commands printed with a refusal do what the user intended', async () => 
   await runAdvice(await type('skep rebalance demo'), SKEP.status(), type);
   const aborted = await type('skep abort demo');
   await runAdvice(aborted, SKEP.rolloutNow(DEMO), type);
-  await runAdvice(aborted, SKEP.retry(DEMO), type);
+  await runAdvice(aborted, SKEP.retry(DEMO, 'rollout'), type);
 
   const renamed = await type.said('skep update demo --set metadata.name=shop');
   await runAdvice(renamed, SKEP.create('shop', document()), type);

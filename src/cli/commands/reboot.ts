@@ -44,7 +44,7 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
           : `as of ${controller ? dayAndTime(Date.parse(controller.beatAt)) : 'the last status'}`;
         print(
           context,
-          `${name}: no server needed a reboot ${asOf}. To check again now: ${SKEP.retry(name)}. To reboot a server anyway, specify its name.`,
+          `${name}: no server needed a reboot ${asOf}. To check again now: ${SKEP.retry(name, 'reboot')}. To reboot a server anyway, specify its name.`,
         );
         return EXIT.success;
       }

@@ -71,17 +71,12 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
     printWarnings: warnAfterResume,
   },
   {
-    kind: 'retry',
-    description: 'Retry failed steps now, and reset the attempt counters.',
-    successMessage: () => 'retry requested.',
-  },
-  {
     kind: 'abort',
     description: 'Stop the rollout in progress: skep finishes the current node and starts no others.',
     options: withReason,
     isTiedToSpec: true,
     successMessage: (name) =>
-      `abort requested. The rollout resumes when the spec changes, or after ${SKEP.rolloutNow(name)} or ${SKEP.retry(name)}.`,
+      `abort requested. The rollout resumes when the spec changes, or after ${SKEP.rolloutNow(name)} or ${SKEP.retry(name, 'rollout')}.`,
   },
   {
     kind: 'rollout',

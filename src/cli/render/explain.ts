@@ -4,6 +4,7 @@ import { holdPage } from '../../model/hold.ts';
 import { problemsOf, withoutDismissedAdvice } from '../../model/problems/collect.ts';
 import { isSimulated, TRAITS, usesExistingMachines } from '../../model/provider-traits.ts';
 import { parseConvergence } from '../../model/status/history-change.ts';
+import { legacyRetryAdvice } from '../../model/status/legacy-text.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
 import { holdsOf, nodesReady, SIMULATED, statusReasonOf } from '../../report/cluster-branch.ts';
@@ -137,7 +138,7 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
       ...(status.services ?? []).flatMap(({ name: service, cause }) =>
         cause ? [`${service}: ${cause.nextStep}; details: ${SKEP.explain(name, service)}`] : [],
       ),
-      ...(status.stacks ?? []).flatMap((stack) => stackRemediation(name, stack)),
+      ...(status.stacks ?? []).flatMap((stack) => stackRemediation(name, stack, status)),
       ...(status.notices ?? []).map(({ cure }) => cure),
     ]),
   ];
@@ -164,10 +165,13 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
 
 function stackRemediation(
   cluster: string,
-  { name, because, change }: NonNullable<StatusFile['status']['stacks']>[number],
+  { name, because, change, isRetryable }: NonNullable<StatusFile['status']['stacks']>[number],
+  status: StatusFile['status'],
 ) {
   if (change !== undefined) return [`approve the held change to stack ${name}: ${SKEP.confirm(cluster, change)}`];
-  return because.includes(SKEP.retry(cluster)) ? [`retry stack ${name}: ${SKEP.retry(cluster)}`] : [];
+  const legacy = status.controller?.writer === undefined ? legacyRetryAdvice(because) : undefined;
+  const command = isRetryable ? SKEP.retry(cluster, `stack/${name}`) : legacy;
+  return command ? [`retry stack ${name}: ${command}`] : [];
 }
 
 const historyLines = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>

@@ -10,6 +10,7 @@ import { labelKeys } from '../../model/read-record.ts';
 import type { Applied, ClusterRecord, Intent, Rebalance, Rollout, ServiceRestart } from '../../model/record.ts';
 import { isRecoveryStarted } from '../../model/recovery.ts';
 import type { Restart } from '../../model/restart.ts';
+import { isRetryCurrent } from '../../model/retry.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import { OBSERVATION_ONLY_REASON, type Step } from '../../model/step.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
@@ -65,7 +66,7 @@ interface ReconcileOutcome {
 
 /**
  * Drops intents that no longer apply. A deletion confirmation is dropped once a later listing finds the spec. Pauses
- * expire, and only the latest retry is retained.
+ * expire, and only the latest retry of each subject is retained.
  */
 export function pruneIntents(
   record: ClusterRecord,
@@ -74,14 +75,13 @@ export function pruneIntents(
   outcome: ReconcileOutcome = { specHash: record.specHash, asDeclared: false, isSpread: false },
 ): ClusterRecord['intents'] {
   const pauses = activePauses(record, now);
-  const lastRetry = record.intents.filter((intent) => intent.kind === 'retry').at(-1);
   const confirmableDigests = shared && confirmableDigestsOf(shared);
   const retained = record.intents.filter((intent) => {
     if (intent.kind === 'confirm') return intent.at >= facts.listedAt;
     if (intent.takeovers) return now < (intent.until ?? 0);
     if (intent.kind === 'confirm-change')
       return confirmableDigests === null || confirmableDigests.has(intent.change ?? '');
-    if (intent.kind === 'retry') return intent === lastRetry;
+    if (intent.kind === 'retry') return isRetryCurrent(intent, record.intents, now);
     if (intent.kind === 'rebalance') return !outcome.isSpread && intent === latestIntent(record, intent.kind);
     // These are retained until the plan that they trigger completes them.
     if (intent.kind === 'recover') return recoveriesIn(record).includes(intent);
@@ -95,9 +95,10 @@ export function pruneIntents(
     return pauses.includes(intent);
   });
   if (retained.length === record.intents.length) return record.intents;
-  // Restoring a whole cluster queues one request for each service.
-  const others = retained.filter(({ kind }) => kind !== 'restore').slice(-MAX_INTENTS);
-  return retained.filter((intent) => intent.kind === 'restore' || others.includes(intent));
+  // Restoring a whole cluster queues one request for each service, and each job may have a retry of its own.
+  const isCounted = ({ kind, subject }: Intent): boolean => kind !== 'restore' && subject === undefined;
+  const others = retained.filter(isCounted).slice(-MAX_INTENTS);
+  return retained.filter((intent) => !isCounted(intent) || others.includes(intent));
 }
 
 /**

@@ -11,6 +11,8 @@ import { desiredFrom } from '../../compose/stack-file.ts';
 import { withoutClient } from '../../compose/without-client.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
+import type { Intent } from '../../model/record.ts';
+import { retriedAt } from '../../model/retry.ts';
 import {
   filesHashOf,
   type ObservedStack,
@@ -47,8 +49,8 @@ export interface Stacks {
 }
 
 type StacksRef = Pick<ClusterRef, 'cluster' | 'spec' | 'path'> & {
-  /** When an operator last requested a retry, in ms since the epoch. Undefined if never. */
-  readonly retriedAt?: number | undefined;
+  /** A retry of a stack resolves its followed tags again. */
+  readonly intents?: readonly Intent[];
   /** Reads the release of a stack that is rolled back. Without it, only the fact of the rollback is observed. */
   readonly provider?: Provider | null;
 };
@@ -95,7 +97,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
 
   /** Returns null if the spec does not declare the stack. */
   async function render(
-    { cluster, spec, path, retriedAt }: StacksRef,
+    { cluster, spec, path, intents = [] }: StacksRef,
     name: string,
     recorded: RecordedStacks,
     signal: AbortSignal,
@@ -109,7 +111,8 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       return rendered;
     }
     const images = recorded[name]?.images ?? {};
-    const context = { recordedDigests: images, isInsecure: insecureRegistries(spec), retriedAt, signal };
+    const retry = { retriedAt: retriedAt(intents, `stack/${name}`) };
+    const context = { recordedDigests: images, isInsecure: insecureRegistries(spec), ...retry, signal };
     // The images of a simulated cluster are in no registry.
     const follower = isSimulated(spec.spec.provider) ? undefined : followed;
     const { digests, notices } = (await follower?.follow(key, tagsIn(rendered.value.file), context)) ?? {

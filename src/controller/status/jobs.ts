@@ -27,7 +27,7 @@ export const jobNotices = (cluster: string, jobs: Jobs): Notice[] =>
             kind: 'JobMissed',
             subject: serviceSubject(service),
             what: `job ${service}: ${skipped ?? legacySkippedRuns(because)}`,
-            cure: `${SKEP.retry(cluster)} runs it now`,
+            cure: `${SKEP.retry(cluster, `job/${service}`)} runs it now`,
           },
         ]
       : [],

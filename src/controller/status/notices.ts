@@ -244,7 +244,7 @@ function excludedHostNotices({ infrastructure, cluster }: Observed): Notice[] {
   return excluded.map((id) => ({
     kind: 'HostAside',
     what: `skep excluded ${id} because it appeared unhealthy, and will not reuse it automatically`,
-    cure: `once the host is healthy: ${SKEP.retry(cluster)}`,
+    cure: `once the host is healthy: ${SKEP.retry(cluster, 'nodes')}`,
   }));
 }
 

@@ -25,5 +25,5 @@ export interface StatusInput extends VerdictInput {
   readonly controllerNotices?: StatusFile['status']['notices'];
   readonly lastPush?: StatusFile['status']['lastPush'];
   readonly controllers?: StatusFile['status']['controllers'];
-  readonly controller: { readonly owner: string; readonly id: string; readonly term: number };
+  readonly controller: NonNullable<StatusFile['status']['controller']>;
 }

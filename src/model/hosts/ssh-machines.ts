@@ -3,6 +3,7 @@ import { type HostEntry, hostsSchema } from '../cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../cluster-spec/ssh-schema.ts';
 import type { ClusterName, MachineId } from '../ids.ts';
 import type { Machine } from '../observed.ts';
+import { type RetryIntent, type RetrySubject, retriedAt } from '../retry.ts';
 import { isSameJson } from '../same-json.ts';
 import type { InventoryMessages } from './inventory.ts';
 
@@ -59,16 +60,16 @@ export interface SshMachines {
   exclude(cluster: ClusterName, machine: MachineId, timestamp: number): void;
   /** Records the current node IDs of the cluster's machines. */
   recordNodeIds(cluster: ClusterName, machines: readonly Pick<Machine, 'id' | 'engine'>[]): void;
-  /** Clears the exclusions from before `timestamp`, at the operator's request. */
-  clearExclusions(cluster: ClusterName, timestamp: number): void;
-  /** When the operator last cleared exclusions, in ms since the epoch. 0 if never. */
-  exclusionsClearedAt(cluster: ClusterName): number;
+  /** Notes the retry requests among the record's intents. A retry of `nodes` clears the exclusions from before it. */
+  applyRetries(cluster: ClusterName, intents: readonly RetryIntent[]): void;
+  /** When an operator last asked to retry this subject, in ms since the epoch. 0 if never. */
+  retriedAt(cluster: ClusterName, subject: RetrySubject): number;
   forget(cluster: ClusterName): void;
 }
 
 export function createSshMachines(messages: InventoryMessages): SshMachines {
   const byCluster = new Map<ClusterName, ReadonlyMap<string, SshMachine>>();
-  const clearedAt = new Map<ClusterName, number>();
+  const retries = new Map<ClusterName, readonly RetryIntent[]>();
   const of = (cluster: ClusterName): readonly SshMachine[] => [...(byCluster.get(cluster)?.values() ?? [])];
   const set = (cluster: ClusterName, entries: readonly SshMachine[]): void =>
     void byCluster.set(cluster, new Map(entries.map((entry) => [entry.line.name, entry])));
@@ -124,9 +125,12 @@ export function createSshMachines(messages: InventoryMessages): SshMachines {
       };
       set(cluster, of(cluster).map(withNodeId));
     },
-    exclusionsClearedAt: (cluster) => clearedAt.get(cluster) ?? 0,
-    clearExclusions(cluster, timestamp) {
-      clearedAt.set(cluster, timestamp);
+    retriedAt: (cluster, subject) => retriedAt(retries.get(cluster) ?? [], subject),
+    applyRetries(cluster, intents) {
+      const requests = intents.filter(({ kind }) => kind === 'retry');
+      if (requests.length === 0) return;
+      retries.set(cluster, requests);
+      const timestamp = retriedAt(requests, 'nodes');
       const withoutExclusion = ({ benchedAt, ...entry }: SshMachine): SshMachine =>
         benchedAt === undefined || benchedAt < timestamp ? entry : { ...entry, benchedAt };
       set(cluster, of(cluster).map(withoutExclusion));

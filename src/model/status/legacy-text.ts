@@ -26,3 +26,6 @@ export const legacySkippedRuns = (because: string): string => because.split('; '
 
 /** Replaced by `OBSERVATION_ONLY_REASON`. */
 export const LEGACY_OBSERVATION_ONLY_REASON = 'something was learnt';
+
+/** Replaced by `stacks[].isRetryable`. Returns the command. */
+export const legacyRetryAdvice = (because: string): string | undefined => /skep retry [\w-]+/.exec(because)?.[0];

@@ -113,6 +113,7 @@ const stack = z.strictObject({
   since: time('When the state last changed'),
   services: z.array(declaredServiceSchema).optional().describe('The services in its files; if absent: unknown'),
   change: z.string().optional().describe('The value for skep confirm NAME --change; if absent: nothing to confirm'),
+  isRetryable: z.literal(true).optional().describe('A retry of the stack may help; if absent: it would not'),
   alternativeChange: z
     .string()
     .optional()
@@ -408,6 +409,10 @@ const clusterStatus = z.strictObject({
       owner: z.string().describe("The cluster's owner"),
       id: z.string().describe('The process that wrote this'),
       term: z.int().describe('The term under which it held the lease'),
+      writer: z
+        .string()
+        .optional()
+        .describe('The oldest minor version of skep that may manage the cluster; if absent: 0.7 or older'),
     })
     .nullable()
     .describe('The controller that wrote this'),

@@ -76,7 +76,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
     failpoint,
     closed: closing.signal,
     persistedClusters: () => options.textStore.clusters(),
-    retriedAt: sshMachines.exclusionsClearedAt,
+    retriedAt: (cluster) => sshMachines.retriedAt(cluster, 'deleted-machines'),
     visit: infrastructure.observe,
     async ping(cluster, machine, limitMs) {
       const call = { method: 'GET', path: '/version', limitMs } as const;

@@ -52,7 +52,7 @@ export function sharedInfrastructureOf(
   const remediation = isDifferentAccount(stored, listing)
     ? `give the plugin credentials for account ${stored?.account}`
     : 'correct the credentials of the cloud plugin';
-  const release = `${remediation}; or if all of its machines were deleted: ${SKEP.retry(cluster)}`;
+  const release = `${remediation}; or if all of its machines were deleted: ${SKEP.retry(cluster, 'deleted-machines')}`;
   return {
     state: stored === null ? 'absent' : differences.length > 0 ? 'partial' : 'ready',
     differences,

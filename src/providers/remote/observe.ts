@@ -222,7 +222,7 @@ export function createObserve(options: ObserveOptions) {
             : conditions.of(
                 cluster,
                 sshTargetOf(host.sshMachine),
-                sshMachines.exclusionsClearedAt(cluster),
+                sshMachines.retriedAt(cluster, 'reboot'),
                 onConditionsOutput,
               );
         const skippedChecks = host.engine === null ? [] : conditions.skipped(cluster, sshTargetOf(host.sshMachine));

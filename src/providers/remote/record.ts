@@ -202,7 +202,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     }
     const record = readRecord(cluster, found.value.text);
     if (record.ok) {
-      applyRetryIntents(cluster, record.value);
+      sshMachines.applyRetries(cluster, record.value?.intents ?? []);
       updateLostManagers(cluster, record.value);
       await saveIfMissing(cluster, found.value);
     }
@@ -220,11 +220,6 @@ export function createRecords(options: RecordsOptions): HostRecords {
     savedClusters.add(cluster);
     // If this fails, the next write stores it.
     if ((await store.copyOf(cluster)) === null) await store.save(cluster, { revision, text }).catch(() => {});
-  }
-
-  function applyRetryIntents(cluster: ClusterName, record: ClusterRecord | null): void {
-    const retries = (record?.intents ?? []).filter(({ kind }) => kind === 'retry');
-    if (retries.length > 0) sshMachines.clearExclusions(cluster, Math.max(...retries.map(({ at }) => at)));
   }
 
   /** Returns why this swarm can never store the record, even on retry, or null if it can. */
@@ -278,7 +273,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const found = await findCurrentRecord(cluster, signal);
     if (!found.ok) return found;
     // The stored record that was just read still lists the excluded hosts.
-    applyRetryIntents(cluster, next);
+    sshMachines.applyRetries(cluster, next?.intents ?? []);
     const current = found.value && 'text' in found.value ? found.value : null;
     const recordConfig = current ? current.recordConfig : (found.value as RecordConfig | null);
     // skep may always write to a swarm that it initialized itself.

@@ -292,7 +292,7 @@ describe('the machine list', () => {
   };
 
   it.each([
-    [{ list: 'empty' }, 'the cloud no longer lists any of its machines', 'skep retry prod'],
+    [{ list: 'empty' }, 'the cloud no longer lists any of its machines', 'skep retry prod --deleted-machines'],
     [
       { account: 'theirs', list: 'empty' },
       'the machines are in account ours, but the credentials are for theirs',

@@ -78,7 +78,7 @@ it.each(['empty', 'elsewhere'] as const)(
     const looks = reconcileEntriesOf(ran.trace).filter((look) => look.at >= at);
     expect(looks.flatMap(({ plan }) => plan.holds.map(({ reason }) => reason))).toContain('StackNeedsHuman');
     expect(ran.trace.entries).toContainEqual(
-      expect.objectContaining({ kind: 'followed', command: 'skep retry alpha', refusal: null }),
+      expect.objectContaining({ kind: 'followed', command: 'skep retry alpha --deleted-machines', refusal: null }),
     );
     const steps = looks.flatMap(({ plan }) => plan.batch.map(({ kind }) => kind));
     expect(steps.filter((kind) => kind !== 'write-record' && kind !== 'ensure-carriers')).toEqual([]);
@@ -87,10 +87,16 @@ it.each(['empty', 'elsewhere'] as const)(
 );
 
 it('a permanently stopped service runs again after the operator follows the status', async () => {
-  const ran = await checkScenario(storyWith('end-tasks'));
+  // The operator would retry a service without an image forever.
+  const story = JSON.stringify(storyWith('end-tasks')).replaceAll('.unseen.yaml', '.frail.yaml');
+  const ran = await checkScenario(JSON.parse(story) as Scenario);
   expect(ran.broken).toEqual([]);
   expect(ran.trace.entries).toContainEqual(
-    expect.objectContaining({ kind: 'followed', command: 'skep retry alpha', refusal: null }),
+    expect.objectContaining({
+      kind: 'followed',
+      command: expect.stringMatching(/^skep retry alpha --stack /),
+      refusal: null,
+    }),
   );
   expect(phaseIn(ran)).toBe('Ready');
 });

@@ -68,7 +68,10 @@ function replacementHold(
     const failed = failedStartups(node, checked, record);
     if (failed >= pool.health.startupRetries) {
       const why = `${symptom.what}, and the previous ${failed} machines also failed to join`;
-      return { ...held('StartupFailed', why, `${SKEP.retry(record.cluster)}, or change the spec`), ask: 'retry' };
+      return {
+        ...held('StartupFailed', why, `${SKEP.retry(record.cluster, 'nodes')}, or change the spec`),
+        ask: 'retry',
+      };
     }
   }
   const breakerReason = pool.name === MANAGERS ? null : circuitBreakerReason(node, pool, checked);

@@ -1,6 +1,7 @@
 import type { HealthMarker } from '../../../model/health-marker.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
+import { retriedAt } from '../../../model/retry.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
 import type { CheckedNode } from './circuit-breaker.ts';
@@ -80,7 +81,7 @@ export function failedStartups(
 ): number {
   const successes = nodes.filter((c) => c.node.machine.pool === machine.pool && isAdmitted(c.node));
   const lastSuccess = Math.max(0, ...successes.map((c) => c.node.machine.createdAt));
-  const lastRetry = Math.max(0, ...intents.filter((i) => i.kind === 'retry').map((i) => i.at));
+  const lastRetry = retriedAt(intents, 'nodes');
   const failed = health.filter((n) => n.kind === 'startup' && n.pool === machine.pool && n.machine !== machine.id);
   return failed.filter((n) => n.at > lastSuccess && n.at >= lastRetry).length;
 }

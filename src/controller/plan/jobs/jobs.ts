@@ -1,6 +1,7 @@
 import { isoTime } from '../../../model/iso-time.ts';
 import type { JobRecord, JobState } from '../../../model/jobs/job.ts';
 import { isScheduled, scheduleOf } from '../../../model/jobs/schedule.ts';
+import { retriedAt } from '../../../model/retry.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -9,7 +10,6 @@ import { cronjobService, nextCronjobRun } from '../schedules/job-takeover.ts';
 import { cachedStartTimes } from '../schedules/times.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import type { StacksPlan } from '../stacks/stacks.ts';
-import { retryRequestedAt } from '../stacks/verdict.ts';
 import { hasRunStarted, type Job, nextJobRecord } from './job-state.ts';
 import { stateOf } from './state.ts';
 
@@ -63,7 +63,7 @@ export function planJobs(
     const { loginAt = 0 } = deployed[service.labels[STACK_LABEL] ?? ''] ?? {};
     const isRenewed = situation.now - loginAt < LOGIN_GRACE_MS;
     if (isRenewed) recheckDelays.push(LOGIN_GRACE_MS);
-    const job = jobOf(service, situation, isRenewed ? 0 : retryRequestedAt(situation));
+    const job = jobOf(service, situation, isRenewed ? 0 : retriedAt(situation.record.intents, `job/${service.name}`));
     if (!job) continue;
     if (job.schedule.isCronjobs && scheduler) {
       states.push({ ...stateOf(null, job), next: nextCronjobRun(job.schedule, scheduler, job.now) });

@@ -27,7 +27,7 @@ export function stateOf(record: JobRecord | null, { service, schedule, times, no
   }
   const { run, missed } = record;
   const last = record.last ? { due: record.last.due, endedAt: record.last.endedAt } : null;
-  const retryHint = `${SKEP.retry('NAME')} runs it now`;
+  const retryHint = `${SKEP.retry('NAME', `job/${serviceName}`)} runs it now`;
   const skippedText = missed
     ? `${describeRunCount(missed.count)} skipped, most recently at ${formatUtcTime(missed.due)}: ${MISSED_REASONS[missed.why] ?? missed.why}`
     : '';

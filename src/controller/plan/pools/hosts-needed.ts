@@ -57,7 +57,7 @@ function hostNeededHold(pool: DesiredPool, presentCount: number, { desired, infr
   ];
   const remediations = [
     ...(rejectedHosts.length > 0 ? ['fix the problem'] : []),
-    ...(quarantinedHosts.length > 0 ? [`${SKEP.retry(desired.cluster)} makes the host eligible again`] : []),
+    ...(quarantinedHosts.length > 0 ? [`${SKEP.retry(desired.cluster, 'nodes')} makes the host eligible again`] : []),
     `add an entry with pool: ${pool.name} to spec.hosts.machines`,
   ];
   const action = `add a host to ${pool.name}`;

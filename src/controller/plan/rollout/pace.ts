@@ -5,6 +5,7 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { windowAt } from '../../../model/policy/maintenance.ts';
 import type { ClusterRecord, Intent, Rollout } from '../../../model/record.ts';
+import { isRetryOf } from '../../../model/retry.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { confirmedFaults, isOutage } from '../network-faults.ts';
 import { isJoining, isLeaving } from '../nodes.ts';
@@ -16,7 +17,9 @@ import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /** The active abort intent, or null. A later retry or rollout intent cancels it. */
 export function isAborted(record: ClusterRecord): Intent | null {
-  const intent = latestIntentOfKinds(record, ['abort', 'rollout', 'retry']);
+  const intent = record.intents.findLast(
+    (one) => one.kind === 'abort' || one.kind === 'rollout' || isRetryOf(one, 'rollout'),
+  );
   return intent?.kind === 'abort' ? intent : null;
 }
 

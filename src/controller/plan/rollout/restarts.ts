@@ -4,6 +4,7 @@ import { MANAGERS } from '../../../model/ids.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { isRebootFutile, type Restart } from '../../../model/restart.ts';
+import { retriedAt } from '../../../model/retry.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Drain, planDrain } from '../drains/drain.ts';
 import { servicesDownDuringDrain } from '../drains/task-counts.ts';
@@ -265,7 +266,7 @@ function isRestartAbandoned(node: Node | undefined, restart: Restart, { nodes, d
   // Healing may have removed the node from its pool.
   const pool = nodes.find(({ machine }) => machine.id === restart.machine)?.pool ?? desired.pools[0];
   const dueAt = restart.at + pool.health.startupTimeoutMs;
-  return isDown && record.intents.some(({ kind, at: retriedAt }) => kind === 'retry' && retriedAt > dueAt);
+  return isDown && retriedAt(record.intents, 'reboot') > dueAt;
 }
 
 function drainOf({ swarm, facts, now }: LiveSituation, { machine, member, pool }: Node, { why }: Restart): Drain {
@@ -318,5 +319,5 @@ const unreachableAfterRebootHold = ({ record }: Situation, { machine, at: reques
   reason: 'CanaryFailed',
   what: 'restart other servers',
   why: `${machine} was rebooted at ${formatUtcTime(requestedAt)} and is unreachable`,
-  release: `check the server's console; wait until it is back, or continue without it: ${SKEP.retry(record.cluster)}`,
+  release: `check the server's console; wait until it is back, or continue without it: ${SKEP.retry(record.cluster, 'reboot')}`,
 });

@@ -181,7 +181,7 @@ function failedHold(situation: LiveSituation, machine: string, reason: string, r
 const describeNextAttempt = ({ desired: { cluster } }: LiveSituation, retryAt?: number): string =>
   retryAt === undefined
     ? 'every 30 seconds'
-    : `at ${formatUtcTime(retryAt)}, or immediately after: ${SKEP.retry(cluster)}`;
+    : `at ${formatUtcTime(retryAt)}, or immediately after: ${SKEP.retry(cluster, 'rollout')}`;
 
 /** The next steps, holds and waits for a machine being upgraded. */
 export function planInPlaceUpgrade(situation: LiveSituation, removal: LeavingNode): readonly (Step | Hold | Wait)[] {

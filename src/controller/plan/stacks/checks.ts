@@ -74,7 +74,7 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
     // The step has nothing to pull, but it starts the deployment's entry in the history.
     return { plan: { ...plan, note: withCheck(), steps: known ? [] : [step] } };
   }
-  const isRetry = known?.refusal !== undefined && retryRequestedAt(situation) > known.at;
+  const isRetry = known?.refusal !== undefined && retryRequestedAt(stack) > known.at;
   const lastRefusal = isRetry ? undefined : known?.refusal;
   const pulling: StackPlan = {
     ...(lastRefusal

@@ -28,16 +28,14 @@ const LOGIN_RENEWAL_MS = 3_600_000;
  * Resends registry credentials, because a node that joins later cannot pull a private image once the credentials from
  * the deployment have expired. Null if this is not needed or not due yet.
  */
-export function renewLogin(
-  { observed, declared, liveServices, situation }: StackSituation,
-  stackRecord: StackRecord,
-): StackPlan | null {
+export function renewLogin(stack: StackSituation, stackRecord: StackRecord): StackPlan | null {
+  const { observed, declared, liveServices, situation } = stack;
   const services = liveServices.flatMap(({ name, deployment: { error, stopped } = {} }) =>
     error && !stopped && mayLackLogin(error.why) ? name : [],
   );
   // A retry also covers stopped updates, which only a deployment fixes. A task that lacks its image spends half its
   // time in the restart delay, which is no reason to restart the running ones.
-  const isRetry = isRetryRequested(stackRecord, situation);
+  const isRetry = isRetryRequested(stackRecord, stack);
   const isStuck = (service: ServiceView) =>
     services.includes(service.name) ? Boolean(service.deployment?.givenUp) : needsForceUpdate(service, situation.swarm);
   if (isRetry && liveServices.some((service) => service.deployment?.stopped || isStuck(service))) return null;
@@ -85,9 +83,15 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
     const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
     const remediation = longRunning.some(({ deployment }) => deployment?.givenUp)
-      ? `; ${SKEP.retry('NAME')} starts them`
+      ? `; ${SKEP.retry('NAME', `stack/${observed.name}`)} starts them`
       : '';
-    if (stackRecord.isClean) return { state: 'Degraded', because: healthProblem + remediation, recheckMs };
+    if (stackRecord.isClean)
+      return {
+        state: 'Degraded',
+        because: healthProblem + remediation,
+        recheckMs,
+        ...(remediation && { isRetryable: true }),
+      };
     if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: healthProblem, recheckMs };
     return { ...timedOut(healthProblem, declared), recheckMs };
   }

@@ -97,7 +97,7 @@ export function deploy(
   };
   // The record has no hash until the deployment finishes, so that everything is rechecked after a crash. An operator's
   // retry request is preserved.
-  const isRetry = previous !== undefined && isRetryRequested(previous, situation);
+  const isRetry = previous !== undefined && isRetryRequested(previous, stack);
   const stackRecord: StackRecord = {
     hash: '',
     at: isRetry ? previous.at : situation.now,

@@ -88,7 +88,7 @@ function evaluateSubmitted(
 ): StackPlan {
   const renewal = renewLogin(stack, stackRecord);
   if (renewal !== null) return renewal;
-  if (!isRetryRequested(stackRecord, stack.situation)) return evaluateDeployedStack(stack, stackRecord);
+  if (!isRetryRequested(stackRecord, stack)) return evaluateDeployedStack(stack, stackRecord);
   if (
     stackRecord.mismatches ||
     changedServices(stack, stackRecord.services).length > 0 ||
@@ -96,5 +96,5 @@ function evaluateSubmitted(
   )
     return evaluatePendingDeployment(stack, stackRecord, earlierStacks);
   const plan = evaluateDeployedStack(stack, stackRecord);
-  return { ...plan, note: { ...(plan.note ?? stackRecord), askedAt: retryRequestedAt(stack.situation) } };
+  return { ...plan, note: { ...(plan.note ?? stackRecord), askedAt: retryRequestedAt(stack) } };
 }

@@ -111,7 +111,12 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
   });
   const names = drifted.flatMap(({ name, mismatches }) => (mismatches < MAX_MISMATCHES ? name : []));
   if (names.length === 0)
-    return driftedPlan(`the engine may not support the setting: correct the file, or run ${SKEP.retry('NAME')}`);
+    return {
+      ...driftedPlan(
+        `the engine may not support the setting: correct the file, or run ${SKEP.retry('NAME', `stack/${observed.name}`)}`,
+      ),
+      isRetryable: true,
+    };
   if (isUpdating || names.some((name) => isScheduledJobRunning(name, stack)))
     return driftedPlan(`skep redeploys the stack after the current ${isUpdating ? 'update' : 'run'}`, STACK_RECHECK_MS);
   const dueMs = remainingBackoffMs(observed.name, desired.hash, situation);

@@ -23,13 +23,13 @@ interface HealthContext {
 }
 
 /** Docker's error, with a remediation if an image pull failed. */
-export function explainTaskError(error: string, { registryAuth }: StackDeclaration): string {
+export function explainTaskError(error: string, { name, registryAuth }: StackDeclaration): string {
   if (REGISTRY_UNREACHABLE.test(error)) return `${error}: the node cannot reach the registry`;
   if (TAG_MISSING.test(error))
     return `${error.replace(/(: manifest unknown)+$/, '')}: check the tag, or push the image`;
   if (!mayLackLogin(error)) return error;
   const remediation = registryAuth
-    ? `run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ${SKEP.retry('NAME')}`
+    ? `run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ${SKEP.retry('NAME', `stack/${name}`)}`
     : 'set registryAuth: true';
   return `${error}: the image is not in the registry, or the nodes are denied access; for a private image, ${remediation}`;
 }
@@ -77,7 +77,7 @@ export function firstJobProblem(
     if (failure !== undefined) {
       const jobRecord = record.jobs?.[name];
       const isScheduledBySkep = jobRecord !== undefined && !jobRecord.byOthers;
-      const remediation = isScheduledBySkep && !run?.open ? `; ${SKEP.retry('NAME')} runs it now` : '';
+      const remediation = isScheduledBySkep && !run?.open ? `; ${SKEP.retry('NAME', `job/${name}`)} runs it now` : '';
       return `job ${name} failed (${explainTaskError(failure, stack)})${remediation}`;
     }
     const pendingTask = swarm.tasks.find(

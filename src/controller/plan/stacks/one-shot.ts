@@ -45,7 +45,7 @@ export function firstFailedJob(services: readonly ServiceView[], declared: Stack
   if (!failed) return null;
   const cause = explainTaskError(failed.deployment?.job?.why ?? '', declared);
   const summary = `job ${failed.name} failed (${cause})`;
-  const because = `${summary}; a change to the job or ${SKEP.retry('NAME')} runs it again`;
+  const because = `${summary}; a change to the job or ${SKEP.retry('NAME', `stack/${declared.name}`)} runs it again`;
   return { state: 'Failed', because, failure: { reason: 'JobFailed', summary } };
 }
 

@@ -59,7 +59,7 @@ export function withRetryQueued(stack: StackSituation, record: StackRecord, name
   return {
     ...record,
     hash: '',
-    askedAt: retryRequestedAt(stack.situation),
+    askedAt: retryRequestedAt(stack),
     ...(record.mismatches && {
       mismatches: Object.fromEntries(Object.keys(record.mismatches).map((name) => [name, 0])),
     }),

@@ -52,7 +52,7 @@ export function evaluatePendingDeployment(
   earlierStacks: readonly StackState[],
 ): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
-  const isRetry = previous !== undefined && isRetryRequested(previous, situation);
+  const isRetry = previous !== undefined && isRetryRequested(previous, stack);
   const retried = isRetry
     ? [...servicesToRetry(liveServices, situation), ...Object.keys(previous.mismatches ?? {})]
     : [];

@@ -73,7 +73,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   );
   const { change, isConfirmed } = confirmation(situation, `roll back ${observed.name} ${rollback.from} ${downgraded}`);
   if (downgraded.length > 0 && !isConfirmed) {
-    const askedAt = retryRequestedAt(situation);
+    const askedAt = retryRequestedAt(stack);
     if (askedAt > rollback.at)
       return {
         state: 'Deploying',
@@ -81,7 +81,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
         recheckMs: REQUEUE_MS,
         note: { ...record, askedAt },
       };
-    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; to cancel, run ${SKEP.retry('NAME')}`;
+    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; to cancel, run ${SKEP.retry('NAME', `stack/${observed.name}`)}`;
     return { state: 'Held', because, change };
   }
   // The tags of the release may have moved, so its services return to the digests that they had.

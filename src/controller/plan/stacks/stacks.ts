@@ -71,6 +71,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const deployment = deploymentIn(plan);
     const optionalFields = {
       ...(deployment && { deployment }),
+      ...((plan.isRetryable || plan.failure) && ({ isRetryable: true } as const)),
       ...(change && { change }),
       ...(plan.alternativeChange && { alternativeChange: plan.alternativeChange }),
       ...(rolledBack.length > 0 && { rolledBack }),

@@ -92,7 +92,7 @@ export function timedOut(problem: string, declared: StackSituation['declared']):
   return { state: 'Failed', because: `${summary}; ${retryHint(declared)}`, failure: { reason: 'Timeout', summary } };
 }
 
-function retryHint({ images }: StackSituation['declared']): string {
+function retryHint({ name, images }: StackSituation['declared']): string {
   const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
-  return `${newImageHint}a new commit or ${SKEP.retry('NAME')} retries the deployment`;
+  return `${newImageHint}a new commit or ${SKEP.retry('NAME', `stack/${name}`)} retries the deployment`;
 }

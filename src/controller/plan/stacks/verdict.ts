@@ -1,18 +1,18 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { DeploymentRecord, FailureReason } from '../../../model/deployment.ts';
 import type { Drift } from '../../../model/plan.ts';
+import { retriedAt } from '../../../model/retry.ts';
 import type { DeclaredStack, ObservedStack, StackState } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { dueAt } from '../drift-correction.ts';
-import { latestIntent } from '../record.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 
 /** Types and helpers shared by the stack planners. */
 
 /** The plan for one stack. A null `note` is removed from the record, and an omitted one is left unchanged. */
-export interface StackPlan extends Pick<StackState, 'lastHealthy' | 'rollback' | 'lateFailure'> {
+export interface StackPlan extends Pick<StackState, 'lastHealthy' | 'rollback' | 'lateFailure' | 'isRetryable'> {
   /** The deployment waits for a listing of the backup repository. */
   readonly needsListing?: true;
   readonly state: StackState['state'] | null;
@@ -56,13 +56,15 @@ export const STACK_RECHECK_MS = 5_000;
 /** Delay for an immediate requeue. */
 export const REQUEUE_MS = 50;
 
-/** When `skep retry` was last run for the cluster, or 0. */
-export const retryRequestedAt = ({ record }: Pick<Situation, 'record'>): number =>
-  latestIntent(record, 'retry')?.at ?? 0;
+type Subject = Pick<StackSituation, 'observed' | 'situation'>;
+
+/** When `skep retry` was last run for the stack, or 0. */
+export const retryRequestedAt = ({ observed, situation }: Subject): number =>
+  retriedAt(situation.record.intents, `stack/${observed.name}`);
 
 /** Whether a `skep retry`, which redeploys unhealthy services, is still unhandled. */
-export const isRetryRequested = (stackRecord: StackRecord, situation: Situation): boolean =>
-  retryRequestedAt(situation) > Math.max(stackRecord.at, stackRecord.askedAt ?? 0);
+export const isRetryRequested = (stackRecord: StackRecord, stack: Subject): boolean =>
+  retryRequestedAt(stack) > Math.max(stackRecord.at, stackRecord.askedAt ?? 0);
 
 /** The backoff key on the record. It includes the hash, so changed files reset the backoff. */
 export const backoffKeyOf = ({ stack, hash }: Pick<StackStep, 'stack' | 'hash'>): string =>
@@ -71,7 +73,7 @@ export const backoffKeyOf = ({ stack, hash }: Pick<StackStep, 'stack' | 'hash'>)
 /** The remaining backoff in ms. An operator's retry clears it. */
 export function remainingBackoffMs(stack: string, hash: string, situation: Situation): number {
   const lastCorrection = situation.record.corrections[backoffKeyOf({ stack, hash })];
-  return lastCorrection && retryRequestedAt(situation) > lastCorrection.at
+  return lastCorrection && retriedAt(situation.record.intents, `stack/${stack}`) > lastCorrection.at
     ? 0
     : dueAt(lastCorrection, situation.now) - situation.now;
 }

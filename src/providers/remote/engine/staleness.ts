@@ -47,7 +47,7 @@ export function createStaleness(
     const difference =
       staleEngine(host.engine, member, desiredVersion) ?? (isIncomplete ? UNVERIFIED_ENGINE_MESSAGE : null);
     if (difference === null) return null;
-    const since = sshMachines.exclusionsClearedAt(cluster);
+    const since = sshMachines.retriedAt(cluster, 'rollout');
     const { reason, isReachable, ...details } = await blockers.of(
       sshTargetOf(host.sshMachine),
       desiredVersion,

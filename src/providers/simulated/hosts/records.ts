@@ -1,6 +1,5 @@
 import { otherOwnerMessage } from '../../../model/another-owner.ts';
 import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
-import type { ClusterName } from '../../../model/ids.ts';
 import { refused } from '../../../model/problem.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Records } from '../../records.ts';
@@ -21,11 +20,6 @@ export function createHostRecords(options: SimulatedOptions, sshMachines: SshMac
     return null;
   });
 
-  function applyRetryIntents(cluster: ClusterName, record: ClusterRecord | null): void {
-    const retries = (record?.intents ?? []).filter(({ kind }) => kind === 'retry');
-    if (retries.length > 0) sshMachines.clearExclusions(cluster, Math.max(...retries.map(({ at }) => at)));
-  }
-
   return {
     list: records.list,
     async read(cluster, signal) {
@@ -36,7 +30,7 @@ export function createHostRecords(options: SimulatedOptions, sshMachines: SshMac
       if (isInconclusive) return refused(`${cluster} is in a swarm: ${otherOwnerMessage(world)}`);
       const storedMachines = world?.owner === owner && world.places;
       if (storedMachines) sshMachines.mergePersisted(cluster, storedMachines);
-      if (record.ok) applyRetryIntents(cluster, record.value);
+      if (record.ok) sshMachines.applyRetries(cluster, record.value?.intents ?? []);
       return record;
     },
     async swap(cluster, expectedRevision, next, signal) {
@@ -44,7 +38,7 @@ export function createHostRecords(options: SimulatedOptions, sshMachines: SshMac
       if (world?.record && world.owner !== owner)
         return refused(`${cluster} is in a swarm: ${otherOwnerMessage(world)}`);
       if (next?.spec.spec.hosts) sshMachines.declare(cluster, next.spec.spec.hosts);
-      applyRetryIntents(cluster, next);
+      sshMachines.applyRetries(cluster, next?.intents ?? []);
       const written = await records.swap(cluster, expectedRevision, next, signal);
       if (written.ok && next === null) sshMachines.forget(cluster);
       return written;

@@ -69,7 +69,7 @@ describe('a job', () => {
     expect(job()).toMatchObject({
       state: 'Missed',
       because:
-        '3 runs were skipped, most recently at 2026-12-04 02:00:00 UTC: skep was down, or the swarm was unreachable; skep retry demo runs it now',
+        '3 runs were skipped, most recently at 2026-12-04 02:00:00 UTC: skep was down, or the swarm was unreachable; skep retry demo --job shop_job runs it now',
     });
     expect(sim.status().status.notices).toMatchObject([{ kind: 'JobMissed' }]);
     sim.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
@@ -124,11 +124,11 @@ describe('a job', () => {
     expect(starts).toEqual(['12-02T02:00']);
     expect(job()).toMatchObject({
       state: 'Failed',
-      because: 'task: non-zero exit (1); skep retry demo runs it now',
+      because: 'task: non-zero exit (1); skep retry demo --job shop_job runs it now',
     });
     expect(stack()).toMatchObject({
       state: 'Degraded',
-      because: 'job shop_job failed (task: non-zero exit (1)); skep retry demo runs it now',
+      because: 'job shop_job failed (task: non-zero exit (1)); skep retry demo --job shop_job runs it now',
     });
     sim.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
     await until('2026-12-02T13:00:00Z');

@@ -178,7 +178,7 @@ describe('an in-place engine upgrade', () => {
     const { holds } = forecastOf({ member: inHand, machine: (m) => (m.id === 'm2' ? { stale } : {}) });
     expect(holds).toMatchObject([
       {
-        release: `fix the problem on m2: skep retries at ${formatUtcTime(START + 240_000)}, or immediately after: skep retry demo`,
+        release: `fix the problem on m2: skep retries at ${formatUtcTime(START + 240_000)}, or immediately after: skep retry demo --rollout`,
       },
     ]);
   });

@@ -273,7 +273,7 @@ describe('a compose stack', () => {
       const note = { ...NOTE, loginAt: START - 3_599_000 };
       expect(plan({ ...short, note })).toMatchObject({ state: 'Degraded', steps: [] });
       expect(plan({ ...short, note }).because).toContain(
-        'run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then skep retry NAME',
+        'run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then skep retry NAME --stack shop',
       );
       expect(kinds(plan({ ...short, note, record: { intents: [retry] } }))).toEqual(['renew-login']);
       expect(kinds(plan({ ...short, note: { ...NOTE, loginAt: START - 3_600_000 } }))).toEqual(['renew-login']);
@@ -331,7 +331,7 @@ describe('a compose stack', () => {
       aStackService('shop_web', { replicas: 1 }, { stopped: 'paused', error: { why: 'exit 1', at: START } }),
     ];
     const stopped = 'the update of shop_web stopped: exit 1';
-    const again = 'a new commit or skep retry NAME retries the deployment';
+    const again = 'a new commit or skep retry NAME --stack shop retries the deployment';
     expect(plan({ services }).because).toBe(`${stopped}; all its tasks are still running; ${again}`);
     expect(plan({ services, tasks: [], stack: { images: 'Follow' } }).because).toBe(
       `${stopped}; it has 0 of 1 tasks running; a new image for the tag, ${again}`,
@@ -479,7 +479,9 @@ describe('a compose stack', () => {
     it('reports no cause when none is known, because the rollback may have been requested', () => {
       const byHand = aStackService('shop_web', { labels }, { specHash: 's1', stopped: 'rolled back' });
       const { because } = plan({ services: [byHand] });
-      expect(because).toBe('shop_web was rolled back; a new commit or skep retry NAME retries the deployment');
+      expect(because).toBe(
+        'shop_web was rolled back; a new commit or skep retry NAME --stack shop retries the deployment',
+      );
       const later = plan({ services: [back], note: { ...NOTE, rolledBack: { shop_web: '' } } });
       expect(later.because, 'a reason that comes late').toContain('shop_web was rolled back: exit 1');
     });
@@ -531,7 +533,7 @@ describe('a compose stack', () => {
       const services = [aStackService('shop_web', {}, { givenUp: 1, startedAt: null, error }), job];
       const before = plan({ services, tasks: [], note, look: { desired } });
       expect(before).toMatchObject({ state: 'Degraded', steps: [] });
-      expect(before.because).toMatch(/no such folder.*skep retry NAME starts them$/);
+      expect(before.because).toMatch(/no such folder.*skep retry NAME --stack shop starts them$/);
       const asked = plan({ services, tasks: [], note, look: { desired }, record });
       expect(asked.steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'], forceRestart: ['shop_web'] }]);
       const died = plan({ services, tasks: [], note: asked.note ?? null, look: { desired }, record });

@@ -1,0 +1,30 @@
+import { Option } from 'commander';
+import { CLUSTER_RETRIES, JOB_RETRY, type RetrySubject, STACK_RETRY } from '../../model/retry.ts';
+import type { AddCommand } from '../command.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+
+export const addRetry: AddCommand = ({ program, context, action }) => {
+  const options = [
+    new Option('--stack <stack>', STACK_RETRY),
+    new Option('--job <service>', JOB_RETRY),
+    ...Object.entries(CLUSTER_RETRIES).map(([subject, effect]) => new Option(`--${subject}`, effect)),
+  ];
+  const command = program
+    .command('retry')
+    .description('Retry what has failed. Each option selects one subject; without one, all of them apply.')
+    .argument('<name>', 'the cluster');
+  for (const option of options)
+    command.addOption(option.conflicts(options.flatMap((other) => (other === option ? [] : other.attributeName()))));
+  withPaths(command, 'specs', 'status', 'state').action(
+    action(async (cluster: string, flags: PathFlags) => {
+      const [subject] = options.flatMap((option) => {
+        const value: unknown = command.getOptionValue(option.attributeName());
+        return value === undefined
+          ? []
+          : ((value === true ? option.name() : `${option.name()}/${value}`) as RetrySubject);
+      });
+      const { requestRetry } = await import('../intents/request-retry.ts');
+      return requestRetry(cluster, subject, pathsOf(flags, context), context);
+    }),
+  );
+};
