@@ -161,8 +161,15 @@ export type ScenarioEvent = { readonly cluster: number } & (
   | { readonly kind: 'change-files'; readonly edit: string; readonly roll: number }
   /** The user commits the edits, waits for skep unless in a hurry, and reacts if it does not deploy them. */
   | { readonly kind: 'commit'; readonly reaction: 'revert' | 'confirm' | 'follow' | 'ignore' | 'hurry' }
-  /** The user runs a command on one of those stacks or services, and waits for it. */
-  | { readonly kind: 'operate'; readonly command: 'rollback' | 'move' | 'restore'; readonly roll: number }
+  /**
+   * The user runs a command on one of those stacks or services, and waits for it. Or a worker is cut off: one whose
+   * services are pinned (`partition`), or one whose services Docker reschedules (`lose-node`).
+   */
+  | {
+      readonly kind: 'operate';
+      readonly command: 'rollback' | 'move' | 'restore' | 'partition' | 'lose-node';
+      readonly roll: number;
+    }
   /** A service's tasks exit with an error. */
   | { readonly kind: 'end-tasks'; readonly roll: number }
   /** The service is updated to tasks that do not start. */

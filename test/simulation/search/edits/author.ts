@@ -1,11 +1,13 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
 import type { ClusterStatus } from '../../../../src/model/status/status.ts';
-import { diceOf } from '../../../../src/simulation/dice.ts';
+import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
+import type { World } from '../../../../src/providers/simulated/world.ts';
+import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
 import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
 import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import type { Violation } from '../../../../src/simulation/trace.ts';
-import { type Application, noApplication, renderStacks, sourceOf, usersOf } from './application.ts';
+import { noApplication, renderStacks, type Service, usersOf } from './application.ts';
 import { createDesk } from './desk.ts';
 import { EDITS, HARMLESS } from './edits.ts';
 import { createOracle, type Report } from './oracle.ts';
@@ -15,6 +17,7 @@ type Stack = NonNullable<ClusterStatus['stacks']>[number];
 
 /** A hold can be followed by another one. */
 const MAX_REACTIONS = 4;
+const NEVER = new AbortController().signal;
 
 /** Edits and commits a cluster's Compose files, reacts to holds, and has the oracle judge what happens to the data. */
 export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
@@ -34,8 +37,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   let [deployed, isCalm] = [noApplication(), true];
   /** The edits since then. */
   let edits: string[] = [];
-  /** Data without a user exists, which a new database may be mistaken for. */
-  let hasLeftData = false;
+  const history: string[] = [];
 
   const isDeclared = ({ name }: Stack): boolean => app.services.some(({ stack }) => stack === name);
   const awaitingIn = ({ backups = [] }: ClusterStatus) => backups.filter(({ state }) => state === 'AwaitingRestore');
@@ -57,7 +59,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const nodeOf = (data: string) => hostnames.find((id) => id === oracle.latest(data)?.place.disk);
     const dice = diceOf(seededRandom(Math.floor(roll * 2 ** 32)));
     const what = EDITS[name]?.({ app, dice, hasBackups, hostnames, nodeOf });
-    if (what) edits.push(name);
+    if (what) for (const list of [edits, history]) list.push(name);
     return what ? `edit ${name}: ${what}` : `no service allows the edit ${name}`;
   }
 
@@ -76,8 +78,6 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     followJournal();
     const status = desk.status();
     if (!status || !isDeployed(status)) return;
-    const hasChangedVolumes = edits.some((name) => !(name in HARMLESS));
-    hasLeftData ||= hasChangedVolumes || app.removed.length > 0;
     [deployed, isCalm, edits] = [structuredClone(app), true, []];
     oracle.forgetDecisions();
   }
@@ -91,22 +91,14 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     report('D6', sim.clock.now(), `after ${what}, ${why}`);
   }
 
-  /** Some harmless edits are harmless only on their own, or while no data has been left behind. */
+  /** A new or returning service is harmless only while no data has been left behind that it could be meant to have. */
   function isHarmless(): boolean {
-    const isAdding = edits.some((name) => name === 'add-postgres' || name === 'add-database');
-    if (isAdding && (hasLeftData || edits.includes('remove'))) return false;
-    if (edits.includes('add-again') && app.services.some((service) => !isAsLastRun(service))) return false;
+    const isNew = ({ role }: Service): boolean => role?.use === 'server' && !oracle.latest(role.data);
+    const hasHarmed = history.some((name) => !(name in HARMLESS));
+    if (app.services.some(isNew) && (hasHarmed || history.includes('remove'))) return false;
+    if (edits.includes('add-again') && hasHarmed) return false;
     return isCalm && edits.every((name) => name in HARMLESS) && !app.services.some(({ fails }) => fails);
   }
-
-  /** A service may have been removed with edits that were never deployed. */
-  function isAsLastRun({ role, image, stack, pgdata, replicas = 1, node, backup }: Application['services'][number]) {
-    const [last, volume] = [oracle.latest(role?.data ?? ''), app.volumes[role?.data ?? '']];
-    if (!role || !last || !volume || usersOf(deployed, role.data).length > 0) return true;
-    const isPlain = !pgdata && replicas === 1 && !node && backup === undefined && !hasLeftHarm;
-    return isPlain && last.image === image && last.place.source === sourceOf(volume, stack);
-  }
-  let hasLeftHarm = false;
 
   /** A confirmation excuses only the roles that its hold names, by a service or by the volume. */
   async function confirm({ name, because, change, alternativeChange }: Stack, isAsItIs: boolean): Promise<void> {
@@ -133,12 +125,11 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
 
   async function restore(service: string, isEmpty: boolean): Promise<void> {
     const offered = desk.status()?.backups?.find((backup) => backup.service === service)?.snapshot?.id;
-    const { id, at, bytes, way, marks = [], service: of } = world()?.copies?.find((one) => one.id === offered) ?? {};
+    const snapshot = snapshotsIn(world() as World).find(({ id }) => id === offered);
     const data = roleOfService(service)?.data ?? '';
-    if (!isEmpty && !(id && at && bytes && way && of)) return;
+    if (!isEmpty && !snapshot) return;
     oracle.decide(data, isEmpty ? 'other data' : 'older data');
-    const snapshot = id && at && bytes && way && of ? { snapshot: { id, at, bytes, way, marks, service: of } } : {};
-    const fields = { service, ...(isEmpty ? { empty: true as const } : snapshot) };
+    const fields = snapshot && !isEmpty ? { service, snapshot } : { service, empty: true as const };
     const request = await desk.request(`restore ${service}${isEmpty ? ' --empty' : ''}`, 'restore', fields);
     await rest(({ backupRequests = [] }) => backupRequests.some((one) => one.id === request));
   }
@@ -174,7 +165,6 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const [harmless, harmful] = [isHarmless(), edits.filter((name) => !(name in HARMLESS))];
     const isSingle = isCalm && edits.length === 1;
     let startsBefore = isCalm ? startsSoFar() : null;
-    hasLeftHarm ||= harmful.length > 0;
     isCalm = false;
     desk.say(`commit, ${harmless ? 'harmless' : 'not harmless'}`);
     commit();
@@ -204,6 +194,41 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     }
   }
 
+  /**
+   * Cuts off a worker that has data. If its services are pinned, the next commit happens meanwhile. Otherwise Docker
+   * starts them elsewhere, which skep cannot prevent and must report.
+   */
+  async function partition(dice: Dice, isPinned: boolean): Promise<void> {
+    const dataOn = (id: string) =>
+      oracle
+        .running()
+        .filter(({ machine }) => machine === id)
+        .map(({ role }) => role.data);
+    const staysPut = (data: string): boolean => usersOf(deployed, data).some(({ isHome }) => isHome);
+    const candidates = (world()?.machines ?? []).filter(
+      ({ id, pool }) => pool === 'web' && dataOn(id).length > 0 && dataOn(id).every(staysPut) === isPinned,
+    );
+    if (candidates.length === 0 || !isCalm) return;
+    const { id } = dice.pick(candidates);
+    desk.say(`partition of ${id}`);
+    if (!isPinned) oracle.expectRescheduling(dataOn(id).filter((data) => !staysPut(data)));
+    await stage.actions.cutOff(cluster, id);
+    const healed = sim.clock.sleep(dice.between(30_000, 120_000), NEVER).then(() => stage.actions.heal(cluster, id));
+    isCalm = false;
+    await sim.clock.step(isPinned ? dice.between(0, 25_000) : 150_000);
+    if (isPinned) return;
+    await healed;
+    await rest();
+    const reported = JSON.stringify([desk.status()?.notices, desk.status()?.holds]);
+    for (const { service, place } of oracle.rescheduled())
+      if (!reported.split(/[^\w-]+/).includes(service))
+        report(
+          'D7',
+          sim.clock.now(),
+          `Docker started ${service} without its data on ${place.disk}, and no notice names it`,
+        );
+  }
+
   async function operate({ command, roll }: Extract<AuthorEvent, { kind: 'operate' }>): Promise<void> {
     const dice = diceOf(seededRandom(Math.floor(roll * 2 ** 32)));
     const { stacks = [], backups = [] } = desk.status() ?? {};
@@ -220,7 +245,8 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
       if (held?.state !== 'Held') return;
       await (dice.chance(0.5) && held.change ? confirm(held, true) : desk.request('retry', 'retry', {}));
       await rest(() => current()?.because !== held.because);
-    } else if (command === 'restore' && saved.length > 0) await restore(dice.pick(saved).service, false);
+    } else if (command === 'partition' || command === 'lose-node') await partition(dice, command === 'partition');
+    else if (command === 'restore' && saved.length > 0) await restore(dice.pick(saved).service, false);
     else if (command === 'move' && movable.length > 0 && hasBackups) {
       const { stack, key } = dice.pick(movable);
       const [service, to] = [`${stack}_${key}`, dice.pick(world()?.machines ?? []).id];
@@ -257,7 +283,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   return {
     async perform(event: AuthorEvent): Promise<{ readonly what: string }> {
       if (!world()?.journal)
-        await sim.worlds.change(cluster, null, new AbortController().signal, (draft) => {
+        await sim.worlds.change(cluster, null, NEVER, (draft) => {
           if (draft.world) draft.world.journal = { events: [], running: [] };
         });
       if (event.kind === 'change-files') return { what: edit(event.edit, event.roll) };

@@ -16,6 +16,7 @@ const ABOUT: About = {
   'the files are reverted': happens('the files are reverted', 100),
   'a stack is rolled back': happens('skep rollback', 100),
   'a service is restored': happens('skep restore', 20),
+  'a worker is cut off': happens('partition of', 50),
   'a service is moved': happens('skep move', 20),
   ...Object.fromEntries(Object.keys(EDITS).map((name) => [`edit ${name}`, happens(`edit ${name}:`, 2)])),
 };

@@ -43,6 +43,7 @@ export function generateEditScenario(seed: number): Scenario {
       events.push({ kind: 'commit', reaction: 'follow' });
       change(pick(['add-again', 'add-again-with-major-version']));
     }
+    if (hasFaults && chance(0.3)) events.push({ kind: 'operate', command: 'partition', roll: roll() });
     for (let n = pick([1, 1, 2, 3]); n > 0; n -= 1)
       change(pick(Object.keys(isHarmless || chance(0.3) ? HARMLESS : HARMFUL)));
     if (hasFaults && chance(0.6)) events.push(pick(FAULTS)(dice));
@@ -50,6 +51,7 @@ export function generateEditScenario(seed: number): Scenario {
     if (chance(0.3))
       events.push({ kind: 'operate', command: pick(['rollback', 'rollback', 'move', 'restore']), roll: roll() });
   }
+  if (hasFaults && chance(0.5)) events.push({ kind: 'operate', command: 'lose-node', roll: roll() });
   const document = { apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name: 'alpha', labels: {} }, spec };
   return {
     ...{ seed, files: { 'alpha.yaml': JSON.stringify(document) }, stackOptions },

@@ -15,6 +15,7 @@ export const EDIT_INVARIANTS = {
   D4: 'a database opens only files of its own product, major version and C library',
   D5: 'data that had backups can still be backed up',
   D6: 'a harmless commit deploys without a hold',
+  D7: 'a service that Docker starts without its volume is reported',
 } as const;
 
 export type Report = (invariant: keyof typeof EDIT_INVARIANTS, at: number, why: string) => void;
@@ -25,6 +26,7 @@ export type Decision = 'other data' | 'other format' | 'older data' | 'no backup
 interface Opened {
   readonly service: string;
   readonly image: string;
+  readonly machine: string;
   readonly role: RoleLabels;
   readonly place: Place;
 }
@@ -54,6 +56,8 @@ export function createOracle(report: Report) {
   /** Data → the dataset of its newest backup, and when that was taken. */
   const backups = new Map<string, { readonly dataset: number; readonly at: number }>();
   const decisions = new Set<string>();
+  /** The data that Docker may start services without, and the containers that it has started so. */
+  const [rescheduling, strays] = [new Set<string>(), new Map<string, Opened>()];
   let [datasets, replayed] = [0, 0];
   const consume = (data: string, decision: Decision): boolean => decisions.delete(`${data} ${decision}`);
 
@@ -96,11 +100,16 @@ export function createOracle(report: Report) {
   }
 
   function start(event: Extract<JournalEvent, { kind: 'start' }>): void {
-    const { service, spec, task, at } = event;
+    const { service, spec, task, at, machine } = event;
     const role = roleOf(spec);
     if (!role) return;
     const place = placeOf(event, role);
-    const opened = { service, image: spec.Image, role, place };
+    const opened = { service, image: spec.Image, machine, role, place };
+    if (rescheduling.has(role.data)) {
+      const { place: home } = latest.get(role.data) ?? opened;
+      if (home.disk !== place.disk && role.use !== 'reader' && !place.source.startsWith('/')) strays.set(task, opened);
+      return;
+    }
     checkNeighbors(opened, at);
     running.set(task, opened);
     placesByService.set(service, place);
@@ -123,6 +132,7 @@ export function createOracle(report: Report) {
   function exit(task: string): void {
     const opened = running.get(task);
     running.delete(task);
+    strays.delete(task);
     const found = opened && opened.role.use !== 'reader' ? storage.read(opened.place) : undefined;
     if (!opened || !found) return;
     const contents = { ...found, writes: found.writes + 1 };
@@ -157,6 +167,15 @@ export function createOracle(report: Report) {
     },
     /** The decisions that were not used lapse when the files are reverted or deployed. */
     forgetDecisions: (): void => decisions.clear(),
+    /** From now on, the oracle only notes where the users of this data start. */
+    expectRescheduling(names: readonly string[]): void {
+      for (const data of names) {
+        rescheduling.add(data);
+        backups.delete(data);
+      }
+    },
+    rescheduled: (): readonly Opened[] => [...strays.values()],
+    running: (): readonly Opened[] => [...running.values()],
     latest: (data: string): Latest | undefined => latest.get(data),
     /** The data that has had a backup and is in use, with the names of its services. */
     backedUp: (): readonly { readonly data: string; readonly services: readonly string[] }[] =>

@@ -1,0 +1,82 @@
+import { describe, expect, it } from 'vitest';
+import type { DataAction } from '../../../src/model/data/data-work.ts';
+import type { MachineId } from '../../../src/model/ids.ts';
+import type { JournalEvent } from '../../../src/providers/simulated/world.ts';
+import { createOracle, type Decision } from '../search/edits/oracle.ts';
+
+const DATABASE = {
+  ...{ service: 'shop_db', machine: 'w1', image: 'postgres:17', env: [] as string[] },
+  ...{ source: 'shop_data', target: '/var/lib/postgresql/data', data: 'orders', use: 'server', guarded: 'true' },
+};
+const FILES = { image: 'web', target: '/files', use: 'writer', guarded: 'false' };
+
+function start(task: string, changes: Partial<typeof DATABASE> = {}): JournalEvent {
+  const { service, machine, image, env, source, ...role } = { ...DATABASE, ...changes };
+  const spec = {
+    ...{ Image: image, Env: env, Labels: { ...role, key: 'data', unsaved: 'false' } },
+    Mounts: [{ Type: 'volume', Source: source, Target: role.target }],
+  };
+  return { kind: 'start', at: 0, task, service, machine: machine as MachineId, spec };
+}
+const exit = (task: string): JournalEvent => ({ kind: 'exit', at: 0, task });
+const work = (machine: string, act: DataAction): JournalEvent => ({
+  ...{ kind: 'work', at: 0, id: 'job', service: 'shop_db', snapshot: 'snapshot' },
+  ...{ machine: machine as MachineId, act },
+});
+
+const sources = ['shop_data'];
+const COPY = work('w1', { kind: 'copy', sources, round: 'last' });
+const LOAD = work('w2', { kind: 'restore', way: 'files', backup: 'snapshot', sources, mark: 'm', bytes: 1 });
+const DUMP = work('w1', { kind: 'backup', way: 'postgres' });
+const RESTORE = [
+  work('w1', { kind: 'stage', way: 'postgres', backup: 'snapshot', sources, mark: 'm', bytes: 1 }),
+  work('w1', { kind: 'swap', sources, mark: 'm' }),
+];
+const restartWith = (changes: Partial<typeof DATABASE>) => [start('a'), exit('a'), start('b', changes)];
+
+function violationsIn(events: readonly JournalEvent[], decision?: Decision): readonly string[] {
+  const found: string[] = [];
+  const oracle = createOracle((invariant) => void found.push(invariant));
+  if (decision) oracle.decide('orders', decision);
+  oracle.follow(events);
+  return found;
+}
+
+describe('the oracle of datasets', () => {
+  it.each<[string, string, JournalEvent[]]>([
+    ['a second server', 'D1', [start('a'), start('b', { service: 'shop_database' })]],
+    ['a start on another node', 'D2', restartWith({ machine: 'w2' })],
+    ['a reader on another node', 'D2', restartWith({ machine: 'w2', use: 'reader' })],
+    [
+      'a move that copied before the last write',
+      'D2',
+      [start('a'), COPY, exit('a'), LOAD, start('b', { machine: 'w2' })],
+    ],
+    ['another volume', 'D3', restartWith({ source: 'shop_new' })],
+    ["a mount that the image's VOLUME hides", 'D3', restartWith({ target: '/var/lib/postgresql' })],
+    ['another PGDATA', 'D3', restartWith({ env: ['PGDATA=/var/lib/postgresql/data/pg'] })],
+    ['a restore that nobody asked for', 'D3', [start('a'), DUMP, exit('a'), ...RESTORE, start('b')]],
+    ['another major version', 'D4', restartWith({ image: 'postgres:16' })],
+    ['another C library', 'D4', restartWith({ image: 'postgres:17-alpine' })],
+  ])('reports %s', (_, invariant, events) => expect(violationsIn(events)).toEqual([invariant]));
+
+  it.each<[string, JournalEvent[]]>([
+    ['a renamed service', restartWith({ service: 'store_database' })],
+    ['a mount that moves with PGDATA', restartWith({ target: '/pg', env: ['PGDATA=/pg'] })],
+    ['a complete move', [start('a'), exit('a'), COPY, LOAD, start('b', { machine: 'w2' })]],
+    [
+      'an upgrade from a final dump',
+      [start('a'), exit('a'), DUMP, ...RESTORE, start('b', { image: 'postgres:18', target: '/var/lib/postgresql' })],
+    ],
+    ['two writers of files', [start('a', FILES), start('b', FILES)]],
+    ['a new volume for unguarded files', [start('a', FILES), exit('a'), start('b', { ...FILES, source: 'shop_new' })]],
+  ])('accepts %s', (_, events) => expect(violationsIn(events)).toEqual([]));
+
+  it('lets a decision excuse one start of one role', () => {
+    expect(violationsIn(restartWith({ source: 'shop_new' }), 'other data')).toEqual([]);
+    expect(violationsIn([...restartWith({ source: 'shop_new' }), exit('b'), start('c')], 'other data')).toEqual(['D3']);
+    const other = [start('a', { data: 'users' }), exit('a'), start('b', { data: 'users', source: 'shop_new' })];
+    expect(violationsIn(other, 'other data')).toEqual(['D3']);
+    expect(violationsIn([start('a'), start('b')], 'other data')).toEqual(['D1']);
+  });
+});
