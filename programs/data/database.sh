@@ -25,6 +25,21 @@ report_rows() {
     END { printf "{\"of\":\"rows\",\"count\":%.0f,\"tables\":{%s}}", count, tables }')"
 }
 
+# Reports the replication slots and subscriptions of the task's PostgreSQL server, as DataResult.replication.
+report_replication() {
+  in_task query <"$SCRIPTS/postgres-replication.sql" >"$TMPDIR/replication" ||
+    fail "could not list the replication slots and subscriptions: $(client_error)"
+  report replication "{\"slots\":[$(replication_names slot)],\"subscriptions\":[$(replication_names subscription)]}"
+}
+
+replication_names() {
+  local name separator=''
+  sed -n "s/^$1 //p" "$TMPDIR/replication" | while IFS= read -r name; do
+    printf '%s%s' "$separator" "$(json_string "$name")"
+    separator=,
+  done
+}
+
 # Clients print the cause first, followed by hints and consequences.
 client_error() {
   grep -m 1 -E 'ERROR|FATAL|[Ee]rror' "$TMPDIR/client-errors" || tail -n 1 "$TMPDIR/client-errors"

@@ -38,6 +38,12 @@ in_each_database() {
 # Standard input is postgres-count.sql.
 count_rows() { in_each_database; }
 
+# Prints "EXTENSION DATABASE" for each installed extension. A dump also covers template1.
+list_extensions() {
+  local sql="SELECT extname || ' ' || current_database() FROM pg_extension"
+  echo "$sql" | query && echo "$sql" | in_each_database
+}
+
 query_data_directory() { echo 'SHOW data_directory' | query; }
 
 # Prints SQL that recreates the accounts. Standard input is postgres-accounts.sql.

@@ -7,6 +7,7 @@
 # SKEP_STAGED          and, except in a restore test, SKEP_JOURNAL: see staging.sh
 # SKEP_DROP_DATABASES  if set, the restore does not refuse to leave databases or accounts behind
 # SKEP_IS_UPGRADE      if set, the dump has the final state of the stopped service, so the live server is not consulted
+# SKEP_CHECK_UPGRADE   if set, no dump is loaded: the twin has a new version, which must have the live server's extensions
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
 . "${0%/*}/database.sh"
@@ -54,6 +55,7 @@ END
 # Reads the dump's file name and size, and whether the snapshot is of another service or cluster.
 inspect_snapshot() {
   local snapshot
+  [ -z "${SKEP_CHECK_UPGRADE-}" ] || return 0
   snapshot=$(restic --json --quiet --no-cache --no-lock snapshots "$SKEP_SNAPSHOT") || exit
   dump_path=$(printf %s "$snapshot" | sed -n 's/.*"paths":\["\([^"]*\)".*/\1/p')
   [ -n "$dump_path" ] || fail "the repository has no snapshot $SKEP_SNAPSHOT"
@@ -91,6 +93,22 @@ check_databases() {
   missing=$(awk 'FILENAME == ARGV[1] { restored[$0]; next } !($0 in restored) { printf "%s%s", count++ ? ", " : "", $0 }' \
     "$TMPDIR/databases" "$TMPDIR/live-databases")
   [ -z "$missing" ] || refuse "the backup does not contain these databases: $missing. Add --drop-databases to restore anyway; they then remain only in the replaced data"
+}
+
+inspect_live_server() {
+  [ -n "${SKEP_TASK-}" ] || fail 'no task of the service is running'
+  report_replication
+  in_task list_extensions </dev/null >"$TMPDIR/live-extensions" || fail "could not list the extensions: $(client_error)"
+}
+
+check_extensions() {
+  local missing
+  step list_available_extensions
+  from_twin extensions >"$TMPDIR/extensions" || exit
+  missing=$(awk 'FILENAME == ARGV[1] { known[$0]; next }
+    !($1 in known) { known[$1]; printf "%s%s (used in the database %s)", count++ ? ", " : "", $1, substr($0, length($1) + 2) }' \
+    "$TMPDIR/extensions" "$TMPDIR/live-extensions")
+  [ -z "$missing" ] || fail "the new image lacks these extensions: $missing"
 }
 
 not_on_a_volume() {
@@ -149,8 +167,10 @@ replace_directory() {
 
 NEWLINE='
 '
-open_repository
+# The dump of an upgrade may be the first backup.
+open_repository ${SKEP_CHECK_UPGRADE:+create}
 [ -z "${SKEP_TASK-}" ] || cd "/proc/$SKEP_TASK/root" 2>/dev/null || SKEP_TASK=
+[ -z "${SKEP_CHECK_UPGRADE-}" ] || inspect_live_server
 progress 'starting a temporary database server'
 for_each "$SKEP_AREAS" seed_area
 connect_twin
@@ -176,6 +196,11 @@ if [ -d "$live_data" ]; then
   [ "$SKEP_WAY" != postgres ] || copy_included_directories "$live_data" "$staged_data" || exit
 fi
 step start
+
+if [ -n "${SKEP_CHECK_UPGRADE-}" ]; then
+  check_extensions
+  exit 0
+fi
 
 progress 'loading the dump'
 load_dump "$SKEP_SNAPSHOT" "$dump_path"

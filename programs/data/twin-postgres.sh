@@ -107,6 +107,10 @@ count() {
   archives=$(echo "SELECT 1 FROM pg_file_settings WHERE name = 'archive_mode' AND setting <> 'off'" | query)
 }
 
+list_available_extensions() {
+  echo 'SELECT name FROM pg_available_extensions' | must 'list the extensions' query >"$EXCHANGE/extensions" || exit
+}
+
 apply_accounts() { must 'carry over the accounts' query --set VERBOSITY=terse <"$EXCHANGE/accounts" >/dev/null; }
 
 stop() {

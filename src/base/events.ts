@@ -36,6 +36,8 @@ export const EVENTS = {
   SKP211: { level: 'info', text: 'stack changed' },
   SKP212: { level: 'info', text: 'request finished' },
   SKP213: { level: 'warn', text: 'service rolled back' },
+  SKP220: { level: 'warn', text: 'major upgrade is held' },
+  SKP221: { level: 'info', text: 'major upgrade started' },
 
   SKP301: { level: 'debug', text: 'step started' },
   SKP302: { level: 'info', text: 'step completed' },

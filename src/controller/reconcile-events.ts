@@ -9,6 +9,7 @@ import type { StatusFile } from '../model/status/status.ts';
 import { phaseLabelOf, untimedMessageOf } from '../model/status/summary.ts';
 import { describeStep } from '../model/step.ts';
 import type { StepResult } from './execute.ts';
+import { emitUpgradeEvents } from './upgrade-events.ts';
 
 /** Drift that recurs this many times is unlikely to be accidental. */
 const RECURRING_DRIFT_COUNT = 3;
@@ -79,6 +80,7 @@ export function emitReconcileEvents(
         : `${parseConvergence(change) ? 'reconciled' : change} in ${describeDuration(durationMs)}`;
     sink.emit('SKP207', { what: description, durationMs, result });
   }
+  emitUpgradeEvents(sink, before?.status, after.status);
   const previousActions = before?.status.done;
   for (const { at, what: description, why, request } of before ? (after.status.done ?? []) : []) {
     if (request === undefined || previousActions?.some((action) => action.at === at && action.what === description))

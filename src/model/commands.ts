@@ -61,6 +61,9 @@ export const SKEP = {
   undoRestore: (cluster: string, service: string) => `skep restore ${cluster} ${service} --undo`,
   /** @param change the digest of a held change. If omitted, confirms the cluster's deletion. */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),
+  confirmUpgrade: (cluster: string, change: string) => `skep confirm ${cluster} --upgrade ${change}`,
+  /** Deploys a new major version of a database without converting its data. */
+  confirmAsIs: (cluster: string, change: string) => `skep confirm ${cluster} --as-is ${change}`,
   connect: (cluster: string) => `skep connect ${cluster}`,
   /** Only for simulated clusters. */
   crash: (cluster: string) => `skep crash ${cluster}`,

@@ -26,7 +26,7 @@ interface HistoryProps {
  * Events whose details need no prefix: `“Room for the sale” by bob`, `as declared after 4s`, `moved db from w1 to w2`,
  * `pause by ada`.
  */
-const SELF_EXPLANATORY_EVENTS: readonly EventCode[] = ['SKP205', 'SKP207', 'SKP211', 'SKP212', 'SKP306'];
+const SELF_EXPLANATORY_EVENTS: readonly EventCode[] = ['SKP205', 'SKP207', 'SKP211', 'SKP212', 'SKP221', 'SKP306'];
 
 /** An event's text for the history list. */
 export const historyTextOf = ({ code, text }: LoggedEvent): string =>

@@ -48,9 +48,9 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     (await site.workspace.until('prod', what, ({ status }) => check(status), 240_000)).status;
   const heldWith = async (text: string) =>
     (await until(text, ({ stacks }) => stacks?.[0]?.state === 'Held' && stacks[0].because.includes(text))).stacks?.[0];
-  /** Runs the first command in the stack's message. */
+  /** Confirms without waiting for the result. upgrade-reports.test.ts runs the command that the hold shows. */
   const follow = (stack: Awaited<ReturnType<typeof heldWith>>) =>
-    skep(0, ...(/run skep ([\w -]+)/.exec(stack?.because ?? '')?.[1]?.split(' ') ?? []));
+    skep(0, 'confirm', 'prod', '--change', stack?.change ?? '');
 
   /** The client writes again, and the database has every row that it has confirmed. */
   async function expectNoLoss(skipped = 0): Promise<void> {
@@ -69,7 +69,7 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
         ?.because.split(/[;(]/)[0]
         ?.trim();
     const isNew = (phase: string | undefined): phase is string =>
-      phase !== undefined && !seen.includes(phase) && (seen.length > 0 || /^(stopping|dumping)/.test(phase));
+      phase !== undefined && !seen.includes(phase) && (seen.length > 0 || /^(checking|stopping|dumping)/.test(phase));
     const hasEnded = ({ stacks }: ClusterStatus) =>
       seen.length > 0 && ['Healthy', 'Held'].includes(stacks?.[0]?.state ?? '');
     for (;;) {

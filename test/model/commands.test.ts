@@ -26,6 +26,8 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   undoRestore: [SKEP.undoRestore('shop', 'shop_db')],
   crash: [SKEP.crash('shop')],
   confirm: [SKEP.confirm('shop'), SKEP.confirm('shop', 'a1b2')],
+  confirmUpgrade: [SKEP.confirmUpgrade('shop', 'a1b2')],
+  confirmAsIs: [SKEP.confirmAsIs('shop', 'a1b2')],
   connect: [SKEP.connect('shop')],
   create: [SKEP.create('shop', 'my clusters/old.yaml')],
   docker: [

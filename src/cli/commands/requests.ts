@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -15,6 +15,9 @@ interface Flags extends PathFlags {
   readonly reason?: string;
   readonly for?: number;
   readonly change?: string;
+  readonly upgrade?: string;
+  readonly asIs?: string;
+  readonly yesIKnow?: string;
 }
 
 /** A command that only queues an intent for the controller. */
@@ -25,6 +28,8 @@ interface IntentCommand {
   readonly options?: (command: Command) => Command;
   /** The intent applies only to the current version of the cluster spec. */
   readonly isTiedToSpec?: true;
+  /** Replaces the action for some options. Returns its exit code, or null for the usual action. */
+  readonly runInstead?: (name: string, flags: Flags, paths: Paths, context: CliContext) => Promise<number | null>;
   /** Validates the options and returns the intent fields that they set. */
   readonly extraFields?: (name: string, flags: Flags, paths: Paths) => Promise<Partial<IntentRequest>>;
   readonly successMessage: (name: string, intent: IntentRequest) => string;
@@ -40,7 +45,26 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
     description:
       'Confirm the deletion of a cluster whose spec was removed. With --change: confirm a held change. If there is nothing to confirm, list what is held and exit 2.',
     options: (command) =>
-      command.option('--change <digest>', 'confirm only this stack change; the hold shows the digest'),
+      command
+        .option('--change <digest>', 'confirm only this stack change; the hold shows the digest')
+        .addOption(
+          new Option(
+            '--upgrade <digest>',
+            'upgrade a database to the held major version, and wait for the result',
+          ).conflicts(['change', 'asIs']),
+        )
+        .addOption(
+          new Option(
+            '--as-is <digest>',
+            'deploy the held major version of a database without converting its data',
+          ).conflicts('change'),
+        )
+        .option('--yes-i-know <name>', 'with --as-is: skip the prompt by repeating the cluster name'),
+    async runInstead(name, { upgrade, asIs, yesIKnow }, paths, context) {
+      const { confirmAsIs, confirmUpgrade } = await import('../intents/confirm-upgrade.ts');
+      if (asIs !== undefined) return confirmAsIs(name, asIs, yesIKnow, paths, context);
+      return upgrade === undefined ? null : confirmUpgrade(name, upgrade, paths, context);
+    },
     async extraFields(name, { change }, paths) {
       if (change === undefined) {
         const { assertDeletionPending } = await import('../intents/expect-deletion.ts');
@@ -115,6 +139,7 @@ export const addRequests: AddCommand = ({ program, context, action }) => {
     description,
     options,
     isTiedToSpec,
+    runInstead,
     extraFields,
     successMessage,
     printWarnings,
@@ -127,6 +152,8 @@ export const addRequests: AddCommand = ({ program, context, action }) => {
           '../intents/submit-intent.ts'
         );
         await assertClusterKnown(name, paths);
+        const code = (await runInstead?.(name, flags, paths, context)) ?? null;
+        if (code !== null) return code;
         const intent: IntentRequest = {
           kind,
           reason: flags.reason ?? null,

@@ -41,7 +41,7 @@ const describeHolds = (name: string, { holds, stacks = [] }: ClusterStatus): rea
   ...stacks
     .filter(({ state }) => state === 'Held')
     .map(({ name: stack, because, change }) => {
-      const command = change === undefined ? '' : SKEP.confirm(name, change);
-      return `stack ${stack}: ${because}${because.includes(command) ? '' : `: ${command}`}`;
+      const command = change === undefined || because.includes(change) ? '' : `: ${SKEP.confirm(name, change)}`;
+      return `stack ${stack}: ${because}${command}`;
     }),
 ];

@@ -23,6 +23,7 @@ export function restoreSteps(
   const isRebuild = planned.some(({ backup }) => backup.state === 'AwaitingRestore');
   return [
     ...planned.flatMap((restore) => stepsOf(cluster, restore, flags, now)),
+    ...planned.flatMap(({ backup }) => describeLostUndo(cluster, backup)),
     ...(flags.dropDatabases ? ['Drop the databases that the backup lacks. They remain in the replaced data'] : []),
     ...(flags.ignoreErrors
       ? ['Skip the statements of the dump that fail. Rows or constraints may then be missing']
@@ -35,6 +36,13 @@ export function restoreSteps(
       : []),
   ];
 }
+
+const describeLostUndo = (cluster: string, { service, undoImage }: ServiceBackup): readonly string[] =>
+  undoImage === undefined
+    ? []
+    : [
+        `End the undo of the last change of the major version: ${service} can then no longer return to ${undoImage}. The files of that version remain, see: ${SKEP.listReplaced(cluster)}`,
+      ];
 
 function stepsOf(
   cluster: string,
@@ -96,7 +104,7 @@ export const undoSteps = (backup: ServiceBackup, restoredFrom: number): readonly
     ? `Undo the restore of ${backup.service} from the backup taken at ${formatUtcTime(restoredFrom)}`
     : `Undo the change of the major version of ${backup.service}, and run ${backup.undoImage} again. Revert the compose file too`,
   `Stop ${describeAffectedServices(backup)}, swap the replaced data back in, and restart. Clients are disconnected`,
-  `${backup.service} loses all changes made since then. They are kept as replaced data`,
+  `${backup.service} loses all changes made since ${backup.replacedAt ? formatUtcTime(Date.parse(backup.replacedAt)) : 'then'}. They are kept as replaced data`,
   ...(backup.way === 'files' ? [] : [REPLICA_WARNING]),
 ];
 

@@ -41,9 +41,13 @@ export function workErrorOf({ id }: RecordedWork, { data }: Situation): string |
   return helper?.id === id && helper.result === null ? (helper.trouble ?? null) : null;
 }
 
-export function startWorkSteps({ id, service, act, machine }: RecordedWork, { data }: Situation): readonly Step[] {
+export function startWorkSteps(
+  { id, service, act, machine }: RecordedWork,
+  { data }: Situation,
+  why = 'it is due',
+): readonly Step[] {
   if (!data?.helper.ok || data.helper.value?.id === id) return [];
-  return [{ kind: 'begin-data-work', machine, work: { id, service, act }, why: 'it is due' }];
+  return [{ kind: 'begin-data-work', machine, work: { id, service, act }, why }];
 }
 
 /** An unreachable machine keeps the container until the next work there. */

@@ -28,6 +28,8 @@ export function backupsOf({ plan, before, desired }: StatusInput): Backups {
       restoreTo,
       sharedWith,
       warnings,
+      replacedAt,
+      upgrade,
       ...backup
     }) => ({
       ...backup,
@@ -38,6 +40,8 @@ export function backupsOf({ plan, before, desired }: StatusInput): Backups {
       ...(restorable.length > 0 && { restorable: restorable.map(isoTime) }),
       ...(way !== null && { way }),
       ...(restored !== null && { restored: isoTime(restored) }),
+      ...(replacedAt !== undefined && { replacedAt: isoTime(replacedAt) }),
+      ...(upgrade && { upgrade: { ...upgrade, at: isoTime(upgrade.at) } }),
       ...(proof && { restore: { ...proof, at: isoTime(proof.at) } }),
       ...(node !== null && { node }),
       ...(restoreTo !== null && { restoreTo }),

@@ -6,10 +6,18 @@ import type { StatusInput } from './status-input.ts';
 
 type RecentAction = NonNullable<ClusterStatus['done']>[number];
 
-/** The results of the last requested move and restores. Read from the record, so they survive a crash. */
+/** The results of the last requested move, restores and upgrades. Read from the record, so they survive a crash. */
 export function finishedRequestsOf(record: StatusInput['record']): readonly RecentAction[] {
-  const { move, results = [] } = record?.backups ?? {};
-  return [...(move?.phase === 'over' ? [finishedMoveEntry(move)] : []), ...results.flatMap(finishedRestoreEntries)];
+  const { move, results = [], services = {} } = record?.backups ?? {};
+  return [
+    ...(move?.phase === 'over' ? [finishedMoveEntry(move)] : []),
+    ...results.flatMap(finishedRestoreEntries),
+    ...Object.entries(services).flatMap(([service, { upgraded }]): readonly RecentAction[] => {
+      if (!upgraded) return [];
+      const what = `${upgraded.hasSucceeded ? 'upgraded' : 'did not upgrade'} ${service}`;
+      return [{ at: isoTime(upgraded.at), what, why: upgraded.message, request: 'Upgrade' }];
+    }),
+  ];
 }
 
 function finishedMoveEntry(move: Move): RecentAction {

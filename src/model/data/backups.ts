@@ -4,7 +4,7 @@ import { moveSchema } from './move.ts';
 import { operationSchema, requestResultSchema } from './operation.ts';
 import { workSchema } from './recorded-work.ts';
 import { BACKUP_METHODS, type BackupMethodName, type Snapshot } from './snapshot.ts';
-import { databaseSetupSchema } from './version-change.ts';
+import { databaseSetupSchema, replicationSchema } from './version-change.ts';
 
 /** The persisted backup state of a cluster. Times are in ms since the epoch. */
 
@@ -100,8 +100,16 @@ const serviceSchema = z.object({
       notRestored: optional(recordedSnapshotSchema),
       /** What the service ran on the replaced data, if that was another major version. */
       setup: optional(databaseSetupSchema),
+      /** When the data was replaced. Omitted by skep 0.7. */
+      at: optional(z.number()),
     }),
   ),
+  /** What the last check of a major upgrade found. `hash` is that of the declared service. */
+  upgradeCheck: optional(
+    z.object({ hash: z.string(), replication: optional(replicationSchema), problem: optional(z.string()) }),
+  ),
+  /** How the last major upgrade ended. */
+  upgraded: optional(z.object({ at: z.number(), hasSucceeded: z.boolean(), message: z.string() })),
   /** While the service awaits a restore: the repository when the wait began, and whether skep has seen a backup since. */
   awaits: optional(z.object({ repository: z.string(), hadBackup: z.boolean() })),
   /** The node on which a swap was interrupted and could not be completed. Only a restore starts the service again. */
@@ -155,6 +163,14 @@ export interface BackupState {
   readonly restorable: readonly number[];
   readonly restored: number | null;
   readonly undoImage?: string;
+  /** When the last restore, undo or upgrade replaced the data. */
+  readonly replacedAt?: number;
+  /** The running or last major upgrade. */
+  readonly upgrade?: {
+    readonly state: 'Running' | 'Succeeded' | 'Failed';
+    readonly at: number;
+    readonly message: string;
+  };
   readonly node: string | null;
   readonly restoreTo: string | null;
   readonly sharedWith: readonly string[];

@@ -2,6 +2,7 @@ import type { Result } from '../../base/result.ts';
 import type { MachineId } from '../ids.ts';
 import type { Problem } from '../problem.ts';
 import type { BackupMethodName, DatabaseMethodName, Snapshot } from './snapshot.ts';
+import type { Replication } from './version-change.ts';
 
 /**
  * Work on one service's data. It runs in a restic container on one node, and continues if skep exits. It contains no
@@ -32,7 +33,13 @@ export type DataAction =
       readonly countRows?: true;
     }
   /** The restore test: does what `stage` does, with the same code, and then removes the staged data. */
-  | { readonly kind: 'prove'; readonly way: BackupMethodName; readonly backup: string }
+  | {
+      readonly kind: 'prove';
+      readonly way: BackupMethodName;
+      readonly backup: string;
+      /** Load nothing. Check that this version starts with the live server's configuration, and has its extensions. */
+      readonly upgrade?: NonNullable<Stage['upgrade']>;
+    }
   | Stage
   | Swap
   /** Removes the staged data of a restore that will not be swapped in. Succeeds when there is none. */
@@ -134,11 +141,11 @@ export const COPY_ROUNDS = ['first', 'again', 'last'] as const;
 export function describeWork({ service, act }: DataWork): string {
   switch (act.kind) {
     case 'backup':
-      return `back up ${service}`;
+      return act.isolated ? `dump the old version of ${service}` : `back up ${service}`;
     case 'restore':
       return `restore ${service}`;
     case 'stage':
-      return `stage a backup of ${service}`;
+      return act.upgrade ? `load the dump of ${service} into its new version` : `stage a backup of ${service}`;
     case 'swap':
       return `swap the data of ${service}`;
     case 'discard':
@@ -150,7 +157,9 @@ export function describeWork({ service, act }: DataWork): string {
     case 'undo':
       return `revert the restore of ${service}`;
     case 'prove':
-      return `run a restore test on the latest backup of ${service}`;
+      return act.upgrade
+        ? `check whether ${service} can be upgraded`
+        : `run a restore test on the latest backup of ${service}`;
     case 'forget':
       return `remove ${act.backups.length} old backup${act.backups.length === 1 ? '' : 's'} of ${service}`;
   }
@@ -207,6 +216,8 @@ export interface DataResult {
    * stopped at an error has only those seen so far.
    */
   readonly loadErrors?: { readonly count: number; readonly lines: readonly string[] };
+  /** With the check and the dump of an upgrade: what the old server has. */
+  readonly replication?: Replication;
   /** With a `backup` of a database: its data directory, if that is on no named volume or bind mount. */
   readonly volatileDirectory?: string;
   /** The service's snapshots in the repository, oldest first. Omitted if the repository did not list them. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { actionSchema, machineSchema } from './recorded-work.ts';
-import { databaseSetupSchema } from './version-change.ts';
+import { databaseSetupSchema, replicationSchema } from './version-change.ts';
 
 /** The backup, restore, restore test or pruning in progress. A cluster runs one at a time. */
 
@@ -66,6 +66,13 @@ const upgradeSchema = z.object({
   dump: z.exactOptional(actionSchema),
   /** What the old version counted. `digest` covers the row count of each table. */
   rows: z.exactOptional(z.object({ count: z.int(), tables: z.int(), digest: z.string() })),
+  /** The confirmed change: the hash of the declared service, and both versions. Omitted for an undo, and by skep 0.7. */
+  change: z.exactOptional(z.object({ hash: z.string(), from: z.string(), to: z.string() })),
+  /** What the old version had when it was dumped. */
+  replication: z.exactOptional(replicationSchema),
+  /** When the service was told to stop, and when it was started again. */
+  stoppedAt: z.exactOptional(z.number()),
+  resumedAt: z.exactOptional(z.number()),
 });
 
 /**
@@ -103,6 +110,8 @@ const maintenanceSchema = z.object({
   ...common,
   kind: z.enum(['verify', 'prune']),
   phase: z.enum(['run', 'finish']),
+  /** Set if this checks a held upgrade instead of a backup: the hash of the declared service. */
+  checksUpgrade: z.exactOptional(z.string()),
 });
 
 export const operationSchema = z.discriminatedUnion('kind', [backupSchema, restoreSchema, maintenanceSchema]);
@@ -114,6 +123,16 @@ export type MaintenanceOperation = Readonly<z.output<typeof maintenanceSchema>>;
 export type StoppedService = Readonly<z.output<typeof stoppedSchema>>;
 export type RequestRef = Readonly<z.output<typeof requestSchema>>;
 export type RequestResult = Readonly<z.output<typeof requestResultSchema>>;
+
+/** Whether an operation is a confirmed major upgrade, including its return to the old version. An undo has a request. */
+export const isUpgrade = (
+  operation: Operation | undefined,
+): operation is RestoreOperation & Required<Pick<RestoreOperation, 'upgrade'>> =>
+  operation?.kind === 'restore' && operation.upgrade !== undefined && !operation.request;
+
+/** Whether an upgrade is in its first step, in which the service still runs. */
+export const isCheckingUpgrade = (operation: Operation): boolean =>
+  isUpgrade(operation) && operation.phase === 'stage' && !operation.stage;
 
 /** The services that the operation keeps stopped. Nothing else may change or start them. */
 export function servicesStoppedBy(operation: Operation | undefined): readonly string[] {

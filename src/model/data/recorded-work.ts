@@ -7,6 +7,13 @@ import { BACKUP_METHODS } from './snapshot.ts';
 const sources = z.array(z.string()).readonly();
 const database = z.enum(['postgres', 'mysql']);
 const flag = z.exactOptional(z.literal(true));
+const upgrade = z.exactOptional(
+  z.object({
+    image: z.string(),
+    targets: z.exactOptional(z.record(z.string(), z.string())),
+    dataDirectory: z.exactOptional(z.string()),
+  }),
+);
 
 export const machineSchema = z.string().transform((text) => text as MachineId);
 
@@ -21,7 +28,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
     countRows: flag,
     isolated: flag,
   }),
-  z.object({ kind: z.literal('prove'), way: z.enum(BACKUP_METHODS), backup: z.string() }),
+  z.object({ kind: z.literal('prove'), way: z.enum(BACKUP_METHODS), backup: z.string(), upgrade }),
   z.object({
     kind: z.literal('stage'),
     way: z.enum(BACKUP_METHODS),
@@ -32,13 +39,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
     dropDatabases: flag,
     exclude: z.exactOptional(sources),
     ignoreErrors: flag,
-    upgrade: z.exactOptional(
-      z.object({
-        image: z.string(),
-        targets: z.exactOptional(z.record(z.string(), z.string())),
-        dataDirectory: z.exactOptional(z.string()),
-      }),
-    ),
+    upgrade,
   }),
   z.object({ kind: z.literal('swap'), sources, mark: z.string(), undoes: z.exactOptional(z.string()) }),
   z.object({ kind: z.literal('discard'), sources, mark: z.string() }),

@@ -11,6 +11,13 @@ export const databaseSetupSchema = z.object({
 });
 export type DatabaseSetup = Readonly<z.output<typeof databaseSetupSchema>>;
 
+/** What a dump and load of PostgreSQL does not preserve. A subscription is named `database.subscription`. */
+export const replicationSchema = z.object({
+  slots: z.array(z.string()).readonly(),
+  subscriptions: z.array(z.string()).readonly(),
+});
+export type Replication = Readonly<z.output<typeof replicationSchema>>;
+
 /** A stack's files declare another major version of a database than the one that has written its data. */
 const versionChangeSchema = z.object({
   /** The hash of the declared service. */

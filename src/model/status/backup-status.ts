@@ -40,6 +40,15 @@ export const backupSchema = z.strictObject({
     .string()
     .optional()
     .describe('After a change of the major version: the image that skep restore --undo returns to'),
+  replacedAt: time('When a restore, an undo or an upgrade last replaced the data; if absent: unknown').optional(),
+  upgrade: z
+    .strictObject({
+      state: z.enum(['Running', 'Succeeded', 'Failed']).describe('Succeeded: the new version was seen running'),
+      at: time('When it started, or when it ended'),
+      message: z.string().describe('The versions, and then the result, the downtime and the replaced data'),
+    })
+    .optional()
+    .describe('The running or last major upgrade of PostgreSQL; if absent: none'),
   snapshot: snapshotSchema().optional().describe('The last good backup; if absent: none is known'),
   notRestored: snapshotSchema()
     .optional()

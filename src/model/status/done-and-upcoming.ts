@@ -11,7 +11,7 @@ export const doneSchema = z.strictObject({
   what: z.string().describe('What skep did, e.g. `restarted m2`'),
   why: z.string().describe('Purpose of the action, or why it failed; if empty: `what` is sufficient'),
   request: z
-    .enum(['Move', 'Restore'])
+    .enum(['Move', 'Restore', 'Upgrade'])
     .optional()
     .describe('The operator request behind the action; if absent: it was automatic'),
   others: z.int().optional().describe('Number of similar actions directly before; if absent: none'),

@@ -118,7 +118,7 @@ const stack = z.strictObject({
     .string()
     .optional()
     .describe(
-      'The value for skep confirm NAME --change that deploys a new major version of a database without an upgrade; if absent: none is held',
+      'The value for skep confirm NAME --as-is, which deploys a new major version of a database without an upgrade; if absent: none is held',
     ),
   deployment: deploymentStatusSchema.optional().describe('The deployment of its current files; if absent: unknown'),
   lastHealthy: z

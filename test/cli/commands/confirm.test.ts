@@ -84,3 +84,50 @@ describe('skep confirm --change with a running controller', () => {
     expect([await exited, stderr.text()]).toEqual([0, expect.stringContaining('still held')]);
   });
 });
+
+describe('skep confirm for a held major version', () => {
+  const digests = { change: 'a1b2', alternativeChange: 'c3d4' };
+  const held = { name: 'shop', state: 'Held', because: 'major version', ...digests, ...STACK } as const;
+  const backup = { service: 'shop_db', state: 'Good', because: '', lastGoodAt: null, bytes: null } as const;
+
+  it.each([
+    [['--upgrade', 'c3d4'], 'belongs to --as-is'],
+    [['--as-is', 'a1b2', '--yes-i-know', 'demo'], 'belongs to --upgrade'],
+    [['--upgrade', 'ffff'], 'no held change'],
+    [['--upgrade', 'a1b2', '--as-is', 'c3d4'], 'cannot be used with'],
+  ])('rejects %j', async (flags, reason) => {
+    const { run, stderr, isConfirmed } = await cluster(SPEC, { stacks: [held] });
+    expect([await run('confirm', 'demo', ...flags), isConfirmed()]).toEqual([2, false]);
+    expect(stderr.text()).toContain(reason);
+  });
+
+  it('deploys the files as they are only after a prompt', async () => {
+    const { run, stdout, isConfirmed } = await cluster(SPEC, { stacks: [held] });
+    const asIs = SKEP.confirmAsIs('demo', 'c3d4').split(' ').slice(1);
+    expect([await run(...asIs), isConfirmed()]).toEqual([1, false]);
+    expect(stdout.text()).toContain(SKEP.confirmUpgrade('demo', 'a1b2'));
+    expect([await run(...asIs, '--yes-i-know', 'demo'), isConfirmed()]).toEqual([0, true]);
+  });
+
+  it.each(['a1b2', 'c3d4'])('still accepts --change %s', async (digest) => {
+    const { run, isConfirmed } = await cluster(SPEC, { stacks: [held] });
+    expect([await run('confirm', 'demo', '--change', digest), isConfirmed()]).toEqual([0, true]);
+  });
+
+  it.each([
+    [0, 'Succeeded', { state: 'Healthy' }],
+    [1, 'Succeeded', { state: 'Healthy', hash: 'reverted' }],
+    [1, 'Failed', { state: 'Held', change: 'e5f6' }],
+  ] as const)('exits %i once the upgrade has %s and the stack is %j', async (code, state, end) => {
+    const { dir, run, clock, stdout } = await cluster(SPEC, { stacks: [held] });
+    await putController(dir);
+    const exited = run(...SKEP.confirmUpgrade('demo', 'a1b2').split(' ').slice(1));
+    for (const upgrade of [{ state: 'Running', message: '' } as const, { state, message: 'the result' }]) {
+      await expect.poll(() => clock.sleepers()).toBe(1);
+      const stacks = [{ name: 'shop', because: '', ...STACK, ...end }];
+      await putStatus(dir, aStatus('demo', { stacks, backups: [{ ...backup, upgrade: { ...upgrade, at: since } }] }));
+      await clock.step(250);
+    }
+    expect([await exited, stdout.text()]).toEqual([code, expect.stringContaining('shop_db: the result')]);
+  });
+});

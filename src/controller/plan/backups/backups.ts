@@ -1,6 +1,7 @@
 import type { BackupState, BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
 import {
+  isUpgrade,
   type Operation,
   type RequestRef,
   type RequestResult,
@@ -24,6 +25,8 @@ import { msUntilDue, nextRoutine } from './schedule.ts';
 import { statesOf } from './state.ts';
 import type { PhaseInput, Transition } from './transition.ts';
 import { adoptWork, endAbandonedRestores, entryForRepository, entryForSwarm } from './upgrade.ts';
+import { nextUpgradeCheck } from './upgrade-check.ts';
+import { afterUpgrade } from './upgrade-result.ts';
 
 /** The backup steps for a cluster, and the backup state of each service. */
 export interface BackupsPlan {
@@ -105,7 +108,7 @@ function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecisi
   if (upgrade) return apply(backups, upgrade, situation);
   const released = releaseSteps(backups.services, situation);
   if (released.length > 0) return { steps: released, note: backups, requeueAfterMs: POLL_MS.requested };
-  const routine = nextRoutine(backups.services, declared, situation);
+  const routine = nextUpgradeCheck(backups.services, situation) ?? nextRoutine(backups.services, declared, situation);
   return routine
     ? apply(backups, routine, situation)
     : { steps: [], note: backups, requeueAfterMs: idleMs(backups, situation) };
@@ -127,9 +130,13 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
     const results =
       request &&
       withResult(backups, request, service, outcomeOf(operation, entry, situation.record.cluster), situation.now);
+    const upgraded = isUpgrade(operation) &&
+      service in idle.services && {
+        [service]: afterUpgrade(entry, operation, situation.record.cluster, situation.now),
+      };
     return {
       steps: cleanupWorkSteps(operation, situation),
-      note: { ...idle, ...(results && { results }) },
+      note: { ...idle, services: { ...idle.services, ...upgraded }, ...(results && { results }) },
       requeueAfterMs: POLL_MS.next,
     };
   }
@@ -141,9 +148,16 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
     : transitionOf(operation, input);
   const decided = apply(backups, { next: operation, ...transition }, situation);
   if (transition.work !== undefined || (transition.next ?? operation).phase !== operation.phase) return decided;
-  const startSteps = work && result === null ? startWorkSteps(work, situation) : [];
-  const pace = servicesStoppedBy(operation).length > 0 ? 'stopped' : operation.request ? 'requested' : 'routine';
+  const startSteps = work && result === null ? startWorkSteps(work, situation, reasonOf(operation)) : [];
+  const pace = servicesStoppedBy(operation).length > 0 ? 'stopped' : reasonOf(operation) ? 'requested' : 'routine';
   return { ...decided, steps: [...decided.steps, ...startSteps], requeueAfterMs: POLL_MS[pace] };
+}
+
+/** Why an operation runs. Undefined for routine work. */
+function reasonOf(operation: Operation): string | undefined {
+  if (operation.request) return 'it was requested';
+  if (isUpgrade(operation)) return 'its major upgrade was confirmed';
+  return 'checksUpgrade' in operation ? 'its major upgrade is held' : undefined;
 }
 
 /**

@@ -3,8 +3,9 @@ import type { DataResult, RestoreTestCounts } from '../../../model/data/data-wor
 import type { MaintenanceOperation } from '../../../model/data/operation.ts';
 import { withDumpErrors } from './dump-errors.ts';
 import type { PhaseInput, Transition } from './transition.ts';
+import { withUpgradeCheck } from './upgrade-check.ts';
 
-/** The restore test and pruning. Each runs in one container and does not affect the service. */
+/** The restore test, the check of a held upgrade, and pruning. Each runs in one container and does not affect the service. */
 
 /** Limits the size of the record: row counts are kept for this many of the largest tables. */
 const MAX_TABLES = 300;
@@ -18,6 +19,8 @@ export function advanceMaintenance(operation: MaintenanceOperation, input: Phase
   if (!declared || !work) return finish;
   if (result === null) return {};
   const { act } = work;
+  if (operation.checksUpgrade !== undefined)
+    return { ...finish, entry: withUpgradeCheck(entry, operation.checksUpgrade, result) };
   if (act.kind === 'prove') return { ...finish, entry: afterTest(entry, act.backup, result, situation.now) };
   return act.kind === 'forget' ? { ...finish, entry: afterPruning(entry, act.backups, result) } : finish;
 }

@@ -1,6 +1,6 @@
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { RestoreTestCounts } from '../../../model/data/data-work.ts';
-import type { RestoreOperation } from '../../../model/data/operation.ts';
+import { isCheckingUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { replacedSourcesOf } from '../../../model/data/sources.ts';
 import { canonicalJson, sha256 } from '../../../model/hash.ts';
@@ -15,12 +15,14 @@ import { timestampSuffixOf } from './requests.ts';
 import { advanceRestore, enter, MAX_DOWNTIME_MS } from './restore.ts';
 import { servicesToStop } from './restore-group.ts';
 import { BACKUPS_REMOVED, hasStopped, type PhaseInput, serviceNamed, type Transition } from './transition.ts';
+import { checkOf, reasonToRefuse, withUpgradeCheck } from './upgrade-check.ts';
 import { type PendingChange, pendingChangesIn } from './version-changes.ts';
 
 /**
  * A major upgrade of PostgreSQL is a restore that stops the service first and takes its own backup: stop, dump, stage,
  * swap, start, check, finish. The dump comes from an isolated copy of the old version on the live data, so it has every
- * write that a client saw succeed. The service gets its new image only when it starts on the new data.
+ * write that a client saw succeed. The service gets its new image only when it starts on the new data. Before all that,
+ * a first `stage` phase runs the check of `upgrade-check.ts`.
  */
 
 type Upgrade = NonNullable<RestoreOperation['upgrade']>;
@@ -47,7 +49,7 @@ export function nextUpgrade(
 }
 
 function startUpgrade(
-  { service, setup }: PendingChange,
+  { service, setup, change: { hash, from, to } }: PendingChange,
   entry: ServiceBackupRecord,
   situation: LiveSituation,
 ): Transition | null {
@@ -59,19 +61,38 @@ function startUpgrade(
   const mark = timestampSuffixOf(now);
   const marks = backupTagsOf(service, dataNode, entry, false, situation);
   const dump: RecordedAction = { kind: 'backup', way: 'postgres', marks, isolated: true, countRows: true };
-  return {
-    next: {
-      ...{ kind: 'restore', phase: 'stop', service: service.name, ...dataNode, startedAt: now, since: now, from: now },
-      ...{ mark, sources, swap: { kind: 'swap', sources, mark }, failures: 0, stopped: stopped.value, data: 'old' },
-      upgrade: { before: service.database, after: setup, dump },
-    },
-    work: null,
+  const operation: RestoreOperation = {
+    ...{ kind: 'restore', phase: 'stage', service: service.name, ...dataNode, startedAt: now, since: now, from: now },
+    ...{ mark, sources, swap: { kind: 'swap', sources, mark }, failures: 0, stopped: {}, data: 'old' },
+    upgrade: { before: service.database, after: setup, dump, change: { hash, from, to } },
   };
+  // A database that is down cannot be asked, and has no uptime to lose.
+  return runningNode(service, entry, situation)?.node === dataNode.node
+    ? { next: operation, work: checkOf(setup, entry) }
+    : { next: withDowntime({ ...operation, phase: 'stop', stopped: stopped.value }, operation, now), work: null };
+}
+
+export function advanceUpgrade(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
+  const transition = transitionOf(operation, upgrade, input);
+  const { next } = transition;
+  return next?.kind === 'restore'
+    ? { ...transition, next: withDowntime(next, operation, input.situation.now) }
+    : transition;
+}
+
+/** Records when the service first stopped, and when it was last started or, if that was observed, began to run. */
+function withDowntime(next: RestoreOperation, previous: RestoreOperation, now: number): RestoreOperation {
+  const { upgrade } = next;
+  if (!upgrade || next.phase === previous.phase) return next;
+  if (next.phase === 'stop') return { ...next, upgrade: { stoppedAt: now, ...upgrade } };
+  if (previous.phase !== 'start' && previous.phase !== 'check') return next;
+  return { ...next, upgrade: { ...upgrade, resumedAt: previous.running?.since ?? now } };
 }
 
 /** An undo of an upgrade has no dump, and needs only the phases of a restore. */
-export function advanceUpgrade(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
+function transitionOf(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
   if (!upgrade.dump) return advanceRestore(operation, input);
+  if (isCheckingUpgrade(operation)) return check(operation, upgrade, input);
   if (operation.phase === 'abort') return awaitAbort(operation, input);
   if (operation.phase === 'dump' || operation.phase === 'stage') {
     const service = serviceNamed(operation.service, input.situation.swarm);
@@ -87,6 +108,25 @@ export function advanceUpgrade(operation: RestoreOperation, upgrade: Upgrade, in
   return operation.phase === 'check' && problem !== undefined ? revert(operation, upgrade, problem, input) : transition;
 }
 
+function check(operation: RestoreOperation, { change }: Upgrade, input: PhaseInput): Transition {
+  const { situation, declared, result } = input;
+  const refuse = (problem: string): Transition => ({
+    next: { ...enter(operation, 'finish', input), problem },
+    work: null,
+  });
+  const service = serviceNamed(operation.service, situation.swarm);
+  if (!declared) return refuse(BACKUPS_REMOVED);
+  // skep 0.7 does not store `change`.
+  if (!service || !change) return refuse(`${operation.service} or skep was replaced during the check`);
+  if (result === null) return {};
+  const entry = withUpgradeCheck(input.entry, change.hash, result);
+  const refusal = reasonToRefuse(input.entry, change.hash, result);
+  if (refusal !== null) return { ...refuse(refusal), entry };
+  const stopped = servicesToStop(service, operation.sources, operation.node, situation);
+  if (!stopped.ok) return { ...refuse(stopped.problem), entry };
+  return { next: { ...enter(operation, 'stop', input), stopped: stopped.value }, work: null, entry };
+}
+
 function dump(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
   const { situation, declared, result } = input;
   if (!declared) return abort(operation, BACKUPS_REMOVED, input);
@@ -95,7 +135,7 @@ function dump(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput):
     const hasStalled = error !== null && situation.now - operation.since > MAX_RETRYING_MS;
     return hasStalled ? abort(operation, `the dump failed: ${error}`, input) : {};
   }
-  const { made, proof, problem } = result;
+  const { made, proof, problem, replication } = result;
   if (problem !== null || !made || !proof)
     return abort(operation, `the dump failed: ${problem ?? 'its snapshot or its row counts are missing'}`, input);
   const { sources, mark } = operation;
@@ -103,7 +143,11 @@ function dump(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput):
     ...{ kind: 'stage', way: 'postgres', backup: made.id, bytes: made.bytes, sources, mark },
     upgrade: upgrade.after,
   };
-  const dumped = { from: made.at, stage, upgrade: { ...upgrade, rows: summaryOf(proof) } };
+  const dumped = {
+    from: made.at,
+    stage,
+    upgrade: { ...upgrade, rows: summaryOf(proof), ...(replication && { replication }) },
+  };
   return {
     next: { ...enter(operation, 'stage', input), ...dumped },
     work: stage,
@@ -163,13 +207,20 @@ function awaitAbort(operation: RestoreOperation, input: PhaseInput): Transition 
 /** The new version does not keep running, so the old one gets its data back. */
 function revert(
   operation: RestoreOperation,
-  { before, after }: Upgrade,
+  { before, after, dump: _, ...facts }: Upgrade,
   problem: string,
   input: PhaseInput,
 ): Transition {
   const { stage, ...rest } = operation;
   const mark = timestampSuffixOf(input.situation.now);
   const swap: RecordedAction = { kind: 'swap', sources: operation.sources, mark, undoes: operation.mark };
-  const reverted = { ...rest, mark, swap, data: 'old', problem, upgrade: { before: after, after: before } } as const;
+  const reverted = {
+    ...rest,
+    mark,
+    swap,
+    data: 'old',
+    problem,
+    upgrade: { ...facts, before: after, after: before },
+  } as const;
   return { next: enter(reverted, 'stop', input) };
 }

@@ -1,7 +1,13 @@
 import { formatByteSize } from '../../../model/bytes.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
-import type { BackupOperation, Operation, RequestResult, RestoreOperation } from '../../../model/data/operation.ts';
+import {
+  type BackupOperation,
+  isCheckingUpgrade,
+  type Operation,
+  type RequestResult,
+  type RestoreOperation,
+} from '../../../model/data/operation.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 
 /** User-facing descriptions of the phase and the outcome of an operation. */
@@ -11,6 +17,8 @@ type Outcome = Pick<RequestResult, 'hasSucceeded' | 'message'>;
 export function describePhase(operation: Operation): string {
   const { service, node } = operation;
   if (operation.phase === 'finish' || operation.phase === 'discard') return `cleaning up on ${node}`;
+  if (isCheckingUpgrade(operation) || 'checksUpgrade' in operation)
+    return `checking the new version of ${service} on ${node} while the old one runs`;
   if (operation.kind === 'verify') return `testing a restore of ${service} on ${node}`;
   if (operation.kind === 'prune') return `pruning old backups of ${service}`;
   if (operation.kind === 'restore' && operation.phase === 'stage' && !operation.stage)

@@ -1,6 +1,6 @@
 import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
-import type { RestoreOperation } from '../../../model/data/operation.ts';
+import { isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
@@ -100,12 +100,23 @@ function stop(operation: RestoreOperation, input: PhaseInput): Transition {
   return fail(operation, `${running.join(', ') || operation.service} did not stop within 10 minutes`, input);
 }
 
-const stopSteps = ({ stopped }: RestoreOperation, swarm: SwarmView): readonly Step[] =>
-  Object.entries(stopped).flatMap(([name, { replicas }]) => {
+/** The reasons that the events give: for stopping a service, and for starting it on the new or on the old data. */
+function reasonsOf(operation: RestoreOperation): Readonly<Record<'stop' | RestoreOperation['data'], string>> {
+  const reasons = (stop: string, succeeded: string, old: string) => ({ stop, new: succeeded, old, unknown: old });
+  if (!operation.upgrade)
+    return reasons('its data is about to be replaced by a restore', 'its data has been restored', 'its restore failed');
+  const upgrade = `the major upgrade of ${operation.service}`;
+  return isUpgrade(operation) && operation.upgrade.dump
+    ? reasons(`${upgrade} is starting`, `${upgrade} has converted the data`, `${upgrade} failed`)
+    : reasons(`${upgrade} is being undone`, `${upgrade} was undone`, `${upgrade} could not be undone`);
+}
+
+const stopSteps = (operation: RestoreOperation, swarm: SwarmView): readonly Step[] =>
+  Object.entries(operation.stopped).flatMap(([name, { replicas }]) => {
     const service = serviceNamed(name, swarm);
     if (!service || (isAwaitingRestore(service) && !service.replicas)) return [];
     const placement = { home: AWAITING_RESTORE, ...(replicas !== null && { replicas: 0 }) };
-    return [placeStep(service, placement, 'its data is about to be replaced by a restore')];
+    return [placeStep(service, placement, reasonsOf(operation).stop)];
   });
 
 function swap(operation: RestoreOperation, input: PhaseInput): Transition {
@@ -117,7 +128,7 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
     return situation.now < retryAt ? { steps } : { next: resumed, work: operation.swap, steps };
   if (result === null) return { steps };
   if (result.problem === null) {
-    const caveat = [operation.caveat, result.caveat].filter(Boolean).join(' ');
+    const caveat = [operation.caveat, result.caveat, describeLostUndo(entry, operation)].filter(Boolean).join(' ');
     const next = { ...enter(operation, 'start', input), data: 'new', ...(caveat && { caveat }) } as const;
     return { next, work: null, entry: afterSwap(entry, operation, result, situation.now) };
   }
@@ -143,6 +154,13 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   return isHalfSwapped ? { ...failed, entry: { ...entry, halfSwappedOn: operation.node } } : failed;
 }
 
+/** The record has one undo for each service, so a restore ends the undo of an earlier upgrade. */
+function describeLostUndo({ aside }: ServiceBackupRecord, { upgrade }: RestoreOperation): string | undefined {
+  if (!aside?.setup || upgrade) return undefined;
+  const files = aside.replaced?.length ? ` Its files remain in ${aside.replaced.join(', ')} on ${aside.node}.` : '';
+  return `--undo now undoes this restore, and no longer returns to ${aside.setup.image}.${files}`;
+}
+
 function afterSwap(
   previous: ServiceBackupRecord,
   operation: RestoreOperation,
@@ -162,6 +180,7 @@ function afterSwap(
     aside: {
       mark,
       from,
+      at: now,
       ...location,
       ...(replacedBackup && { good: replacedBackup }),
       ...(notRestored && { notRestored }),
@@ -201,7 +220,7 @@ function start(operation: RestoreOperation, input: PhaseInput): Transition {
       ...(saved.replicas !== null && { replicas: saved.replicas }),
       ...(database && { database }),
     };
-    return [placeStep(service, placement, data === 'new' ? 'its data has been restored' : 'its restore failed')];
+    return [placeStep(service, placement, reasonsOf(operation)[data])];
   });
   if (steps.length > 0) return { steps };
   if (data === 'new') return { next: enter(operation, 'check', input) };

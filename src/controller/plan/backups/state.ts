@@ -22,6 +22,7 @@ import { dataNodeOf, restoreTarget, runningNode, sharersOf } from './data-nodes.
 import { backupMethodOf, lacksMethod, reasonCannotStop } from './method.ts';
 import { describePhase } from './outcome.ts';
 import { isOverdue } from './schedule.ts';
+import { upgradeStateOf } from './upgrade-result.ts';
 import { warningsOf } from './warnings.ts';
 
 /** The backup state of each service that has data. No text contains a time that changes with each reconciliation. */
@@ -90,6 +91,8 @@ function stateOf(
     restorable: restorable.map((backup) => backup.at),
     restored: aside?.from ?? null,
     ...(aside?.setup && { undoImage: aside.setup.image }),
+    ...(aside?.at !== undefined && { replacedAt: aside.at }),
+    ...upgradeStateOf(service.name, entry, backups.operation),
     node: dataNodeOf(service, entry, situation),
     restoreTo: restoreTarget(
       service,

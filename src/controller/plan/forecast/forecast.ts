@@ -217,7 +217,9 @@ function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed)
       !services.some((service) => service.startsWith(`${name}_`))
     )
       return [];
-    const release = change ? `commit the files, then run ${SKEP.confirm(cluster, change)}` : 'remove the cause above';
+    const release = change
+      ? `commit the files, then run ${SKEP.confirmUpgrade(cluster, change)}`
+      : 'remove the cause above';
     return {
       reason: MAJOR_UPGRADE_HOLD,
       what: `deploy stack ${name}`,

@@ -1,6 +1,8 @@
 import { SKEP } from '../../../model/commands.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { describePhase } from '../backups/outcome.ts';
+import { describeReplication } from '../backups/upgrade-check.ts';
 import { type PendingChange, pendingChangesIn } from '../backups/version-changes.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
@@ -22,14 +24,26 @@ export function versionHold({ observed, situation }: StackSituation, names: read
   );
   const confirmed = pending.find(({ change }) => change.decision);
   if (confirmed)
-    return upgrading(`the upgrade of ${confirmed.service.name} to ${confirmed.change.to} starts with a backup`);
-  return pending[0] ? hold(pending[0], services[pending[0].service.name]?.aside?.setup) : null;
+    return upgrading(
+      `the upgrade of ${confirmed.service.name} to ${confirmed.change.to} starts with a ${confirmed.setup ? 'check' : 'backup'}`,
+    );
+  return pending[0] ? hold(pending[0], services[pending[0].service.name]) : null;
 }
 
 const upgrading = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
 
-/** @param replaced what the service ran before its last upgrade, if that can be undone */
-function hold({ service, change, setup, obstacle, digests }: PendingChange, replaced: object | undefined): StackPlan {
+/** What the check of a PostgreSQL upgrade has found, as clauses of the hold. */
+function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | undefined): string {
+  const check = entry?.upgradeCheck?.hash === change.hash ? entry.upgradeCheck : undefined;
+  if (!check) return '; its extensions, replication slots and subscriptions have not been checked yet';
+  const dropped = describeReplication(check.replication);
+  const problem = check.problem !== undefined && !change.failure ? `; its check failed: ${check.problem}` : '';
+  return `${problem}${dropped === null ? '' : `; the upgrade ${dropped}`}`;
+}
+
+/** The recommended command comes last, where people copy from. */
+function hold(pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
+  const { service, change, setup, obstacle, digests } = pending;
   const { name } = service;
   const { from, to, failure, isDowngrade } = change;
   const cause = failure
@@ -39,23 +53,23 @@ function hold({ service, change, setup, obstacle, digests }: PendingChange, repl
     to.startsWith('PostgreSQL') || isDowngrade
       ? `${to} cannot read the existing data`
       : 'it converts its files irreversibly';
-  const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirm('NAME', digests.deploy)}`;
+  const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirmAsIs('NAME', digests.deploy)}`;
   if (obstacle !== null) {
     // Without `change`, no command or page recommends the deployment that takes the database down.
     const undo =
-      isDowngrade && replaced
+      isDowngrade && entry?.aside?.setup
         ? `; to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore('NAME', name)}`
         : '';
     return {
       state: 'Held',
-      because: `${cause}; skep cannot convert the data: ${obstacle}${undo}; ${asItIs}`,
+      because: `${cause}; skep cannot convert the data: ${obstacle}; ${asItIs}${undo}`,
       alternativeChange: digests.deploy,
     };
   }
   const steps = setup ? `stop the database, and load a dump of its data into ${to}` : 'back it up, and then deploy';
   return {
     state: 'Held',
-    because: `${cause}; ${failure ? 'correct that cause first; ' : ''}to ${steps}, run ${SKEP.confirm('NAME', digests.upgrade)}; ${asItIs}`,
+    because: `${cause}${setup ? describeCheck(pending, entry) : ''}; ${asItIs}; to ${failure ? 'try again once the cause is corrected' : steps}, run ${SKEP.confirmUpgrade('NAME', digests.upgrade)}`,
     change: digests.upgrade,
     alternativeChange: digests.deploy,
   };

@@ -37,7 +37,7 @@ export async function loadDumpJob(
   context: JobContext,
 ): Promise<Job> {
   const { engine, service, signal } = context;
-  const template = upgraded(await readTemplate(context), action.kind === 'stage' ? action.upgrade : undefined);
+  const template = upgraded(await readTemplate(context), action.upgrade);
   const serviceMounts = template.ContainerSpec.Mounts ?? [];
   const task = await runningTask(engine, service, signal);
   const layout =
@@ -69,7 +69,8 @@ export async function loadDumpJob(
       SKEP_AREAS: asLines(areaLines),
       SKEP_TWIN_COMMAND: command.map(shellQuote).join(' '),
       ...(action.kind === 'stage' && action.dropDatabases && { SKEP_DROP_DATABASES: '1' }),
-      ...(action.kind === 'stage' && action.upgrade && { SKEP_IS_UPGRADE: '1' }),
+      ...(action.upgrade && { SKEP_IS_UPGRADE: '1' }),
+      ...(action.kind === 'prove' && action.upgrade && { SKEP_CHECK_UPGRADE: '1' }),
       ...(action.kind === 'stage' && action.ignoreErrors && { SKEP_IGNORE_ERRORS: '1' }),
     },
     mounts: [...layout.mounts, EXCHANGE],

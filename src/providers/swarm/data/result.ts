@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { oneLine } from '../../../docker/problems.ts';
 import type { DataHelper, DataResult } from '../../../model/data/data-work.ts';
+import { replicationSchema } from '../../../model/data/version-change.ts';
 import { explainError, persistentErrorIn, reasonToAbandon } from './restic-errors.ts';
 import { backupsAmong, resticSnapshotsSchema } from './snapshots.ts';
 
@@ -27,6 +28,7 @@ const reportSchema = z.object({
   replaced: z.array(z.string()).exactOptional(),
   proof: proofSchema.exactOptional(),
   loadErrors: z.object({ count: z.int(), lines: z.array(z.string()) }).exactOptional(),
+  replication: replicationSchema.exactOptional(),
   volatileDirectory: z.string().exactOptional(),
 });
 const errorSchema = z.union([

@@ -143,6 +143,7 @@ describe('a confirmed upgrade of PostgreSQL', () => {
     const { world, run, deploys } = confirmed();
     run(SAME_ROWS, isLost);
     expect(world.begun).toMatchObject([
+      { kind: 'prove', upgrade: { image: 'postgres:18' } },
       { kind: 'backup', isolated: true, countRows: true },
       { kind: 'stage', backup: world.stored().at(-1), upgrade: { image: 'postgres:18', targets: NEW_MOUNT } },
       { kind: 'swap' },
@@ -189,9 +190,11 @@ describe('a confirmed upgrade of PostgreSQL', () => {
     const { world, run, confirm } = changing('postgres:17', 'postgres:18');
     world.repeat(1, { prove: null }, 8 * DAY);
     confirm();
-    run({ ...SAME_ROWS, prove: null });
-    run({ ...SAME_ROWS, prove: null });
-    expect(world.kinds()).toEqual(['backup', 'prove', 'backup', 'stage', 'swap']);
+    const first = world.record().backups?.work?.id;
+    run({ prove: null });
+    run({ prove: null });
+    expect(world.record().backups?.work?.id).not.toBe(first);
+    expect(world.record().backups?.operation).toMatchObject({ kind: 'restore' });
   });
 
   it('fails if someone starts the service after the dump', () => {
@@ -249,6 +252,83 @@ describe('a confirmed upgrade of PostgreSQL', () => {
     expect(world.result()).toMatchObject({ kind: 'Undo', hasSucceeded: true });
     expect(world.service().database).toEqual({ image: 'postgres:17@sha256:a', targets: OLD_MOUNT });
     expect(stack()?.state).toBe('Held');
+  });
+});
+
+describe('the check of an upgrade of PostgreSQL', () => {
+  const having = (...slots: string[]) => ({ replication: { slots, subscriptions: ['shop.prices'] } });
+
+  it('runs once for the hold, which then names what the upgrade drops', () => {
+    const { world, stack } = changing('postgres:17', 'postgres:18');
+    expect(stack()?.because).toContain('not been checked');
+    world.repeat(3, { prove: having('standby', 'cdc') }, MINUTE);
+    expect(world.kinds()).toEqual(['prove']);
+    expect(stack()?.because).toMatch(/slots standby, cdc .*subscription shop\.prices.*--as-is.*--upgrade \w+$/);
+    expect(world.state()).toMatchObject({ state: 'Good' });
+    expect(world.state()?.restoreTestFailed).toBeUndefined();
+  });
+
+  it.each([
+    ['an extension is missing', { problem: 'lacks hstore' }, 'lacks hstore'],
+    ['there is a slot that the hold did not name', having('standby', 'later'), 'slot later, which'],
+  ])('ends a confirmed upgrade before the database stops if %s', (_, prove, reason) => {
+    const { world, stack, confirm, run } = changing('postgres:17', 'postgres:18');
+    world.repeat(2, { prove: having('standby') }, MINUTE);
+    confirm();
+    run({ ...SAME_ROWS, prove });
+    expect(world.placed).toEqual([]);
+    expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining(reason) });
+    expect(world.state()?.upgrade).toMatchObject({ state: 'Failed', message: expect.stringContaining('not stopped') });
+
+    confirm();
+    const all = 'replication' in prove ? prove : {};
+    run({ ...SAME_ROWS, prove: all });
+    expect(world.state()?.upgrade?.state).toBe('Succeeded');
+  });
+
+  it('is skipped for a database that is down', () => {
+    const { world, confirm, run } = changing('postgres:17', 'postgres:18');
+    world.brokenImage = 'postgres:17';
+    confirm();
+    run();
+    expect(world.kinds()).toEqual(['backup', 'stage', 'swap']);
+  });
+});
+
+describe('the result of an upgrade of PostgreSQL', () => {
+  it('has the rows, the downtime, the dropped slots and the replaced volume', () => {
+    const { world, confirm, run } = changing('postgres:17', 'postgres:18');
+    confirm();
+    run({ backup: null });
+    expect(world.state()?.upgrade).toMatchObject({ state: 'Running' });
+    run({ ...SAME_ROWS, backup: { ...ROWS, replication: { slots: ['cdc'], subscriptions: [] } } });
+    expect(world.state()?.upgrade).toMatchObject({
+      state: 'Succeeded',
+      message: expect.stringMatching(/17 to PostgreSQL 18, 7 rows in 2 tables, downtime 3\d s.*slot cdc.*shop_pg\.replaced/),
+    });
+  });
+
+  it('is a failure after the return to the old version', () => {
+    const { world, confirm, run } = changing('postgres:17', 'postgres:18');
+    world.brokenImage = 'postgres:18';
+    confirm();
+    run();
+    world.now += 6 * MINUTE;
+    run();
+    expect(world.state()?.upgrade).toMatchObject({
+      state: 'Failed',
+      message: expect.stringMatching(/17 to PostgreSQL 18 failed.*old version on its data, after \d{3} s/),
+    });
+  });
+
+  it('loses its undo to a later restore, whose result says so', () => {
+    const { world, confirm, run } = changing('postgres:17', 'postgres:18');
+    confirm();
+    run();
+    world.restore();
+    run();
+    run();
+    expect(world.result()?.message).toMatch(/no longer returns to postgres:17.*shop_pg\.replaced/);
   });
 });
 

@@ -1,0 +1,114 @@
+import { badInput, EXIT } from '../../base/exit.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import { printable } from '../../report/printable.ts';
+import { isAlive, readController, readStatus } from '../../report/status-files.ts';
+import { timeOfDay } from '../../report/time.ts';
+import { print, printStderr } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
+import type { CliContext } from '../context.ts';
+import { assertChangeHeld, awaitRelease, submitIntent } from './submit-intent.ts';
+
+/** The two confirmations of a held major version of a database. Each rejects the digest of the other. */
+
+type Stack = NonNullable<ClusterStatus['stacks']>[number];
+
+const POLL_MS = 250;
+/** How long the controller may be down before the command stops waiting: enough for a restart or a failover. */
+const CONTROLLER_GRACE_MS = 20_000;
+
+/** `skep confirm --as-is`. Returns the exit code. */
+export async function confirmAsIs(
+  name: string,
+  digest: string,
+  confirmation: string | undefined,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  const { stack } = await findHold(name, digest, 'alternativeChange', paths);
+  const steps = [
+    `Deploy the files of stack ${stack.name} as they are, without a backup and without converting the data of its database`,
+    'The database stays down if it cannot read that data, and may change it irreversibly if it can',
+  ];
+  const note = stack.change && `To upgrade the database instead, run: ${SKEP.confirmUpgrade(name, stack.change)}`;
+  await confirmSteps({ name, steps, note: note ?? null, confirmation }, context);
+  await submit(name, digest, paths, context);
+  print(context, `${name}: stack ${stack.name} will be deployed as it is, without an upgrade.`);
+  await awaitRelease(name, digest, paths, context);
+  return EXIT.success;
+}
+
+/** `skep confirm --upgrade`. Returns the exit code: 0 only once the stack is healthy with the new files. */
+export async function confirmUpgrade(name: string, digest: string, paths: Paths, context: CliContext): Promise<number> {
+  const { clock, signal } = context;
+  const held = await findHold(name, digest, 'change', paths);
+  await submit(name, digest, paths, context);
+  const detach = (reason: string): number => {
+    printStderr(context, `${reason} The upgrade is not canceled. To follow it, run: ${SKEP.status(name)}`);
+    return EXIT.failure;
+  };
+  const printed = new Set(resultsIn(held.status));
+  let progress = held.stack.because;
+  let controllerSeenAt = clock.monotonic();
+  for (;;) {
+    const status = (await readStatus(paths.status, name))?.status;
+    for (const result of resultsIn(status).filter((one) => !printed.has(one))) {
+      printed.add(result);
+      print(context, printable(result));
+    }
+    const stack = status?.stacks?.find((one) => one.name === held.stack.name);
+    if (status && !stack) return detach(`The status no longer lists stack ${held.stack.name}.`);
+    // The result is recorded one reconciliation after a failure holds the stack again.
+    const isRunning = status?.backups?.some(({ upgrade }) => upgrade?.state === 'Running');
+    if (stack && stack.change !== digest && !isRunning && !['Deploying', 'Waiting'].includes(stack.state))
+      return reportEnd(name, stack, held.stack, context);
+    if (stack && stack.because !== progress) {
+      progress = stack.because;
+      printStderr(context, `${timeOfDay(clock.now())} ${printable(progress)}`);
+    }
+    if (signal.aborted) return detach('Interrupted.');
+    if (status?.holds.some(({ reason }) => reason === 'Paused')) return detach(`${name} is paused.`);
+    if (isAlive(await readController(paths.status), clock.now())) controllerSeenAt = clock.monotonic();
+    else if (clock.monotonic() - controllerSeenAt >= CONTROLLER_GRACE_MS) return detach('No controller is running.');
+    await clock.sleep(POLL_MS, signal).catch(() => {}); // Interrupted: read the status once more.
+  }
+}
+
+function reportEnd(name: string, stack: Stack, held: Stack, context: CliContext): number {
+  const hasChanged = stack.hash !== held.hash;
+  const hasSucceeded = stack.state === 'Healthy' && !hasChanged;
+  const files = hasChanged ? ', and its files have changed since the confirmation' : '';
+  const line = printable(`${name}: stack ${stack.name} is ${stack.state}${files}: ${stack.because}`);
+  (hasSucceeded ? print : printStderr)(context, line);
+  return hasSucceeded ? EXIT.success : EXIT.failure;
+}
+
+const resultsIn = (status: ClusterStatus | undefined): readonly string[] =>
+  (status?.backups ?? []).flatMap(({ service, upgrade }) => {
+    if (!upgrade || upgrade.state === 'Running') return [];
+    const verb = upgrade.state === 'Succeeded' ? 'upgraded' : 'did not upgrade';
+    return `${timeOfDay(Date.parse(upgrade.at))} ${verb} ${service}: ${upgrade.message}`;
+  });
+
+async function findHold(
+  name: string,
+  digest: string,
+  field: 'change' | 'alternativeChange',
+  paths: Paths,
+): Promise<{ readonly status: ClusterStatus; readonly stack: Stack }> {
+  const status = (await readStatus(paths.status, name))?.status;
+  const held = status?.stacks?.filter(({ alternativeChange }) => alternativeChange !== undefined) ?? [];
+  const stack = held.find((one) => one[field] === digest);
+  if (status && stack) return { status, stack };
+  await assertChangeHeld(name, digest, paths);
+  const meaning = held.some(({ change }) => change === digest)
+    ? 'upgrades the database, and belongs to --upgrade'
+    : held.some(({ alternativeChange }) => alternativeChange === digest)
+      ? 'deploys the files without an upgrade, and belongs to --as-is'
+      : 'is not for a major version of a database, and belongs to --change';
+  throw badInput(`the digest ${digest} ${meaning}. Nothing was confirmed.`);
+}
+
+const submit = (name: string, change: string, paths: Paths, context: CliContext): Promise<string> =>
+  submitIntent(name, { kind: 'confirm-change', change, reason: null, until: null }, paths, context);
