@@ -91,9 +91,9 @@ module.exports = {
     {
       name: 'pure-directories',
       severity: 'error',
-      comment: 'no files, sockets or timers; hashing and path arithmetic are allowed',
+      comment: 'no files, sockets or timers; hashing, compression and path arithmetic are allowed',
       from: { path: '^src/(model|local-aws/template|controller/(plan|status))/' },
-      to: { dependencyTypes: ['core'], pathNot: '^(node:)?(crypto|path)$' },
+      to: { dependencyTypes: ['core'], pathNot: '^(node:)?(crypto|path|zlib)$' },
     },
     never(
       'templates-see-a-port',

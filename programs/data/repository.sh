@@ -85,11 +85,16 @@ restic_write() {
 # no longer exists, the command runs without one: restic verifies all that it reads, so at worst the command fails.
 restic_read() {
   local code
-  restic --quiet --no-cache "$@"
-  code=$?
-  [ $code = $LOCKED ] || return $code
+  if [ -z "${cannot_lock-}" ]; then
+    restic --quiet --no-cache "$@"
+    code=$?
+    [ $code = $LOCKED ] || return $code
+  fi
   restic --quiet --no-cache --no-lock "$@"
 }
+
+# A full repository has no room for a lock, which restic would keep trying to write. restic_read then works without one.
+check_locking() { timeout 20 restic --quiet --no-cache cat config >/dev/null 2>&1 || cannot_lock=1; }
 
 # Prints the service's snapshots, for DataResult.backups.
 list_snapshots() {

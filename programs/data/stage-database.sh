@@ -169,6 +169,7 @@ NEWLINE='
 '
 # The dump of an upgrade may be the first backup.
 open_repository ${SKEP_CHECK_UPGRADE:+create}
+[ -n "${SKEP_IS_UPGRADE-}" ] || check_locking
 [ -z "${SKEP_TASK-}" ] || cd "/proc/$SKEP_TASK/root" 2>/dev/null || SKEP_TASK=
 [ -z "${SKEP_CHECK_UPGRADE-}" ] || inspect_live_server
 progress 'starting a temporary database server'

@@ -21,6 +21,7 @@ END
 
 require_space "$SKEP_BYTES"
 open_repository
+check_locking
 progress 'restoring the files'
 for_each "$SKEP_PARTS" restore_part
 count=$(find "$SKEP_STAGED" -type f -print0 | tr -cd '\000' | wc -c)

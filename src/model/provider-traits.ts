@@ -2,6 +2,7 @@ import { durationMs } from './cluster-spec/duration.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { parseDestination } from './cluster-spec/ssh-destination.ts';
 import { MANAGERS, type MachineId, type ProviderKind } from './ids.ts';
+import { type RecordStore, SWARM_CONFIG, TABLE_ITEM } from './record-size.ts';
 
 /**
  * What the planner, status and commands need to know about a provider without calling it. Its interfaces are in
@@ -28,6 +29,8 @@ export interface ProviderTraits {
   readonly detectsMachineLoss: boolean;
   /** True if running machines are billed by instance type. */
   readonly isBilled: boolean;
+  /** Null if the store has no limit that a cluster record can reach. */
+  readonly recordStore: RecordStore | null;
   /** The default zones for pools. Empty lets the provider choose. */
   zones(clusterSpec: ClusterSpec): readonly string[];
   /** The image that determines a node's engine. Null if skep installs the declared version. */
@@ -104,6 +107,7 @@ const aws: ProviderTraits = {
   isHostname: (hostname) => /^i-[0-9a-f]{8,17}$/.test(hostname),
   detectsMachineLoss: false,
   isBilled: true,
+  recordStore: TABLE_ITEM,
   zones: () => [],
   engineOf: () => null,
   preloadImages: () => [],
@@ -169,6 +173,7 @@ const hosts: ProviderTraits = {
   isHostname: (hostname, { spec }) => spec.hosts?.machines.some(({ name }) => name === hostname) ?? false,
   detectsMachineLoss: false,
   isBilled: false,
+  recordStore: SWARM_CONFIG,
   zones: () => [],
   engineOf: () => null,
   preloadImages: () => [],
@@ -199,6 +204,7 @@ const cloud: ProviderTraits = {
   isHostname: isGeneratedName,
   detectsMachineLoss: false,
   isBilled: true,
+  recordStore: SWARM_CONFIG,
   zones: ({ spec }) => spec.cloud?.zones ?? [],
   engineOf: () => null,
   preloadImages: () => [],
@@ -225,6 +231,7 @@ const local: ProviderTraits = {
   isHostname: isGeneratedName,
   detectsMachineLoss: true,
   isBilled: false,
+  recordStore: null,
   zones: ({ spec }) => spec.local.zones,
   engineOf: ({ spec }) => spec.local.image,
   preloadImages: ({ spec }) => spec.local.preloadImages,
@@ -261,6 +268,7 @@ const simulated: ProviderTraits = {
   isHostname: isGeneratedName,
   detectsMachineLoss: true,
   isBilled: false,
+  recordStore: null,
   zones: ({ spec }) => spec.simulated.zones,
   engineOf: () => null,
   preloadImages: () => [],

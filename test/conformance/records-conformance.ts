@@ -3,6 +3,7 @@ import type { ClusterRecord } from '../../src/model/record.ts';
 import type { Records } from '../../src/providers/records.ts';
 import type { ClusterRef } from '../../src/providers/refs.ts';
 import { aRecord } from '../support/planner/builders.ts';
+import { aLargeRecord } from '../support/planner/large-record.ts';
 import { kindOf, type MakeSubject, must, type Subject, signal, TEST_LIMIT_MS, tearDown } from './subject.ts';
 
 /** What the `Records` port promises. The tests share one record and follow each other: the first failure counts. */
@@ -46,9 +47,14 @@ export function recordsConformance(name: string, makeSubject: MakeSubject): void
       ]);
     });
 
-    it('stores a record with 100 machine hashes', async () => {
+    it('stores a record with 100 machine hashes and 300 backed-up services', async () => {
       const inputs = Array.from({ length: 100 }, (_, i) => [`v1:${i}`, { image: `node:${i}`, capAdd: ['SYS_ADMIN'] }]);
-      const second = record(2, { hashInputs: Object.fromEntries(inputs) });
+      const second = aLargeRecord(300, {
+        cluster: ref.cluster,
+        spec: ref.spec,
+        revision: 2,
+        hashInputs: Object.fromEntries(inputs),
+      });
       expect(kindOf(await records.swap(ref.cluster, 1, second, signal))).toBe('ok');
       expect(await read()).toEqual(second);
     });

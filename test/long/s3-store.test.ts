@@ -150,7 +150,7 @@ describe('an S3 repository', () => {
     expect(await c.engine.inNode(node, 'ps', '-q', '-f', 'name=db')).toBe(task);
   }, 1_800_000);
 
-  it('whose disk is full is reported, and gets the backup once there is space', async () => {
+  it('whose disk is full is reported, can be restored from, and gets a backup once there is space', async () => {
     const before = await now();
     await addRows();
     // There is room for the lock.
@@ -159,8 +159,24 @@ describe('an S3 repository', () => {
     await backUp();
     const full = await until('the full disk is reported', ({ because }) => because.includes('disk is full'));
     expect(full.lastGoodAt).toBe(before?.lastGoodAt);
+    await until('the backup is abandoned', ({ state }) => state === 'Failed');
+    const { notices = [] } = (await c.workspace.statusOf(NAME))?.status ?? {};
+    expect(notices.map(({ kind }) => kind)).toContain('BackupRepositoryFull');
+
+    // Now there is no room for the lock of a restore either.
+    await c.engine.docker('exec', 's3', 'sh', '-c', 'cat /dev/zero >>/disk/full; true');
+    const restore = startSkep(c.workspace, ['restore', NAME, 'db', '--yes-i-know', NAME], {
+      DOCKER_HOST: c.engine.dockerHost,
+    });
+    expect(await restore.ended, restore.log()).toBe(0);
+    task = await c.engine.inNode(node, 'ps', '-q', '-f', 'name=db');
+    rows -= 300_000;
+    expect(await sql('select count(*) from t')).toBe(String(rows));
+
     await c.engine.docker('exec', 's3', 'rm', '/disk/full');
+    await backUp();
     await expectGoodAfter(before);
+    expect((await now())?.warnings).toBeUndefined();
   });
 
   it('has keys that skep never discloses', async () => {

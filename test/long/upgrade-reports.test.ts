@@ -38,7 +38,8 @@ describe('what an operator sees of an upgrade from PostgreSQL 15 to 17', () => {
     const isHeld = ({ state, because }: { state: string; because: string }) =>
       state === 'Held' && because.includes(text);
     const file = await site.workspace.until('prod', text, ({ status }) => !!status.stacks?.some(isHeld), 180_000);
-    return { change: '', alternativeChange: '', because: '', ...file.status.stacks?.[0] };
+    const { change = '', alternativeChange = '', because = '' } = file.status.stacks?.[0] ?? {};
+    return { change, alternativeChange, because };
   }
   async function upgrade(code: number): Promise<string> {
     const { because, change } = await heldWith('--upgrade');
@@ -76,7 +77,7 @@ describe('what an operator sees of an upgrade from PostgreSQL 15 to 17', () => {
   });
 
   it('is a result that matches the database, in the command and in the events', async () => {
-    const result = /upgraded shop_db: .*1 rows in 1 tables, downtime \d+ s.*cdc, standby.*old data is in (\S+) on solo/;
+    const result = /upgraded shop_db: .*1 row in 1 table, downtime \d+ s.*cdc, standby.*old data is in (\S+) on solo/;
     const [, replaced = ''] = result.exec(await upgrade(0)) ?? [];
     expect(await site.hosts.docker(SERVER, 'volume', 'ls', '-q')).toContain(replaced || 'no result was printed');
     const facts = `select left(current_setting('server_version'), 2), id, (select count(*) from pg_replication_slots),

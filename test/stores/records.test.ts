@@ -1,11 +1,14 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { ok } from '../../src/base/result.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
+import { TABLE_ITEM } from '../../src/model/record-size.ts';
+import { recordKey } from '../../src/providers/aws/table/keys.ts';
 import { createTableRecords } from '../../src/providers/aws/table/records.ts';
 import type { Table } from '../../src/providers/aws/table/table.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import { recordsConformance } from '../conformance/records-conformance.ts';
-import type { Subject } from '../conformance/subject.ts';
-import { aSpec } from '../support/planner/builders.ts';
+import { type Subject, signal } from '../conformance/subject.ts';
+import { aRecord, aSpec } from '../support/planner/builders.ts';
 import { makeTable, STORES } from './tables.ts';
 
 /** Records need no machine: of the rest of a provider the suite only wants that it comes and goes. */
@@ -31,3 +34,23 @@ for (const store of STORES) {
     } as unknown as Subject;
   });
 }
+
+describe.each(STORES)('a record at the size limit on %s', (store) => {
+  it('is stored as text, which skep 0.7 reads, and is compressed beyond that', async () => {
+    const { table, close } = await makeTable(store);
+    onTestFinished(close);
+    const records = createTableRecords(table, 'me');
+    const padded = (revision: number, length: number) =>
+      aRecord({ revision, hashInputs: { padding: { text: 'x'.repeat(length) } } });
+    const room = TABLE_ITEM.limitBytes - JSON.stringify(padded(1, 0)).length;
+    for (const [record, type] of [
+      [padded(1, room), 'string'],
+      [padded(2, room + 1), 'object'],
+    ] as const) {
+      const { cluster, revision } = record;
+      expect(await records.swap(cluster, revision - 1 || null, record, signal)).toEqual(ok(undefined));
+      expect(typeof (await table.read([recordKey(cluster)], signal))[0]?.body).toBe(type);
+      expect(await records.read(cluster, signal)).toEqual(ok(record));
+    }
+  });
+});

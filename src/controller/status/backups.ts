@@ -85,19 +85,38 @@ export function anonymousVolumeNotices({ swarm }: Pick<Observed, 'swarm'>, backu
     }));
 }
 
-export const backupNotices = (cluster: string, backups: Backups, swarm: Observed['swarm']): Notice[] =>
+export const backupNotices = (cluster: string, backups: Backups, swarm: Observed['swarm']): Notice[] => [
+  ...fullRepositoryNotice(backups),
+  ...serviceNotices(cluster, backups, swarm),
+];
+
+/** One notice for all services. Unlike other failed backups, this does not end without an operator. */
+function fullRepositoryNotice(backups: Backups): Notice[] {
+  if (!backups.some(({ warnings }) => warnings?.some(({ reason }) => reason === 'RepositoryFull'))) return [];
+  return [
+    {
+      kind: 'BackupRepositoryFull',
+      what: 'backups fail because the repository rejects uploads: its disk is probably full',
+      cure: 'free up space there, or enlarge it. A lower spec.backups.keep takes effect only after the next good backup',
+    },
+  ];
+}
+
+const serviceNotices = (cluster: string, backups: Backups, swarm: Observed['swarm']): Notice[] =>
   backups.flatMap((backup) => [
     ...stateNotice(cluster, backup),
     ...(swarm.ok && swarm.value ? lostNodeNotice(cluster, backup, swarm.value.members) : []),
-    ...(backup.warnings ?? []).map(
-      ({ reason, message }): Notice => ({
-        kind: reason === 'RowsLost' ? 'BackupShrank' : 'BackupWarning',
-        ...(reason === 'AnonymousVolume' && { kind: reason }),
-        subject: serviceSubject(backup.service),
-        what: message,
-        cure: `see ${reason} in docs/guides/backups.md#warnings`,
-      }),
-    ),
+    ...(backup.warnings ?? [])
+      .filter(({ reason }) => reason !== 'RepositoryFull')
+      .map(
+        ({ reason, message }): Notice => ({
+          kind: reason === 'RowsLost' ? 'BackupShrank' : 'BackupWarning',
+          ...(reason === 'AnonymousVolume' && { kind: reason }),
+          subject: serviceSubject(backup.service),
+          what: message,
+          cure: `see ${reason} in docs/guides/backups.md#warnings`,
+        }),
+      ),
   ]);
 
 function stateNotice(cluster: string, { service, state, because }: Backups[number]): Notice[] {

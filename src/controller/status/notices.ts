@@ -17,6 +17,7 @@ import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
 import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
 import { networkNotices } from './network-notices.ts';
+import { recordSizeNotices } from './record-size-notice.ts';
 import { serverNotices } from './server-notices.ts';
 import { skippedNotices } from './skipped-notices.ts';
 import { unpinnedServiceNotices } from './unpinned-notices.ts';
@@ -52,6 +53,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...closedPortNotices(observed, desired),
     ...dataNotices(observed, desired, record),
     ...hostLimitNotices(observed),
+    ...recordSizeNotices(record),
     ...serverNotices(observed),
     ...skippedNotices(observed),
   ];

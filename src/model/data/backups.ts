@@ -47,7 +47,7 @@ const serviceSchema = z.object({
   /** The node to which a move took the data. Omitted once a good backup has followed. */
   movedTo: optional(z.string()),
   /** Why the last attempt failed, and how many failed in a row. */
-  failed: optional(z.object({ at: z.number(), why: z.string(), count: z.int() })),
+  failed: optional(z.object({ at: z.number(), why: z.string(), count: z.int(), isRepositoryFull: flag })),
   /** The last successful restore test, with the row counts of the largest tables. */
   proof: optional(
     z.object({
@@ -197,6 +197,7 @@ export const BACKUP_WARNINGS = [
   'PartialBackup',
   'LegacyPassword',
   'PruneFailed',
+  'RepositoryFull',
   'OtherSwarmActive',
   'NotRestored',
   'IntervalAdjusted',

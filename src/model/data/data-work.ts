@@ -187,6 +187,8 @@ export interface DataResult {
   readonly problem: string | null;
   /** True if the work was interrupted by something unrelated, so a retry may succeed. */
   readonly isCut?: true;
+  /** The repository keeps rejecting uploads, as it does when its disk is full. */
+  readonly isRepositoryFull?: true;
   /** A container uses the sources, so nothing was touched. The work can be repeated once that container has stopped. */
   readonly isInUse?: true;
   /** With `isInUse`: the services that still use shared storage among the sources, on any node. */

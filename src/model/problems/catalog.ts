@@ -130,6 +130,8 @@ const NOTICE_ROWS = {
   RestoreOld: { ...WARNING, title: 'Restore tests fail' },
   AnonymousVolume: { ...WARNING, title: 'Databases on anonymous volumes' },
   BackupWarning: { ...ADVICE, title: 'Backup warnings' },
+  BackupRepositoryFull: { ...WARNING, title: 'Backup repository rejects uploads' },
+  RecordNearlyFull: { ...WARNING, title: 'Cluster record nearly full' },
   DataNodeLost: { ...ERROR, title: 'Data node lost' },
   RebootsByItself: { ...ADVICE, title: 'Servers reboot automatically' },
   EngineMayRestart: { ...ADVICE, title: 'Automatic updates may restart Docker' },

@@ -34,7 +34,7 @@ export const backupSchema = z.strictObject({
   restorable: z
     .array(z.string())
     .optional()
-    .describe('Start times of the backups available to skep restore, newest first; if absent: none'),
+    .describe('Start times of the latest backups available to skep restore, newest first; if absent: none'),
   restored: time('Start time of the most recently restored backup; if absent: none').optional(),
   undoImage: z
     .string()

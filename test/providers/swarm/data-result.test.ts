@@ -46,7 +46,9 @@ describe('a finished data operation', () => {
     ],
     ['a task that exited', 137, '', expect.stringContaining('task exited')],
   ])('reports the cause of a failure: %s', (_, code, said, problem) => {
-    expect(resultOf(code, '', said)).toEqual({ problem, ...(code === 137 && { isCut: true }) });
+    const { isRepositoryFull = false, ...result } = resultOf(code, '', said);
+    expect(isRepositoryFull).toBe(/^a full (repository disk|disk on restic)/.test(_));
+    expect(result).toEqual({ problem, ...(code === 137 && { isCut: true }) });
   });
 
   // Else a service would start on a restore that is half in its place.
@@ -78,6 +80,16 @@ describe('a running data operation', () => {
     ],
   ])('reports that %s', (_, last, why) => {
     expect(runningStateOf(last).trouble).toMatch(why);
+  });
+
+  it.each([
+    [retry(507, '31.2s', 'Insufficient Storage'), true],
+    [retry(500, '1m3.1s', 'Internal Server Error'), true],
+    [retry(500, '22.6s', 'Internal Server Error'), undefined],
+    [retry(503, '1m3.1s', 'Service Unavailable'), undefined],
+    ['Load(<data/66>) returned error, retrying after 42.3s: unexpected HTTP response (500): 500 Internal', undefined],
+  ])('after %s is abandoned for a full repository: %s', (last, isFull) => {
+    expect(runningStateOf(last).result?.isRepositoryFull).toBe(isFull);
   });
 
   it('is abandoned after ten minutes without output', () => {

@@ -21,6 +21,11 @@ import { type Hosts, startHosts } from './hosts.ts';
 const REGISTRY = '127.0.0.1:1';
 export const SHOP_IMAGES = { restic: `${REGISTRY}/restic:1`, postgres: `${REGISTRY}/postgres:17` } as const;
 export const SHOP_PASSWORD = 'k9$$Tr4';
+/** The commands that do not accept all of the workspace's directories. */
+const DIRECTORIES: Readonly<Record<string, Parameters<typeof startProgram>[4]>> = {
+  wait: ['specs', 'status'],
+  events: ['status', 'state'],
+};
 const NETWORK = 'hosts-1';
 const dataImage = fileURLToPath(new URL('../../env/data-image', import.meta.url));
 
@@ -110,8 +115,7 @@ export async function startShopSite(name: string, servers: readonly string[]): P
       site.controller = startController(site.workspace, engine.dockerHost, { SKEP_RESYNC: '5s', ...env });
       return site.controller;
     },
-    skep: (...args) =>
-      startProgram(launcher, site.workspace, args, {}, args[0] === 'wait' ? ['specs', 'status'] : undefined),
+    skep: (...args) => startProgram(launcher, site.workspace, args, {}, DIRECTORIES[args[0] ?? '']),
     async exec(service, ...command) {
       for (const server of await live()) {
         const task = await site.hosts.docker(server, 'ps', ...taskFilter(service));

@@ -21,8 +21,14 @@ const MAX_LISTED = 60;
 /** Another swarm counts as active if it took a backup this recently. */
 const ACTIVE_MS = 2 * 86_400_000;
 
-export function withFailedBackup(entry: ServiceBackupRecord, why: string, now: number): ServiceBackupRecord {
-  return { ...entry, failed: { at: now, why, count: (entry.failed?.count ?? 0) + 1 } };
+export function withFailedBackup(
+  entry: ServiceBackupRecord,
+  why: string,
+  now: number,
+  isRepositoryFull?: true,
+): ServiceBackupRecord {
+  const count = (entry.failed?.count ?? 0) + 1;
+  return { ...entry, failed: { at: now, why, count, ...(isRepositoryFull && { isRepositoryFull }) } };
 }
 
 /** The record entry of a service after the snapshot phase of a backup. */
@@ -34,7 +40,7 @@ export function afterBackup(
   now: number,
 ): ServiceBackupRecord {
   const { made, problem } = result;
-  if (problem !== null) return withFailedBackup(previous, problem, now);
+  if (problem !== null) return withFailedBackup(previous, problem, now, result.isRepositoryFull);
   if (!made) return withFailedBackup(previous, 'the repository does not list the new snapshot', now);
   const snapshots = (result.backups ?? []).filter(({ marks }) => !marks.includes(TAG.moving));
   const earlier = snapshots.filter(({ id }) => id !== made.id);

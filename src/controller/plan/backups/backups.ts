@@ -19,6 +19,7 @@ import { advanceMaintenance } from './maintenance.ts';
 import { advanceUpgrade, nextUpgrade } from './major-upgrade.ts';
 import { backupMethodOf } from './method.ts';
 import { outcomeOf } from './outcome.ts';
+import { withinBudget } from './record-budget.ts';
 import { isRestoreWaiting, nextRequest } from './requests.ts';
 import { advanceRestore } from './restore.ts';
 import { msUntilDue, nextRoutine } from './schedule.ts';
@@ -66,9 +67,10 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
   // An operation in progress still reports on the repository with which it started.
   const repository = otherFields.operation ? undefined : desired.spec.spec.backups?.to;
   const { move } = otherFields;
+  const count = Object.keys(recorded).length;
   const services = swarm.services.flatMap((service) => {
     if (!backupMethodOf(service)) return [];
-    const entry = entryForSwarm(recorded[service.name] ?? { since: now }, swarm.id);
+    const entry = entryForSwarm(withinBudget(recorded[service.name] ?? { since: now }, count), swarm.id);
     const current = repository === undefined ? entry : entryForRepository(entry, repository, now);
     const moved = move?.phase === 'aside' && servicesInMove(move).includes(service.name) && { movedTo: move.to };
     return [[service.name, withAwaitedData(service, { ...current, ...moved }, situation)] as const];

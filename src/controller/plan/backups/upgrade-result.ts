@@ -27,7 +27,7 @@ export function afterUpgrade(
   const replaced = entry.aside?.replaced ?? [];
   const dropped = describeReplication(replication, 'past');
   const message = summary([
-    `${describeVersions(upgrade)}${rows ? `, ${rows.count} rows in ${rows.tables} tables` : ''}${downtime ? `, downtime ${downtime}` : ''}`,
+    `${describeVersions(upgrade)}${rows ? `, ${countOf(rows.count, 'row')} in ${countOf(rows.tables, 'table')}` : ''}${downtime ? `, downtime ${downtime}` : ''}`,
     dropped && `The upgrade ${dropped}`,
     replaced.length > 0 && `The old data is in ${replaced.join(', ')} on ${operation.node}`,
     replaced.length > 0 && `To undo the upgrade, run ${SKEP.undoRestore(cluster, service)}`,
@@ -46,6 +46,8 @@ function describeFallback({ service, node, data, stopped, upgrade }: RestoreOper
   const downtime = upgrade && downtimeOf(upgrade);
   return `skep started the old version on its data${downtime ? `, after ${downtime} of downtime` : ''}`;
 }
+
+const countOf = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 const describeVersions = ({ change }: Upgrade): string =>
   change ? `${change.from} to ${change.to}` : 'the change of the major version';

@@ -35,6 +35,7 @@ export function warningsOf(
     PruneFailed:
       unremoved &&
       `old backups of ${name} could not be removed: ${unremoved}. For an append-only repository, set spec.backups.keep: All`,
+    RepositoryFull: entry.failed?.isRepositoryFull && `the last backup of ${name} failed: ${entry.failed.why}`,
     OtherSwarmActive:
       otherSwarm &&
       `another swarm (${otherSwarm}) also backs up ${name} as cluster ${cluster}. If this cluster replaced it, shut it down`,

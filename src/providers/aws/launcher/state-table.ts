@@ -9,6 +9,7 @@ import {
 import { mapLimit } from '../../../base/concurrency.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import { minorOf } from '../../../model/installed/writer-version.ts';
+import { decodeRecord } from '../../../model/record-size.ts';
 import type { AwsTable } from '../../aws-account.ts';
 import { createTableFiles } from '../table/files.ts';
 import { folderOf, historyOf, type Key, leaseKey, RECORDS, recordKey, reportKey, wakeupKey } from '../table/keys.ts';
@@ -42,7 +43,7 @@ export function openStateTable(TableName: string, client: DynamoDBClient, sessio
       ),
     async record(cluster) {
       const [row] = await read(reading, () => table.read([recordKey(cluster as ClusterName)], signal));
-      return row ? { owner: String(row.columns.owner), text: String(row.body) } : null;
+      return row ? { owner: String(row.columns.owner), text: decodeRecord(row.body) } : null;
     },
     readFile: (owner, path) => read(reading, () => createTableFiles(table, owner).read(dirname(path), basename(path))),
     writeFile(owner, path, text) {

@@ -3,6 +3,7 @@ import { nameTakenBy } from '../../../model/another-owner.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { Problem } from '../../../model/problem.ts';
 import { createRecordReader } from '../../../model/record-reader.ts';
+import { decodeRecord, encodeRecord, TABLE_ITEM } from '../../../model/record-size.ts';
 import type { Records } from '../../records.ts';
 import { callAws } from '../problems.ts';
 import { RECORDS, recordKey } from './keys.ts';
@@ -22,7 +23,7 @@ export function createTableRecords(table: Table, owner: string): Records {
       return ok(
         owned.map(({ sk, body }) => {
           const cluster = sk as ClusterName;
-          return { cluster, record: reader.read(cluster, body) };
+          return { cluster, record: reader.read(cluster, decodeRecord(body)) };
         }),
       );
     },
@@ -30,7 +31,7 @@ export function createTableRecords(table: Table, owner: string): Records {
       const rows = await callAws(describeRecord(cluster), signal, () => table.read([recordKey(cluster)], signal));
       if (!rows.ok) return rows;
       const row = rows.value[0];
-      if (row?.columns.owner === owner) return reader.read(cluster, row.body);
+      if (row?.columns.owner === owner) return reader.read(cluster, decodeRecord(row.body));
       reader.forget(cluster);
       return ok(null);
     },
@@ -43,7 +44,8 @@ export function createTableRecords(table: Table, owner: string): Records {
       const written = await callAws(describeRecord(cluster), signal, () => {
         if (!next) return table.remove(key, condition, signal);
         const { term, revision } = next;
-        return table.write(key, { columns: { owner, term, revision }, body: JSON.stringify(next) }, condition, signal);
+        const body = encodeRecord(JSON.stringify(next), TABLE_ITEM);
+        return table.write(key, { columns: { owner, term, revision }, body }, condition, signal);
       });
       if (!written.ok) return written;
       return written.value.taken ? ok(undefined) : fail(writeProblemOf(cluster, written.value.stored));

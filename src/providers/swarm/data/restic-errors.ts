@@ -1,4 +1,5 @@
 import { oneLine } from '../../../docker/problems.ts';
+import type { DataResult } from '../../../model/data/data-work.ts';
 
 /** Translates the errors that restic prints about its repository into messages that name the cause and the remedy. */
 
@@ -6,8 +7,12 @@ import { oneLine } from '../../../docker/problems.ts';
 const RETRY = /^\w+\(.*\) returned error, retrying after (\S+): (?:\w+: )?/;
 /** The delay between retries reaches 10 seconds after about 20 seconds of failures. Shorter outages are not reported. */
 const LONG_DELAY = /^(\d+m\d|\d{2,}(\.\d+)?s)/;
+/** The delay reaches 30 seconds after 30 to 130 seconds of failures. */
+const VERY_LONG_DELAY = /^(\d+m\d|[3-5]\d(\.\d+)?s)/;
 const HTTP_STATUS = /unexpected HTTP response \((\d+)\): (\d+ [^\n]*)/;
 const UPLOAD = /^Save\(|unable to save/;
+/** A server with a full disk reports that, or an internal error. */
+const FULL = /unexpected HTTP response \(50[07]\)|internal error|no space left on device/i;
 const NETWORK_ERROR = /dial (tcp|unix)[^\n]*|(tls|x509): [^\n]*|http: server gave HTTP response to HTTPS client/;
 /** Printed by `watch_repository` in repository.sh, with the minutes for which the repository has not responded. */
 const UNREACHABLE = /^skep-unreachable: (\d+)/;
@@ -15,7 +20,7 @@ const UNREACHABLE = /^skep-unreachable: (\d+)/;
 const MAX_UNREACHABLE_MINUTES = 10;
 
 const CHECK_ADDRESS = 'Check spec.backups.to, and that the node can reach that address';
-const FREE_SPACE = 'Free up space there, or retain fewer backups with spec.backups.keep';
+const FREE_SPACE = 'Free up space there, or enlarge it';
 
 /** Null: the line reports that the repository is reachable again. */
 export function explainError(line: string): string | null {
@@ -49,8 +54,14 @@ export function persistentErrorIn(line: string): string | null {
   return error === null ? null : oneLine(error);
 }
 
-/** Why a running operation must be abandoned, given its last line of output. */
-export const reasonToAbandon = (line: string): string | null =>
-  Number(UNREACHABLE.exec(line)?.[1] ?? 0) >= MAX_UNREACHABLE_MINUTES
-    ? `the repository has not responded for ${MAX_UNREACHABLE_MINUTES} minutes`
-    : null;
+/** Whether a line reports an upload that failed as it does when the repository's disk is full. */
+export const isRejectedUpload = (line: string): boolean => UPLOAD.test(line) && FULL.test(line);
+
+/** The result of a running operation that must be abandoned, given its last line of output. */
+export function resultOfAbandoning(line: string): DataResult | null {
+  if (Number(UNREACHABLE.exec(line)?.[1] ?? 0) >= MAX_UNREACHABLE_MINUTES)
+    return { problem: `the repository has not responded for ${MAX_UNREACHABLE_MINUTES} minutes`, isCut: true };
+  // A disk does not empty itself within restic's 15 minutes, and all other operations wait meanwhile.
+  if (!isRejectedUpload(line) || !VERY_LONG_DELAY.test(RETRY.exec(line)?.[1] ?? '')) return null;
+  return { problem: oneLine(explainError(line) ?? line), isRepositoryFull: true };
+}

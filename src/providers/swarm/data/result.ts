@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { oneLine } from '../../../docker/problems.ts';
 import type { DataHelper, DataResult } from '../../../model/data/data-work.ts';
 import { replicationSchema } from '../../../model/data/version-change.ts';
-import { explainError, persistentErrorIn, reasonToAbandon } from './restic-errors.ts';
+import { explainError, isRejectedUpload, persistentErrorIn, resultOfAbandoning } from './restic-errors.ts';
 import { backupsAmong, resticSnapshotsSchema } from './snapshots.ts';
 
 /** Parses the output of the data container: restic's JSON messages, and what the functions of common.sh print. */
@@ -58,7 +58,13 @@ export function resultOf(code: number, stdout: string, stderr: string): DataResu
   const common = { ...reported, ...(backups && { backups }) };
   if (code !== 0) {
     const isInterrupted = isCut || [...KILLED, NODE_STOPPED, NO_INPUT].includes(code);
-    return { problem: failureOf(code, `${stdout}\n${stderr}`), ...(isInterrupted && { isCut: true }), ...common };
+    // restic does not retry every error. A line that it has retried may have succeeded afterwards.
+    const isFull = stderr.split('\n').some((line) => line.includes('unable to save') && isRejectedUpload(line));
+    const flags: Partial<DataResult> = {
+      ...(isInterrupted && { isCut: true }),
+      ...(isFull && { isRepositoryFull: true }),
+    };
+    return { problem: failureOf(code, `${stdout}\n${stderr}`), ...flags, ...common };
   }
   const summary = matching(messages, summarySchema).at(-1);
   const created = backups?.find(({ id }) => id === summary?.snapshot_id);
@@ -76,8 +82,8 @@ export function resultOf(code: number, stdout: string, stderr: string): DataResu
 export function runningStateOf(stderr: string): Omit<DataHelper, 'id'> {
   const lines = stderr.trimEnd().split('\n');
   const last = lines.at(-1) ?? '';
-  const problem = reasonToAbandon(last);
-  if (problem !== null) return { result: { problem, isCut: true } };
+  const result = resultOfAbandoning(last);
+  if (result) return { result };
   const persistentError = persistentErrorIn(last);
   const progress = lines.findLast((line) => line.startsWith(PROGRESS))?.slice(PROGRESS.length);
   return {

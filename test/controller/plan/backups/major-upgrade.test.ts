@@ -304,7 +304,9 @@ describe('the result of an upgrade of PostgreSQL', () => {
     run({ ...SAME_ROWS, backup: { ...ROWS, replication: { slots: ['cdc'], subscriptions: [] } } });
     expect(world.state()?.upgrade).toMatchObject({
       state: 'Succeeded',
-      message: expect.stringMatching(/17 to PostgreSQL 18, 7 rows in 2 tables, downtime 3\d s.*slot cdc.*shop_pg\.replaced/),
+      message: expect.stringMatching(
+        /17 to PostgreSQL 18, 7 rows in 2 tables, downtime 3\d s.*slot cdc.*shop_pg\.replaced/,
+      ),
     });
   });
 
@@ -325,9 +327,9 @@ describe('the result of an upgrade of PostgreSQL', () => {
     const { world, confirm, run } = changing('postgres:17', 'postgres:18');
     confirm();
     run();
+    world.stacks = [];
     world.restore();
-    run();
-    run();
+    world.settle();
     expect(world.result()?.message).toMatch(/no longer returns to postgres:17.*shop_pg\.replaced/);
   });
 });
