@@ -16,7 +16,7 @@ import type { SharedState } from '../../model/installed/shared-state.ts';
 import type { FileSetStore } from '../store/file-sets.ts';
 import type { PeerWatch } from './peer-watch.ts';
 import { hasQuorum, type RaftLink } from './raft-link.ts';
-import { PEER_TIMEOUT_MS, TRANSFER_TIMEOUT_MS } from './times.ts';
+import { ELECTION_WAIT, PEER_TIMEOUT_MS, TRANSFER_TIMEOUT_MS } from './times.ts';
 
 export interface FileSyncOptions {
   readonly machine: string;
@@ -40,6 +40,15 @@ export interface FileSync {
 
 /** Each attempt starts over from the file set that another publication has just made current. */
 const MAX_PUBLISH_ATTEMPTS = 3;
+
+/** The swarm did not respond, which is normal while it elects a Raft leader. */
+class SwarmUnavailable extends Error {}
+
+const unavailable =
+  (context: string) =>
+  (error: unknown): never => {
+    throw new SwarmUnavailable(`${context}: ${describeError(error)}`);
+  };
 
 const idOf = (head: FileSetHead | null | undefined): string | null => (head ? fileSetId(head) : null);
 
@@ -109,7 +118,7 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
     term?: number,
   ): Promise<PublishResult | null> {
     const { layer, files, commit, by, base } = request;
-    const { state } = await link.read(signal);
+    const { state } = await link.read(signal).catch(unavailable('cannot read from the swarm'));
     if (state === null) return failed('the swarm has no lease (the config skep-lease)');
     const [head, digest] = [state.files, layerDigest(files)];
     const replaced = head?.[layer] ?? null;
@@ -120,7 +129,8 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
       stored !== null && idOf(stored.files) === idOf(head) && (term === undefined || stored.lease.term === term);
     if (head && current && replaced?.digest === digest && replaced.commit === commit) {
       // The read may have been outdated. A push is rare enough to verify it with a write.
-      const isVerified = term !== undefined || (await link.update((now) => (isCurrent(now) ? now : null), signal));
+      const verify = () => link.update((now) => (isCurrent(now) ? now : null), signal);
+      const isVerified = term !== undefined || (await verify().catch(unavailable('cannot write to the swarm')));
       return isVerified ? { kind: 'unchanged', head } : null;
     }
     // The git layer can be fetched again, but pushed files exist nowhere else.
@@ -133,13 +143,12 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
     const shortage = await distribute(set, state, signal);
     if (shortage !== null) return failed(shortage);
     const next = headOf(set);
-    try {
-      if (!(await link.update((now) => (isCurrent(now) ? { ...now, files: next } : null), signal))) return null;
-    } catch (error) {
-      return failed(
-        `the swarm did not confirm that it recorded the new files, so they may or may not take effect: ${describeError(error)}`,
+    const isRecorded = await link
+      .update((now) => (isCurrent(now) ? { ...now, files: next } : null), signal)
+      .catch(
+        unavailable('the swarm did not confirm that it recorded the new files, so they may or may not take effect'),
       );
-    }
+    if (!isRecorded) return null;
     await announce(signal);
     return { kind: 'published', head: next };
   }
@@ -157,9 +166,19 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
   return {
     follow,
     async publish(request, signal, term) {
+      // An operator's push waits through an election, but not for a quorum that was lost long ago. A leader retries anyway.
+      const deadline =
+        term === undefined ? (link.view().readAt ?? clock.monotonic()) + ELECTION_WAIT.limitMs : -Infinity;
+      /** Repeating is safe: files that an unconfirmed write has recorded are then unchanged. */
+      const tryUntilElected = (): Promise<PublishResult | null> =>
+        tryPublish(request, signal, term).catch(async (error) => {
+          if (!(error instanceof SwarmUnavailable) || clock.monotonic() >= deadline) throw error;
+          await clock.sleep(ELECTION_WAIT.pauseMs, signal);
+          return tryUntilElected();
+        });
       try {
         for (let attempt = 0; attempt < MAX_PUBLISH_ATTEMPTS; attempt++) {
-          const result = await tryPublish(request, signal, term);
+          const result = await tryUntilElected();
           if (result !== null) return result;
         }
         return failed('the files or the leader changed during the publication');

@@ -15,6 +15,8 @@ export const SWARM_LEASE_TIMES: LeaseTimes = {
 
 /** Timeout for a read from raft. Shorter than `callMs`, so that a copy that may act alone has time to do so. */
 export const RAFT_READ_TIMEOUT_MS = 4_000;
+/** Raft starts an election 10 to 20 s after it has lost its leader, and may need a second one. */
+export const ELECTION_WAIT = { limitMs: 60_000, pauseMs: 2_000 };
 /** After this long without raft, an operator may have appointed another copy, or declared this manager lost. */
 export const LONG_OUTAGE_MS = 2 * SWARM_LEASE_TIMES.leaseMs;
 /** A copy starts observing after this long without a leader. A normal failover is faster. */

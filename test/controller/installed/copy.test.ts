@@ -111,6 +111,20 @@ describe('installed copies', () => {
     expect(site.leader().files.active()?.sequence).toBe(1);
   });
 
+  it('publish a push that arrives while the swarm elects a Raft leader, but not one without a quorum', async () => {
+    const site = await startSite();
+    const raftLeader = site.managerOf(site.leader().server.raft.leader ?? '');
+    const [first, second] = site.managers.filter((manager) => manager !== raftLeader);
+    site.inject(raftLeader, { kind: 'power', ms: 900_000 });
+    expect(await site.publish({}, first)).toMatchObject({ kind: 'published' });
+
+    site.inject(second as never, { kind: 'power', ms: 900_000 });
+    expect(await site.publish({ commit: 'a1' }, first)).toMatchObject({ kind: 'failed' });
+    const since = site.clock.monotonic();
+    expect(await site.publish({ commit: 'a1' }, first)).toMatchObject({ kind: 'failed' });
+    expect(site.clock.monotonic() - since).toBeLessThan(10_000);
+  });
+
   it('keep their files after recovering a swarm that missed the last push', async () => {
     const site = await startSite();
     const survivor = site.managerOf('m3');
