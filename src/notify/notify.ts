@@ -17,7 +17,7 @@ import {
 } from './alert-changes.ts';
 import { fitsReceiver } from './body.ts';
 import { helloMessage, messageOf } from './message.ts';
-import { parseReceivers, type Receiver } from './receivers.ts';
+import { credentialsOf, parseReceivers, type Receiver } from './receivers.ts';
 import { send } from './send.ts';
 import {
   fromSentAlert,
@@ -51,6 +51,9 @@ interface ReceiverState {
   troubles: readonly TrackedAlert[];
   /** True until the receiver has received a message. */
   isNew: boolean;
+  /** See `credentialsOf`: those in the notify file, and those with which the last message was delivered. */
+  credentials: string;
+  provenCredentials: string;
   /** Monotonic time (ms) before which only deletion warnings and new outages are sent. */
   quietUntil: number;
   /** Nothing is sent before this time, at the receiver's request. `Infinity` means until the notify file changes. */
@@ -77,7 +80,8 @@ export async function notify(
   { file, isOptional = false, fleet = {}, statuses, observerAlerts, onDeliveries, clock, random, sink }: NotifyDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  const sentAlerts = { ...(await statuses.readSentAlerts())?.receivers };
+  const stored = await statuses.readSentAlerts();
+  const [sentAlerts, provenCredentials] = [{ ...stored?.receivers }, { ...stored?.credentials }];
   const states = new Map<string, ReceiverState>();
   /** An observer that cannot reach the leader keeps offering its alerts, which must be resolved only once. */
   const adopted = new Set<string>();
@@ -94,6 +98,7 @@ export async function notify(
     // Without the index the fleet's state is unknown, which must not look healthy. Receivers are served concurrently,
     // so that one that hangs does not block the others.
     const receivers = await loadReceivers();
+    for (const receiver of receivers) trackCredentials(receiver, credentialsOf(receiver, receivers));
     if (index) await Promise.all(receivers.map((receiver) => notifyReceiver(receiver, index.clusters)));
     onDeliveries?.(deliveryReportOf(receivers));
     if (await nudge.wait(POLL_INTERVAL_MS, signal)) await clock.sleep(INDEX_DELAY_MS, signal).catch(() => {});
@@ -134,11 +139,29 @@ export async function notify(
         Object.assign(state, { quietUntil: since, restsUntil: since, failures: 0, why: null });
   }
 
-  function initState({ id }: Receiver): ReceiverState {
+  /** New credentials are tried at once, because they may correct those that failed. */
+  function trackCredentials(receiver: Receiver, credentials: string): void {
+    const state = states.get(receiver.id) ?? initState(receiver, credentials);
+    const since = clock.monotonic();
+    if (state.credentials !== credentials)
+      Object.assign(state, { credentials, quietUntil: since, restsUntil: since, failures: 0, why: null });
+  }
+
+  function initState({ id }: Receiver, credentials: string): ReceiverState {
     const since = clock.monotonic();
     const alerts = (sentAlerts[id] ?? []).map((alert) => fromSentAlert(alert, since));
     const delays = { quietUntil: since, restsUntil: since };
-    const state = { troubles: alerts, isNew: !sentAlerts[id], ...delays, failed: null, failures: 0, why: null };
+    // skep 0.7 did not store which credentials had worked.
+    const login = { credentials, provenCredentials: provenCredentials[id] ?? credentials };
+    const state = {
+      troubles: alerts,
+      isNew: !sentAlerts[id],
+      ...login,
+      ...delays,
+      failed: null,
+      failures: 0,
+      why: null,
+    };
     states.set(id, state);
     return state;
   }
@@ -156,17 +179,20 @@ export async function notify(
   }
 
   async function notifyReceiver(receiver: Receiver, rows: IndexFile['clusters']): Promise<void> {
-    const state = states.get(receiver.id) ?? initState(receiver);
+    const state = states.get(receiver.id);
+    if (!state) return;
     await adoptObserverAlerts(receiver, state);
     const [now, monotonic] = [clock.now(), clock.monotonic()];
     state.troubles = updateAlerts(state.troubles, rows, monotonic);
-    const changes = state.isNew ? NO_CHANGES : alertChangesOf(state.troubles, { now, monotonic });
+    const due = state.isNew ? null : alertChangesOf(state.troubles, { now, monotonic });
+    const needsHello = !due && (state.isNew || state.credentials !== state.provenCredentials);
+    const changes = needsHello ? NO_CHANGES : due;
     // An identical message about a later problem must get a new ID.
     if (!changes) state.failed = null;
     if (!changes) return;
     const isUrgent = changes.firing.some(isDeletion) || (state.failures === 0 && namesNewOutage(changes));
     if (monotonic < (isUrgent ? state.restsUntil : state.quietUntil)) return;
-    const buildMessage = state.isNew
+    const buildMessage = needsHello
       ? () => helloMessage({ rows, fleet })
       : () => messageOf(changes, state.troubles, { rows, fleet }, (candidate) => fitsReceiver(receiver, candidate));
     const message = buildMessage();
@@ -192,6 +218,7 @@ export async function notify(
     Object.assign(state, {
       troubles: alerts,
       isNew: false,
+      provenCredentials: state.credentials,
       quietUntil: monotonic + MIN_MESSAGE_INTERVAL_MS,
       failed: null,
       failures: 0,
@@ -203,13 +230,15 @@ export async function notify(
   }
 
   async function persistSentAlerts(): Promise<void> {
-    for (const [id, { troubles, isNew }] of states) {
+    for (const [id, { troubles, isNew, provenCredentials: proven }] of states) {
       const sent = troubles.flatMap((alert) => toSentAlert(alert) ?? []);
-      if (!isNew) sentAlerts[id] = sent;
+      if (isNew) continue;
+      sentAlerts[id] = sent;
+      provenCredentials[id] = proven;
     }
-    const receivers = { ...sentAlerts };
+    const [receivers, credentials] = [{ ...sentAlerts }, { ...provenCredentials }];
     written = written
-      .then(() => statuses.writeSentAlerts({ kind: 'ToldTroubles', receivers }))
+      .then(() => statuses.writeSentAlerts({ kind: 'ToldTroubles', receivers, credentials }))
       .catch((error) => sink.emit('SKP415', { what: `of sent alerts: ${describeError(error)}` }));
     await written;
   }

@@ -93,6 +93,12 @@ function receiverOf([first, address = '', argument, ...rest]: readonly string[],
   return { kind, key: null, ...endpoint, host: url.host, line, id };
 }
 
+/** A digest of the token or signing key, which the ID does not cover. Lines with the same ID share one. */
+export function credentialsOf({ id }: Receiver, all: readonly Receiver[]): string {
+  const secrets = all.filter((other) => other.id === id).map(({ token, key }) => token ?? key?.toString('base64'));
+  return createHash('sha256').update(`${id} ${secrets}`).digest('hex').slice(0, 16);
+}
+
 const KINDS_WITH_ARGUMENT: readonly Receiver['kind'][] = ['json', 'ntfy', 'telegram'];
 
 type Endpoint = Pick<Receiver, 'url' | 'channel' | 'token'> & { readonly key?: Buffer };

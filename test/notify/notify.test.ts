@@ -36,6 +36,7 @@ type Heard = Parameters<StatusStore['onChange']>[0];
 interface Reply {
   readonly status: number;
   readonly headers?: Record<string, string>;
+  readonly body?: string;
 }
 
 const MINUTE = 60_000;
@@ -66,7 +67,7 @@ beforeEach(async () => {
   server = createServer(async (request, response) => {
     const text = (await request.toArray()).join('');
     got.push({ path: request.url ?? '', headers: request.headers, text, body: JSON.parse(text) });
-    response.writeHead(reply.status, reply.headers).end(`cannot find ${request.url}`);
+    response.writeHead(reply.status, reply.headers).end(reply.body ?? `cannot find ${request.url}`);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
 });
@@ -420,6 +421,36 @@ describe('a failing receiver', () => {
     expect(fleet.sink.events.find(({ code }) => code === 'SKP512')?.data.what).toBe(
       `json ${new URL(origin()).host} (line 1): responded with HTTP 410; skep retries when ${fleet.file} changes`,
     );
+  });
+
+  it('is tried as soon as its token changes, also across a restart, and again as soon as that is corrected', async () => {
+    const accepted = { status: 200, body: '{"id":"1"}' };
+    const fleet = createFleet();
+    const useToken = (token: string) => fleet.tell(`ntfy ${origin()}/topic ${token}`);
+    const tokens = () => got.splice(0).map(({ headers }) => headers.authorization?.split(' ')[1]);
+    reply = accepted;
+    useToken('tk_first');
+    await fleet.lead(2 * MINUTE);
+    expect(tokens()).toEqual(['tk_first']);
+
+    reply = { status: 403 };
+    useToken('tk_wrong');
+    // The attempts are 1, 2, 4 and 8 minutes apart, so the next one is not due for 13 minutes.
+    const correctedAt = fleet.clock.now() + 17 * MINUTE;
+    let failures: DeliveryReport['failures'] | undefined;
+    fleet.looks = () => {
+      if (fleet.clock.now() < correctedAt) return;
+      failures ??= fleet.deliveries?.failures;
+      reply = accepted;
+      useToken('tk_right');
+    };
+    await fleet.lead(18 * MINUTE);
+    expect([failures?.length, fleet.deliveries?.failures]).toEqual([1, []]);
+    expect(tokens()).toEqual([...Array(5).fill('tk_wrong'), 'tk_right']);
+
+    await fleet.lead(5 * MINUTE);
+    expect(tokens()).toEqual([]);
+    expect(JSON.stringify(fleet.told)).not.toContain('tk_');
   });
 
   it('is logged once, by host name only', async () => {

@@ -275,4 +275,6 @@ export interface ObserverAlert extends SentAlert {
 export interface SentAlertsFile {
   readonly kind: 'ToldTroubles';
   readonly receivers: Readonly<Record<string, readonly SentAlert[]>>;
+  /** A digest of the token or key with which each receiver last accepted a message. Omitted by skep 0.7. */
+  readonly credentials?: Readonly<Record<string, string>>;
 }
