@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,6 +24,17 @@ const TYPED = [
   ['skep ps noted\t', 'ps noted'],
 ] as const;
 
+/** What bash leaves to the completion script. */
+const TYPED_IN_BASH = [
+  ['~/bin/skep resta\t', 'restart'],
+  ['skep explain --status ~/status pr\t', 'explain --status HOME/status prod'],
+  [`skep explain --status "my status" 'prod' shop_w\t`, 'explain --status my status prod shop_web'],
+  ['skep explain --status my\\ status "pr\t', 'explain --status my status prod'],
+  ["alias s=skep e='NO_COLOR=1 skep explain'; complete -o default -F _skep s e; skep set", 'set'],
+  ['s resta\t', 'restart'],
+  ['e prod shop_w\t', 'explain prod shop_web'],
+] as const;
+
 let home: string;
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'skep-completion-'));
@@ -34,6 +45,7 @@ beforeAll(async () => {
   const services = ['shop_web', 'shop_db'].map((name) => ({ name, running: 1, declared: 1 }));
   const pools = [{ name: 'managers', role: 'manager', declared: 1, machines: 1, ready: 1, outdated: 0 } as const];
   await putStatus(home, aStatus('prod', { nodes: [aNode('m1'), aNode('worker-1')], services, pools }));
+  await symlink('status', join(home, 'my status'));
 });
 afterAll(() => removeFolder(home));
 
@@ -51,10 +63,10 @@ describe.each(Object.entries(SHELLS))('completion in %s', (name, { command, load
       );
     shell.stdin.write(`${load}; skep loaded\n`);
     await expect.poll(recorded, { timeout: 30_000 }).toEqual(['loaded']);
-    for (const [index, [keys, expected]] of TYPED.entries()) {
+    for (const [index, [keys, expected]] of [...TYPED, ...(name === 'bash' ? TYPED_IN_BASH : [])].entries()) {
       shell.stdin.write(`${keys}\n`);
       await expect.poll(recorded, { timeout: 30_000 }).toHaveLength(index + 2);
-      expect((await recorded()).at(-1)).toBe(expected);
+      expect((await recorded()).at(-1)).toBe(expected.replace('HOME', home));
     }
     shell.stdin.write('exit\n');
     await once(shell, 'close');
