@@ -37,6 +37,8 @@ import {
 
 /** How many of a cluster's servers are probed concurrently. */
 const PROBE_CONCURRENCY = 8;
+/** The longest delay of a server's probe after the first of its round. */
+const MAX_STAGGER_MS = 10_000;
 /** The first round may only discover addresses, and the second only the suspects. */
 const MAX_ROUNDS = 3;
 
@@ -89,6 +91,20 @@ export function createNetworkWatch({
     return state;
   }
 
+  /**
+   * Runs one probe for each server. Each starts when the one before has probably used its CPU time, so that slow servers
+   * are not all busy at once. Docker's gossip drops a node that does not respond in time.
+   * @param cpuMs the CPU time that such a probe last used on a server
+   */
+  function staggered<T, R>(servers: readonly T[], cpuMs: number, run: (server: T) => Promise<R>): Promise<R[]> {
+    const gapMs = Math.min(cpuMs, MAX_STAGGER_MS / Math.min(servers.length, PROBE_CONCURRENCY));
+    return mapLimit([...servers.entries()], PROBE_CONCURRENCY, async ([index, server]) => {
+      // Later servers wait for a free slot anyway.
+      if (gapMs * index > 0 && index < PROBE_CONCURRENCY) await clock.sleep(gapMs * index, background).catch(() => {});
+      return run(server);
+    });
+  }
+
   /** Probes all servers once. Returns the delay before the next probe. */
   async function probeAll(cluster: ClusterName, state: WatchState, machines: readonly Machine[]): Promise<number> {
     const networks = await networksOf(cluster, machines);
@@ -111,7 +127,8 @@ export function createNetworkWatch({
     };
     for (let round = 0; round < MAX_ROUNDS; round += 1) {
       const requestFor = requestsAfter(results);
-      const roundResults = await mapLimit(readyMembers, PROBE_CONCURRENCY, async ({ id, node }) => {
+      const lastCpuMs = Math.max(0, ...[...results.values()].map(({ findings }) => findings.cpuMs ?? 0));
+      const roundResults = await staggered(readyMembers, lastCpuMs, async ({ id, node }) => {
         const request = requestFor(node);
         const result = await probe(cluster, id, request).catch(() => null);
         const cannotProbe = result?.unknown?.some((skipped) => skipped.check === 'ways' && !isTransient(skipped));
@@ -208,7 +225,7 @@ export function createNetworkWatch({
   }
 
   async function quickProbesFindChange(cluster: ClusterName, state: WatchState): Promise<boolean> {
-    const results = await mapLimit([...state.results], PROBE_CONCURRENCY, async ([id, { request, findings }]) => {
+    const results = await staggered([...state.results], state.quickCpuMs, async ([id, { request, findings }]) => {
       const canProbe = state.probed.has(id) && findings.ways.length + (findings.dataPlane ? 1 : 0) > 0;
       const quick = canProbe ? await probe(cluster, id, quickRequestOf(request)).catch(() => null) : null;
       return { cpuMs: quick?.cpuMs ?? 0, isChanged: quick !== null && hasChanged(findings, quick) };

@@ -51,6 +51,19 @@ function aWatch(say: Say = () => ({}), tell = (all: SwarmNetworks): SwarmNetwork
 }
 
 describe('the background network check', () => {
+  it.each([
+    [400, [0, 400, 800]],
+    [9_000, [0, 3_333, 6_667]],
+  ])('staggers probes that use %i ms of CPU time', async (cpuMs, starts) => {
+    const times: number[] = [];
+    const { clock, live } = aWatch((_, { ways }) => {
+      if (ways.length > 0) times.push(Math.round(clock.now()));
+      return { cpuMs };
+    });
+    await live(10_000);
+    expect(times).toEqual(starts);
+  });
+
   it('asks each server for its address first, and then probes its paths', async () => {
     const { see, live, asked, news } = aWatch();
     expect(see()).toEqual({ asked: [], faults: [] });
