@@ -8,6 +8,7 @@ interface Flags extends PathFlags {
 export const addRelease: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('release')
+    .alias('unmanage')
     .description(
       'Stop managing a swarm on your own servers. Removes the cluster spec and what skep added to the swarm. The swarm keeps running.',
     )

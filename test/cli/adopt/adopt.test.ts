@@ -219,7 +219,7 @@ describe('skep release', () => {
     await harness.run(...ADOPT, '--yes-i-know', 'demo');
     trouble.at = changes.length + 3;
     expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(1);
-    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(await harness.run('unmanage', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect([labels(), existsSync(file)]).toEqual([[{}, {}, {}], false]);
     expect(changes.at(-1)).toBe('no record');
     expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(2);
