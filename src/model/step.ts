@@ -247,6 +247,13 @@ function targetOf(step: Step): string | undefined {
 export const describeStepPresent = (step: Step): string =>
   describeStep(step).replace(/^\w+/, (verb) => (verb === 'copy' ? 'copies' : `${verb}s`));
 
+/** Describes a step that is in progress: `starting demo-web-k5ta`. A short verb, such as `stop`, doubles its last letter. */
+export const describeStepProgressive = (step: Step): string =>
+  describeStep(step).replace(
+    /^\w+/,
+    (verb) => `${verb.replace(/^[^aeiou]+[aeiou]([^aeiouwxy])$/, '$&$1').replace(/e$/, '')}ing`,
+  );
+
 /** Describes a step in the past tense: `started demo-web-k5ta`. */
 export const describeStepPast = (step: Step): string =>
   describeStep(step).replace(/^\w+/, (verb) => IRREGULAR_PAST[verb] ?? `${verb.replace(/e$/, '')}ed`);

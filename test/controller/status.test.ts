@@ -76,7 +76,7 @@ describe('the status during a reconciliation', () => {
     const sim = await aReadyCluster();
     slow(sim, ok(undefined));
     const { because, passing } = await readAfter(sim, 5_000, upgrading);
-    expect(because).toMatch(/^upgrades w1 in place; /);
+    expect(because).toMatch(/^upgrading w1 in place; /);
     await sim.clock.step(60_000);
     await passing;
   });

@@ -11,7 +11,7 @@ import { describeHealth, type HealthProblem } from '../../model/status/health.ts
 import { DOCUMENT_MISSING } from '../../model/status/pending-deletion.ts';
 import type { ClusterStatus, Phase } from '../../model/status/status.ts';
 import { describeInvalidSpec, isReleased } from '../../model/status/summary.ts';
-import { describeStep, describeStepPresent, type Step } from '../../model/step.ts';
+import { describeStep, describeStepProgressive, type Step } from '../../model/step.ts';
 import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
 import { describeRetained } from './retained.ts';
 
@@ -226,7 +226,7 @@ function describeActivity({ plan, failed, observed }: VerdictInput): string | nu
       return `observation failed: ${describeProblem(observation.problem)}; retrying`;
   }
   const steps = plan.batch.filter((step) => step.kind !== 'write-record');
-  if (steps.length > 0) return summarizeList(steps.map(describeStepPresent));
+  if (steps.length > 0) return summarizeList(steps.map(describeStepProgressive));
   if (plan.waits.length > 0) return `waiting: ${summarizeList([...new Set(plan.waits.map((wait) => wait.what))])}`;
   return null;
 }
