@@ -11,7 +11,7 @@ export interface RecordStore {
 /** An item has at most 400 KiB, including its key and its other attributes. */
 export const TABLE_ITEM: RecordStore = { name: 'DynamoDB item', limitBytes: 409_000, compresses: true };
 
-/** Swarm rejects a Raft transaction above 1,500,000 bytes. The config also has the list of the servers. */
+/** Swarm rejects a Raft transaction above 1.5 MiB. The config also has the list of the servers. */
 export const SWARM_CONFIG: RecordStore = { name: 'swarm config', limitBytes: 1_400_000, compresses: false };
 
 /** The record as the store has it. skep 0.7 reads only text, so whatever it could have written remains text. */

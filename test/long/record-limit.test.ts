@@ -44,11 +44,9 @@ it('a swarm of three managers stores a record of the size that skep assumes, and
   async function write(revision: number, bytes: number): Promise<string> {
     const hashInputs = { padding: { text: 'x'.repeat(bytes) } };
     const record = aRecord({ cluster, spec, swarmId, owner: 'me', revision, hashInputs });
-    const result = await provider.records.swap(cluster, revision - 1 || null, record, signal);
-    console.log(bytes, JSON.stringify(result).slice(0, 300));
-    return kindOf(result);
+    return kindOf(await provider.records.swap(cluster, revision - 1 || null, record, signal));
   }
   expect([await write(1, 0), await write(2, SWARM_CONFIG.limitBytes)]).toEqual(['ok', 'ok']);
-  expect(await write(3, 1_500_000)).not.toBe('ok');
+  expect(await write(3, 1_600_000)).not.toBe('ok');
   expect(must(await provider.records.read(cluster, signal))?.revision).toBe(2);
 });

@@ -84,7 +84,6 @@ describe('what an operator sees of an upgrade from PostgreSQL 15 to 17', () => {
       (select subenabled from pg_subscription) from orders`;
     expect(await sql(facts)).toBe('17|7|0|f');
     const events = await skep(0, 'events', 'prod');
-    console.log(events);
     expect(events).toMatch(/major upgrade is held.*upgrading shop_db.*did not upgrade shop_db.*adminpack/);
     expect(events).toMatch(result);
     expect(events).not.toMatch(/by a restore|been restored/);
