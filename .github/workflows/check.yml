@@ -1,4 +1,4 @@
-# Checks every pull request with the type check, the unit tests and the linters. It has never been run on GitHub.
+# Checks every pull request with the linters, the unit tests and one scenario on real engines. It has never been run on GitHub.
 name: check
 
 on:
@@ -21,3 +21,20 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm run check
+
+  real:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    # Real engines need Debian's packages, root and nesting. They keep their data in /tmp, which must not be an overlay file system.
+    container:
+      image: node:24-bookworm
+      options: --privileged --cgroupns host --init
+      volumes:
+        - /tmp
+    steps:
+      - uses: actions/checkout@v6
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: test/env/setup
+      - run: npm ci
+      - run: npm run build
+      - run: npx vitest run --project real test/real/life.test.ts

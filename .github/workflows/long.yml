@@ -1,4 +1,4 @@
-# Runs every suite of test/env/long-tests.json once a week, each on a runner of its own. It has never been run on GitHub.
+# Runs .ci/run and every suite of test/env/long-tests.json once a week, each on a runner of its own. It has never been run on GitHub.
 name: long
 
 on:
@@ -10,6 +10,9 @@ permissions:
   contents: read
 
 jobs:
+  all:
+    uses: ./.github/workflows/all.yml
+
   list:
     runs-on: ubuntu-latest
     outputs:

@@ -1,4 +1,4 @@
-# Publishes a release when a tag such as v0.5.0 is pushed. The logic is in build/publish.sh. This workflow has never been run on GitHub.
+# Publishes a release when a tag such as v0.5.0 is pushed and its tests pass. The logic is in build/publish.sh. This workflow has never been run on GitHub.
 name: release
 
 on:
@@ -6,12 +6,18 @@ on:
     tags: [v*]
 
 permissions:
-  contents: write
-  packages: write
+  contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/all.yml
+
   publish:
+    needs: test
     runs-on: ubuntu-latest
+    permissions:
+      contents: write
+      packages: write
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6

@@ -1,6 +1,6 @@
 // run: changes what decides, one expression at a time, and prints the changes that no test notices and nobody explained.
 //
-// Usage: npm run test:long -- mutation [-- [--quick] [--at-once N] FILE…]    files or globs; default: the planner and what it counts with
+// Usage: npm run test:mutation -- [--quick] [--at-once N] FILE…    source files or globs
 // In two rounds: all mutants against tests by example, which take milliseconds; then those that lived against properties and
 // whole lives of clusters too. --quick: the first round alone. --at-once: how many mutants, default as there are cores.
 // Exit 1 when one is left. Those that no test has to notice stand in explained.json. Reports: .test-results/mutation-*.json.
@@ -11,15 +11,14 @@ import { parseArgs } from 'node:util';
 import { Stryker } from '@stryker-mutator/core';
 import { EXPLAINED, explains } from './explained.mjs';
 
-const DECIDES = [
-  'src/controller/plan/**/*.ts',
-  'src/model/{machine-hash,policy/maintenance,policy/rollout-policy,swarm/node-share,swarm/quorum}.ts',
-];
-
 const { values, positionals } = parseArgs({
   options: { quick: { type: 'boolean' }, 'at-once': { type: 'string' } },
   allowPositionals: true,
 });
+if (positionals.length === 0) {
+  console.error('Usage: npm run test:mutation -- [--quick] [--at-once N] FILE…');
+  process.exit(2);
+}
 
 async function round(name, mutate) {
   process.env.SKEP_TEST_MUTATION_ROUND = name;
@@ -70,7 +69,7 @@ const explanationOf = (m) => {
   return EXPLAINED.find((e) => e.path === pathOf(m) && explains(e, change));
 };
 
-const tried = await round('examples', positionals.length > 0 ? positionals : DECIDES);
+const tried = await round('examples', positionals);
 const alive = tried.filter(lived);
 const used = new Set(alive.map(explanationOf));
 const open = alive.filter((m) => !explanationOf(m));

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
 import { eventually } from '../engine/docker-oracle.ts';
 import { removeFolder } from '../remove-folder.ts';
+import { sampleCpu, wasSaturated } from './idle-cpu.ts';
 import { addressOf, GUESTS, type Guest, startInLab } from './vm-lab.ts';
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
@@ -41,6 +42,8 @@ interface Outcome {
 interface Count {
   readonly sent: number;
   readonly failed: number;
+  /** The failed requests during which the guests had no idle CPU. */
+  readonly starved: number;
 }
 
 export interface LoadResult {
@@ -78,6 +81,9 @@ export async function startLoad(): Promise<() => Promise<LoadResult>> {
 
   const client = spawnInLab(process.execPath, pathOf('./http-client.mjs'), BALANCER_URL, ...GUESTS.map(urlOf));
   const outcomes: Outcome[] = [];
+  const samples = [sampleCpu()];
+  const sampler = setInterval(() => samples.push(sampleCpu()), 1_000);
+  onTestFinished(() => clearInterval(sampler));
   const groupOf = ({ url, startedAt }: Outcome): keyof LoadResult => {
     if (url === BALANCER_URL) return 'balancer';
     return wasInService(url, startedAt) ? 'mesh' : 'outOfService';
@@ -97,7 +103,9 @@ export async function startLoad(): Promise<() => Promise<LoadResult>> {
     haproxy.kill();
     const count = (group: keyof LoadResult): Count => {
       const sent = outcomes.filter((outcome) => groupOf(outcome) === group);
-      return { sent: sent.length, failed: sent.filter(({ error }) => error !== null).length };
+      const failed = sent.filter(({ error }) => error !== null);
+      const starved = failed.filter(({ startedAt }) => wasSaturated(samples, startedAt));
+      return { sent: sent.length, failed: failed.length, starved: starved.length };
     };
     return { balancer: count('balancer'), mesh: count('mesh'), outOfService: count('outOfService') };
   };
