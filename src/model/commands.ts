@@ -101,7 +101,7 @@ export const SKEP = {
       options.startOver && '--start-over',
       options.lost && option('--lost', options.lost.join(',')),
     ),
-  release: (cluster?: string) => line('skep release', cluster),
+  release: (cluster?: string) => line('skep unmanage', cluster),
   resume: (cluster: string) => `skep resume ${cluster}`,
   setImage: (cluster: string, service: string, image: string) => line('skep set-image', cluster, service, image),
   retry: (cluster: string, subject: RetrySubject) => `skep retry ${cluster} --${subject.replace('/', ' ')}`,
@@ -356,6 +356,9 @@ export const AWS_CLI = {
   setBoundary: (role: string, boundary: string) =>
     `aws iam put-role-permissions-boundary --role-name ${role} --permissions-boundary ${boundary}`,
 } as const;
+
+/** The author of the pause that `skep unmanage` stores in the record, under the name that earlier versions compare. */
+export const UNMANAGE_AUTHOR = 'skep release';
 
 /** Fills in the NAME placeholder, so that code that suggests a command need not know the cluster. */
 export const withName = (text: string, cluster: string): string => text.replace(/(skep \w+) NAME\b/g, `$1 ${cluster}`);

@@ -85,6 +85,6 @@ it('the first steps lead from nothing to a managed swarm and back, without resta
   await typed(adopt, ' --yes-i-know prod');
   await typed(`(skep run >log 2>&1 &) ; skep wait prod --for Ready --timeout 120s`);
   expect(await typed('skep status')).toContain('5 of 5 nodes ready');
-  expect(await typed('skep release prod', ' --yes-i-know prod')).toContain('prod');
+  expect(await typed('skep unmanage prod', ' --yes-i-know prod')).toContain('prod');
   expect(await tasks()).toBe(before);
 });

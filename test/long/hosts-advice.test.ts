@@ -213,7 +213,7 @@ it('a swarm that no engine runs but whose state is still on disk can be reinitia
 it('a released swarm keeps nothing of skep', async () => {
   const terminal = await openTerminal(workspace, engine.dockerHost);
   await workspace.uncommit('prod.yaml');
-  const isTold = ({ status }: StatusFile) => JSON.stringify(status).includes('skep release prod');
+  const isTold = ({ status }: StatusFile) => JSON.stringify(status).includes('skep unmanage prod');
   await workspace.until('prod', 'told how it is given back', isTold, LIMIT_MS);
   await on('bravo')('systemctl stop ssh');
   const released = await runAdvice(await terminal('skep explain prod'), SKEP.release('prod'), (line) =>

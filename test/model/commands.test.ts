@@ -112,7 +112,7 @@ describe('a command that skep prints is accepted by the CLI', () => {
 const MENTIONS = [
   'to have skep install it',
   'where skep installed Docker',
-  'skep release undoes all of these steps',
+  'skep unmanage undoes all of these steps',
   'the next skep cloudformation command resumes',
   'only stacks, skep docker and connect need it',
   'requires skep confirm, because it would',

@@ -143,7 +143,7 @@ async function adoptWithProvider(
   ];
   printStderr(
     context,
-    'skep does not modify your containers, services, networks or volumes. skep release undoes all of these steps.',
+    'skep does not modify your containers, services, networks or volumes. skep unmanage undoes all of these steps.',
   );
   await confirmSteps({ name, steps, confirmation: options.confirmation }, context);
 

@@ -1,6 +1,6 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
-import { ON_SERVER, SKEP } from '../../model/commands.ts';
+import { ON_SERVER, SKEP, UNMANAGE_AUTHOR } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSwarmLeasePlace, runsOnManagers } from '../../model/installed/layout.ts';
@@ -80,7 +80,7 @@ async function releaseSwarm(
     await uninstallation?.run();
     // Pause the cluster so that a running controller does not interfere. The record is deleted last, so the command can
     // be rerun until then.
-    const pause = { id: context.random.id(16), kind: 'pause', by: SKEP.release(), at: context.clock.now() } as const;
+    const pause = { id: context.random.id(16), kind: 'pause', by: UNMANAGE_AUTHOR, at: context.clock.now() } as const;
     const intent = { ...pause, reason: `${SKEP.release()} is releasing the cluster`, until: null };
     await changeRecord(provider, cluster, context, ({ intents, revision, ...rest }) => {
       return { ...rest, intents: [...intents, intent], revision: revision + 1 };

@@ -307,7 +307,7 @@ describe('skep plan', () => {
     await putStatus(harness.dir, aStatus('demo', { provider: 'hosts' }));
     await harness.run('plan');
     expect(harness.stdout.text().replace(/\n\s+/g, ' ')).toContain(
-      'this deletes the swarm with its services, secrets and configs; to leave it running, unmanaged: skep release demo',
+      'this deletes the swarm with its services, secrets and configs; to leave it running, unmanaged: skep unmanage demo',
     );
   });
 

@@ -58,10 +58,10 @@ describe('an orphaned cluster', () => {
     expect(message).toMatch(/Still running: 1 machine\(s\), which/);
   });
 
-  it('on existing servers suggests skep release, never a deletion', () => {
+  it('on existing servers suggests skep unmanage, never a deletion', () => {
     const { phase, message } = said(aHostsSpec({ more: '  deletionPolicy: Retain' }), machines.slice(0, 2));
     expect(phase).toBe('Orphaned');
-    expect(message).toMatch(/Still running: 2 server\(s\).*; to release the swarm unchanged: skep release demo$/);
+    expect(message).toMatch(/Still running: 2 server\(s\).*; to release the swarm unchanged: skep unmanage demo$/);
     expect(message).not.toContain('Delete');
   });
 });

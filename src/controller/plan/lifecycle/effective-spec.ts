@@ -1,5 +1,5 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
-import { ON_CONTROLLER_HOST, SKEP } from '../../../model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP, UNMANAGE_AUTHOR } from '../../../model/commands.ts';
 import type { Declared } from '../../../model/declared.ts';
 import { type Desired, expand, withSizes } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
@@ -125,7 +125,7 @@ function pauseOf(declared: Declared, effective: Desired, record: ClusterRecord, 
     why,
     release: SKEP.resume(record.cluster),
     ask: 'resume',
-    ...(pause.by === SKEP.release() && { isReleasing: true }),
+    ...(pause.by === UNMANAGE_AUTHOR && { isReleasing: true }),
   };
 }
 
