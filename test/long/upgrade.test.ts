@@ -159,7 +159,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
     await eventually('the first one leads', 30_000, async () => c.controller.log().includes('SKP401'));
     const standby = startController(c.workspace, c.engine.dockerHost, {}, ['--resync', '5s']);
     await eventually('it stands by', 30_000, async () => standby.log().includes('SKP402'));
-    await c.until('a machine is on its way', (f) => /boots|joins|drains/.test(f.status.because));
+    await c.until('a machine is on its way', (f) => /boots|join|drain/.test(f.status.because));
     await c.controller.kill();
     return standby;
   }

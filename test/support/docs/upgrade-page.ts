@@ -88,7 +88,7 @@ async function upgrade() {
   const trees = [
     await at('The status while the canary boots', /is booting/),
     await at('The status while the next manager awaits promotion', /demo-managers-\w+ is awaiting promotion/),
-    await at('The status while an old manager is demoted', /demote/),
+    await at('The status while an old manager is demoted', /^demoting/),
   ];
   return { planned, trees };
 }
