@@ -96,13 +96,24 @@ export const S40: Invariant = (trace) => {
     if (change.kind !== 'change') return [];
     const earlier = emptyStartsIn(change.before);
     const added = emptyStartsIn(change.after).filter((start) => seen.has(start) && !earlier.includes(start));
-    // skep can only protect data of which it has seen a running task.
-    for (const [service, { node, volumes }] of Object.entries(change.after?.record?.disks ?? {}))
-      for (const volume of volumes) seen.add(describeStart(service, volume, node));
+    // skep can only protect data of which it has seen a running task, and has since written its record.
+    if (JSON.stringify(change.before?.record) !== JSON.stringify(change.after?.record))
+      for (const start of observedStartsOf(change)) seen.add(start);
     if (added.length === 0 || hasAgreed(trace, change)) return [];
     return [{ invariant: 'S40', at: change.at, why: `${change.cluster}: ${added.join('; ')}` }];
   });
 };
+
+function observedStartsOf({ reconcile }: Change): readonly string[] {
+  const swarm = reconcile?.observed.swarm.ok ? reconcile.observed.swarm.value : null;
+  return (swarm?.tasks ?? []).flatMap(({ serviceId, nodeId, state, desired }) => {
+    const service = swarm?.services.find(({ id }) => id === serviceId);
+    const member = swarm?.members.find(({ id }) => id === nodeId);
+    if (!service || service.updating || member?.state !== 'ready' || state !== 'running' || desired !== 'running')
+      return [];
+    return service.localData.map((volume) => describeStart(service.name, volume, member.hostname));
+  });
+}
 
 const describeStart = (service: string, volume: string, node: string): string =>
   `${service} may start on an empty ${volume} on ${node}`;

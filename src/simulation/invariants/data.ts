@@ -153,7 +153,7 @@ export const S26: Invariant = (trace) =>
     return (before?.swarms ?? []).flatMap((swarm) =>
       swarm.services.flatMap((previous) => {
         const current = after?.swarms.flatMap(({ services }) => services).find(({ name }) => name === previous.name);
-        if (!current || current.version === previous.version || isConfirmed(trace, change, previous)) return [];
+        if (!current || current.version === previous.version || isConfirmed(trace, change, current)) return [];
         const abandonedNode = swarm.members.find(
           (member) =>
             observedTaskOn(reconcile, previous, member) &&
@@ -166,19 +166,18 @@ export const S26: Invariant = (trace) =>
     );
   });
 
-/**
- * Whether an operator confirmed the change, and the record still held that confirmation when the deployment started.
- */
-function isConfirmed(trace: Trace, { before, cluster }: Change, { labels }: WorldService): boolean {
-  const confirmedDigest = before?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.agreed;
-  return reconcileEntriesOf(trace).some(
-    (entry) =>
-      entry.cluster === cluster &&
-      entry.observed.record.ok &&
-      entry.observed.record.value?.intents.some(
-        ({ kind, change }) => kind === 'confirm-change' && change === confirmedDigest,
-      ),
-  );
+/** Whether an operator has confirmed a hold of the stack while its files had this version of the service. */
+function isConfirmed(trace: Trace, { cluster, at }: Change, { name, labels }: WorldService): boolean {
+  const offered = new Set<string | undefined>();
+  return reconcileEntriesOf(trace).some(({ observed, plan, ...entry }) => {
+    if (entry.cluster !== cluster || entry.at > at) return false;
+    const files = observed.stacks?.find((stack) => stack.name === labels[STACK_LABEL])?.desired;
+    const declared = files?.ok ? files.value.services.find((service) => service.name === name) : undefined;
+    const { change } = plan.stacks?.find((stack) => stack.name === labels[STACK_LABEL]) ?? {};
+    if (change && declared?.hash === labels[LABEL.deployed]) offered.add(change);
+    const intents = (observed.record.ok && observed.record.value?.intents) || [];
+    return intents.some((intent) => intent.kind === 'confirm-change' && offered.has(intent.change));
+  });
 }
 
 /** Whether the observation behind the deployment saw a task of the service on this node. */
@@ -221,7 +220,7 @@ export const S27: Invariant = (trace) =>
           !current ||
           current.version === previous.version ||
           retainsPin ||
-          isConfirmed(trace, change, previous)
+          isConfirmed(trace, change, current)
         )
           return [];
         return [

@@ -302,7 +302,9 @@ describe('S26: deploying a new stack version away from its data', () => {
     edit(world);
     const moved = { version: 2, constraints: ['node.role==manager'] };
     const deploy = { kind: 'deploy', stack: 'shop', hash: '', services: [], kept: {}, first: [], why: '' } as const;
-    const look = aLook(world, { plan: { ...PLAN, batch: [deploy] } });
+    const stack = { name: 'shop', state: 'Held', because: '', running: 1, declared: 1, change: 'abc' } as const;
+    const stacks = [{ ...stack, hash: null, commit: null, recheckMs: null }];
+    const look = aLook(world, { plan: { ...PLAN, batch: [deploy], stacks } });
     const change = anEffect('deploy', world, (now) => void Object.assign(swarmIn(now).services[0] ?? {}, moved));
     return INVARIANTS.S26(aTrace([look, change])).map(({ why }) => why);
   }
@@ -312,10 +314,7 @@ describe('S26: deploying a new stack version away from its data', () => {
   it.each<[string, (world: World) => void]>([
     [
       'an operator confirmed',
-      ({ record }) => {
-        const intents = [{ kind: 'confirm-change', change: 'abc' }];
-        Object.assign(record ?? {}, { intents, deployments: { shop: { agreed: 'abc' } } });
-      },
+      ({ record }) => Object.assign(record ?? {}, { intents: [{ kind: 'confirm-change', change: 'abc' }] }),
     ],
     [
       'its data is discardable',
