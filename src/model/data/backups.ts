@@ -59,8 +59,8 @@ const serviceSchema = z.object({
   ),
   /** The snapshot of that test. It is retained until a newer one passes, because all later ones may be useless. */
   provedId: optional(z.string()),
-  /** Why the last restore test failed. */
-  unproved: optional(z.object({ at: z.number(), why: z.string() })),
+  /** Why the last restore test failed, and when it is repeated with the same backup. */
+  unproved: optional(z.object({ at: z.number(), why: z.string(), retryAt: optional(z.number()) })),
   /** The last snapshot whose dump could not be loaded because of SQL errors. Omitted once a restore test has passed. */
   hasErrors: optional(z.object({ id: z.string(), error: z.string() })),
   /** Tables that had lost most of their rows in the last test, and the previous test's snapshot, which is retained. */

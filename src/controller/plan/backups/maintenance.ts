@@ -12,6 +12,8 @@ const MAX_TABLES = 300;
 /** Smaller tables, such as queues and sessions, often lose most of their rows. */
 const MIN_ROWS = 10;
 const MAX_TABLES_NAMED = 5;
+/** The first failure may be that of a busy node or a network, so the test is repeated once, unless the dump is at fault. */
+const RETRY_MS = 30 * 60_000;
 
 export function advanceMaintenance(operation: MaintenanceOperation, input: PhaseInput): Transition {
   const { situation, declared, entry, work, result } = input;
@@ -47,9 +49,10 @@ function afterTest(
   now: number,
 ): ServiceBackupRecord {
   const { problem, proof, caveat } = result;
+  const mayBeTransient = problem !== null && !result.loadErrors?.count && !previous.unproved;
   const fail = (reason: string): ServiceBackupRecord => ({
     ...withDumpErrors(previous, snapshot, result, now),
-    unproved: { at: now, why: reason },
+    unproved: { at: now, why: reason, ...(mayBeTransient && { retryAt: now + RETRY_MS }) },
   });
   if (problem !== null || !proof) return fail(problem ?? 'the restored data was not counted');
   if (proof.count === 0 && previous.proof?.count)

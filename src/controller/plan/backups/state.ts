@@ -87,7 +87,9 @@ function stateOf(
     }),
     ...(available && available.snapshot.service !== service.name && { renamedFrom: available.snapshot.service }),
     proof: proof ? { at: proof.at, of: proof.of, count: proof.count } : null,
-    ...(entry.unproved && { restoreTestFailed: `${entry.unproved.why}; skep tests the next regular backup` }),
+    ...(entry.unproved && {
+      restoreTestFailed: `${entry.unproved.why}; skep ${entry.unproved.retryAt ? 'will retry' : 'tests the next regular backup'}`,
+    }),
     restorable: restorable.map((backup) => backup.at),
     restored: aside?.from ?? null,
     ...(aside?.setup && { undoImage: aside.setup.image }),

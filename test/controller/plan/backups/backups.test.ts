@@ -292,6 +292,16 @@ describe('restore tests', () => {
     expect(world.state()).toMatchObject({ state: 'Good', proof: { of: 'rows', count: 7 } });
   });
 
+  it.each([
+    [2, { problem: 'no response within 30 s' }],
+    [1, { problem: 'could not load the dump', loadErrors: { count: 1, lines: ['ERROR'] } }],
+  ])('run %i times for one backup after %j', (times, prove) => {
+    const world = aBackupWorld();
+    world.settle({ prove });
+    world.repeat(4, { prove }, 31 * MINUTE);
+    expect(world.kinds().filter((kind) => kind === 'prove')).toHaveLength(times);
+  });
+
   it('report a failure at once, repeat nightly, and raise an alert after two weeks', () => {
     const world = aBackedUpWorld();
     world.repeat(8, rows({}));
