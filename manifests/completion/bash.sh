@@ -20,7 +20,8 @@ _skep_split() {
     elif [[ -z $quote && $char == [\"\'] ]]; then
       quote=$char
     elif [[ $char == \\ && $quote != \' ]]; then
-      word+=${line:++i:1}
+      i=$((i + 1))
+      word+=${line:i:1}
     else
       word+=$char
     fi
