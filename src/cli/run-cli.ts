@@ -47,6 +47,7 @@ import { addUninstall } from './commands/uninstall.ts';
 import { addUp } from './commands/up.ts';
 import { addUpdate } from './commands/update.ts';
 import { addValidate } from './commands/validate.ts';
+import { addVolumes } from './commands/volumes.ts';
 import { addWait } from './commands/wait.ts';
 import { addWeb } from './commands/web.ts';
 import type { CliContext } from './context.ts';
@@ -84,6 +85,7 @@ const COMMANDS: readonly AddCommand[] = [
   addSetImage,
   addRollback,
   addDeployments,
+  addVolumes,
   addRm,
   addRequests,
   addRetry,

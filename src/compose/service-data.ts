@@ -1,7 +1,12 @@
 import { declaredMethod } from '../model/data/backup-method.ts';
+import { databaseImageOf } from '../model/data/database-image.ts';
+import { type Mount, type StorageFacts, storageOf } from '../model/data/storage.ts';
+import { isOneShot } from '../model/jobs/one-shot.ts';
+import { isScheduled } from '../model/jobs/schedule.ts';
 import type { DeclaredData } from '../model/stack.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, LOCAL_VOLUME_DRIVER } from '../model/swarm/local-data-item.ts';
+import { needsOf } from './service-needs.ts';
 
 /** Determines from a stack's files which data its services store on their nodes. Pure. */
 
@@ -99,10 +104,32 @@ export function dataOf(
   };
 }
 
-export function isVolatileDatabase({ image, volumes = [], deploy }: Service): boolean {
-  const { way = 'files' } = declaredMethod(deploy?.labels ?? {}, image) ?? {};
-  return way !== 'files' && !isDiscarded(deploy?.labels) && volumes.every(({ source }) => !source);
+/** What the live service will store. Null if it has no mount and is no database. */
+export function declaredStorageOf(stack: string, service: Service, declared: Volumes = {}): StorageFacts | null {
+  const { image = '', environment = {}, volumes = [], deploy = {} } = service;
+  const { labels = {}, mode = 'replicated', replicas = 1, placement } = deploy;
+  if (volumes.length === 0 && databaseImageOf(image) === null && labels[LABEL.backup] === undefined) return null;
+  const mounts = volumes.map(({ type, source, target = '', read_only: isReadOnly }): Mount => {
+    if (type !== 'volume' || !source) return { type, source, target, isReadOnly };
+    const { name = `${stack}_${source}`, driver, driver_opts: options, labels: ownLabels } = declared[source] ?? {};
+    return { type, source: name, target, isReadOnly, driver, options, labels: ownLabels };
+  });
+  const env = Object.entries(environment).map(([name, value]) => `${name}=${value ?? ''}`);
+  const isJob = isOneShot(deploy) || isScheduled(labels);
+  const isGlobal = mode.startsWith('global');
+  return {
+    ...storageOf({ image, env, mounts, labels }),
+    // Other labels may contain passwords.
+    labels: Object.fromEntries(Object.entries(labels).filter(([name]) => STORAGE_LABELS.includes(name))),
+    mode: isGlobal ? (isJob ? 'global-job' : 'global') : isJob ? 'replicated-job' : 'replicated',
+    replicas: isGlobal ? null : Number(replicas),
+    constraints: placement?.constraints ?? [],
+    maxReplicasPerNode: placement?.max_replicas_per_node ?? 0,
+    hostPorts: needsOf(service).hostPorts,
+  };
 }
+
+const STORAGE_LABELS: readonly string[] = [LABEL.data, LABEL.backup, LABEL.database];
 
 function layoutOf(stack: string, service: Service, declared: Volumes = {}): NonNullable<DeclaredData['database']> {
   const targets = (service.volumes ?? []).flatMap(({ type, source, target, read_only: isReadOnly }) => {

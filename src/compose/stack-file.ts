@@ -1,11 +1,12 @@
 import { canonicalJson, sha256 } from '../model/hash.ts';
 import { isOneShot } from '../model/jobs/one-shot.ts';
 import { scheduleOf } from '../model/jobs/schedule.ts';
+import { withStopFirst } from '../model/policy/stop-first.ts';
 import type { DeclaredStack, DesiredService, LiveSettings } from '../model/stack.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import { parseConfigOutput } from './config-output.ts';
 import { jobDeploy } from './job-deploy.ts';
-import { type ComposeVolume, dataOf, isVolatileDatabase } from './service-data.ts';
+import { type ComposeVolume, dataOf, declaredStorageOf } from './service-data.ts';
 import { startConditionsOf } from './service-needs.ts';
 import { contentOf, fieldsOf, type WrittenService } from './written-fields.ts';
 
@@ -148,6 +149,7 @@ export function desiredFrom(stack: string, file: StackFile, written?: RawService
     const image = declared.services[key]?.image;
     const { fields, renamed } = contentOf(service, file);
     const data = dataOf(stack, service, file);
+    const storage = declaredStorageOf(stack, service, file.volumes);
     const job = scheduleOf(service.deploy?.labels ?? {});
     return {
       ...{ name: `${stack}_${key}`, hash, ports: portsOf(service), isLive: isLive(service) },
@@ -156,7 +158,7 @@ export function desiredFrom(stack: string, file: StackFile, written?: RawService
       ...(isOneShot(service.deploy ?? {}) && { isOneShot: true }),
       ...startConditionsOf(stack, service),
       ...(data && { data }),
-      ...(isVolatileDatabase(service) && { isVolatile: true }),
+      ...(storage && { storage }),
       ...(written && { fields: { ...fieldsOf(written[key] ?? []), ...fields } }),
       ...(renamed.length > 0 && { renamed }),
     };
@@ -210,8 +212,8 @@ export function fileToDeploy(
   const selected = Object.entries(file.services).filter(([key]) => names.includes(`${stack}_${key}`));
   const services = mapValues(Object.fromEntries(selected), (service, key) => {
     const name = `${stack}_${key}`;
-    const { replicas, constraints = [], labels = {} } = liveSettings[name] ?? {};
-    const deploy = jobDeploy(service.deploy ?? {});
+    const { replicas, constraints = [], labels = {}, isStopFirst } = liveSettings[name] ?? {};
+    const deploy = jobDeploy(isStopFirst ? stopFirstDeploy(service.deploy ?? {}) : (service.deploy ?? {}));
     const image = images[name];
     const placement = { ...deploy.placement, constraints: [...(deploy.placement?.constraints ?? []), ...constraints] };
     const { hash, fields } = desired.services.find((candidate) => candidate.name === name) ?? {};
@@ -233,6 +235,23 @@ export function fileToDeploy(
     };
   });
   return serializeStackFile({ ...file, services });
+}
+
+/** The `deploy` section with `start-first` overridden, and the label that lets skep restore it. */
+function stopFirstDeploy(deploy: ComposeDeploy): ComposeDeploy {
+  const configOf = (key: string) => deploy[key] as { readonly order?: string } | undefined;
+  const [update, rollback] = [configOf('update_config'), configOf('rollback_config')];
+  const { Labels, UpdateConfig, RollbackConfig } = withStopFirst({
+    Labels: deploy.labels ?? {},
+    UpdateConfig: { Order: update?.order ?? '' },
+    RollbackConfig: { Order: rollback?.order ?? '' },
+  });
+  return {
+    ...deploy,
+    labels: Labels,
+    ...(update?.order && { update_config: { ...update, order: UpdateConfig.Order } }),
+    ...(rollback?.order && { rollback_config: { ...rollback, order: RollbackConfig.Order } }),
+  };
 }
 
 /**

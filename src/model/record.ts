@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { type ClusterSpec, clusterSpecSchema } from './cluster-spec/schema.ts';
 import { backupsRecordSchema } from './data/backups.ts';
-import { dataDisksSchema } from './data/data-disks.ts';
+import { legacyDisksSchema, legacyVolumesSchema } from './data/legacy-volumes.ts';
 import { snapshotSchema } from './data/snapshot.ts';
 import { versionChangesSchema } from './data/version-change.ts';
-import { volumeLocationsSchema } from './data/volume-locations.ts';
+import { dataRecordSchema } from './data/volumes.ts';
 import { healthMarkerSchema } from './health-marker.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from './ids.ts';
 import { jobRecordSchema } from './jobs/job.ts';
@@ -259,10 +259,11 @@ export const recordSchema = z.object({
   durations: durationsSchema.default({}),
   /** Deployed Compose stacks, by name. */
   deployments: optional(z.record(z.string(), stackRecordSchema)),
-  /** Where services last ran with their volumes. Omitted if no service has any. */
-  volumes: optional(volumeLocationsSchema),
-  /** The disks that have the data of pinned and backed-up services. Omitted if there are none. */
-  disks: optional(dataDisksSchema),
+  /** Which disk has the data of each volume, and what wrote it. Omitted if there is no such volume. */
+  data: optional(dataRecordSchema),
+  /** These two are `data` as skep 0.7 reads it. Omitted once `writer` has risen. */
+  volumes: optional(legacyVolumesSchema),
+  disks: optional(legacyDisksSchema),
   /** The databases whose files declare another major version. Omitted if there are none. */
   versionChanges: optional(versionChangesSchema),
   /** Service backups and the operations on them. Omitted if the spec configures none. */

@@ -109,7 +109,9 @@ export const stackRecordSchema = z.object({
   images: optional(z.record(z.string(), z.string())),
   /** Warnings that docker printed during the deployment. */
   notices: optional(z.array(z.string())),
-  /** The digest of the data that an operator agreed to leave behind with this deployment, if any. */
+  /** The keys of the findings about data that an operator has confirmed. They last until the deployment is over. */
+  allowed: optional(z.array(z.string())),
+  /** Written by skep 0.7 only: an operator agreed that the deployment in progress leaves data behind. */
   agreed: optional(z.string()),
   /** The latest deployment. Omitted by skep 0.7, which reads its phase from `hash`, `attempt` and `isClean`. */
   deployment: optional(deploymentRecordSchema),

@@ -1,4 +1,5 @@
 import type { Result } from '../base/result.ts';
+import type { StorageFacts } from './data/storage.ts';
 import type { DatabaseSetup } from './data/version-change.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
@@ -66,8 +67,8 @@ export interface DesiredService {
   readonly needs?: Pick<ServiceView, 'constraints' | 'reservations' | 'hostPorts'> & { readonly isGlobal?: true };
   /** Omitted if the service has no data, or its data may be discarded. */
   readonly data?: DeclaredData;
-  /** True: a database without any named volume or bind mount, whose data may not be discarded. */
-  readonly isVolatile?: true;
+  /** What its live service will store. Omitted if it has no mount and is no database. */
+  readonly storage?: StorageFacts;
   /** Omitted if nothing is known about the service's files. */
   readonly fields?: WrittenFields;
   /**
@@ -121,6 +122,8 @@ export type LiveSettings = Readonly<
       /** skep's own constraints and label, while a node is drained. */
       readonly constraints: readonly string[];
       readonly labels: Readonly<Record<string, string>>;
+      /** True: `start-first` is overridden until the deployment is over. See `policy/stop-first.ts`. */
+      readonly isStopFirst?: true;
     }
   >
 >;

@@ -135,7 +135,7 @@ export type Step = { readonly why: string } & (
       /** Deploys only these, because after a registry login change a deployment also restarts unchanged services. */
       readonly services: readonly string[];
       readonly kept: LiveSettings;
-      /** Services of the stack that are removed first, since a new one needs their port. */
+      /** Services of the stack that are removed first, because another one takes over their port or volume. */
       readonly first: readonly string[];
       /** The `services` to force-restart, because Docker no longer starts their tasks by itself. */
       readonly forceRestart?: readonly string[];
@@ -326,6 +326,7 @@ export function describeStep(step: Step): string {
     case 'check-deployment':
       return `check the new version of stack ${step.stack}`;
     case 'deploy':
+      if (step.first?.length && step.services.length === 0) return `remove service ${step.first.join(', ')}`;
       return `${step.release ? 'revert' : 'deploy'} stack ${step.stack}`;
     case 'clean-deployment':
       return `remove unused resources of stack ${step.stack}`;

@@ -12,6 +12,7 @@ import { listingSteps } from './backups/awaiting.ts';
 import { planBackups } from './backups/backups.ts';
 import { planMissingData } from './backups/missing-data.ts';
 import { versionChangesOf } from './backups/version-changes.ts';
+import { advanceData } from './data/advance.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
@@ -41,7 +42,6 @@ import { planPorts } from './services/ports.ts';
 import { planClusterRebalance } from './services/rebalance.ts';
 import { isEmpty, isLive, labelHold, merge, recheckAfter, type Situation, SLOW_RECHECK_MS } from './situation.ts';
 import { planStacks } from './stacks/stacks.ts';
-import { volumeLocations } from './stacks/volume-locations.ts';
 
 /** Decides which nodes leave (unhealthy, outdated or surplus) and which stay. */
 function decideNodes(situation: Situation) {
@@ -129,8 +129,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     rollout,
     rebalance: rebalancePlan.next,
     ...(fullSituation.stacks.length > 0 && { stacks: stacks.records }),
-    volumes: volumeLocations(fullSituation),
-    disks: missingData.disks,
+    copies: isLive(fullSituation) ? advanceData(fullSituation, stacks.records) : undefined,
     versionChanges: versionChangesOf(fullSituation),
     ...(backups && { backups: backups.note }),
     ...(jobs && { jobs: jobs.notes }),

@@ -1,5 +1,7 @@
 import type { BackupsRecord } from '../../model/data/backups.ts';
+import { legacyFieldsOf, needsLegacyFields } from '../../model/data/legacy-volumes.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
+import { type Copy, packCopies } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { HealthMarker } from '../../model/health-marker.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
@@ -156,9 +158,7 @@ export interface RecordUpdates {
   /** The persisted state of each stack. Unchanged if omitted. */
   readonly stacks?: ClusterRecord['deployments'];
   /** Unchanged if omitted. */
-  readonly volumes?: ClusterRecord['volumes'];
-  /** Unchanged if omitted. */
-  readonly disks?: ClusterRecord['disks'];
+  readonly copies?: readonly Copy[] | undefined;
   /** Unchanged if omitted. */
   readonly versionChanges?: ClusterRecord['versionChanges'];
   /** Null if the spec has no backups. Unchanged if omitted. */
@@ -197,15 +197,11 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     renewals: previousRenewals = [],
     backups: previousBackups,
     jobs: previousJobs = {},
-    volumes: previousVolumes = {},
-    disks: previousDisks = {},
     versionChanges: previousVersionChanges = {},
     ...rest
   } = record;
   const backups = updates.backups === undefined ? previousBackups : updates.backups;
   const jobs = updates.jobs ?? previousJobs;
-  const volumes = updates.volumes ?? previousVolumes;
-  const disks = updates.disks ?? previousDisks;
   const versionChanges = updates.versionChanges ?? previousVersionChanges;
   const restarts = updates.restarts ?? previousRestarts;
   const renewals = updates.renewals ?? previousRenewals;
@@ -227,8 +223,6 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     ...(restarts.length > 0 && { restarts }),
     ...(backups && { backups }),
     ...(Object.keys(jobs).length > 0 && { jobs }),
-    ...(Object.keys(volumes).length > 0 && { volumes }),
-    ...(Object.keys(disks).length > 0 && { disks }),
     ...(Object.keys(versionChanges).length > 0 && { versionChanges }),
     ...(renewals.length > 0 && { renewals }),
     images: { ...shared.images, ...record.images },
@@ -259,9 +253,27 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     // acceptance itself is written alone.
     corrections: isSpecAccepted ? correctionsAfter(record.corrections, updates.corrected ?? [], now) : {},
   };
-  const updated = isSpecAccepted && updates.stacks ? { ...next, deployments: updates.stacks } : next;
+  const withStacks = isSpecAccepted && updates.stacks ? { ...next, deployments: updates.stacks } : next;
+  const updated = updates.copies ? withCopies(withStacks, updates.copies, situation) : withStacks;
   if (isSameJson(updated, record)) return null;
   return stamp(updated, facts);
+}
+
+function withCopies(record: ClusterRecord, copies: readonly Copy[], { swarm, facts }: Situation): ClusterRecord {
+  const { data: _, volumes: __, disks: ___, backups, ...rest } = record;
+  const { outdated: previous, ...otherBackups } = backups ?? { services: {} };
+  const { volumes, disks, outdated } = legacyFieldsOf(
+    needsLegacyFields(facts.writer) ? copies : [],
+    swarm?.services ?? [],
+  );
+  const hasAny = (field: object): boolean => Object.keys(field).length > 0;
+  return {
+    ...rest,
+    ...(copies.length > 0 && { data: packCopies(copies) }),
+    ...(hasAny(volumes) && { volumes }),
+    ...(hasAny(disks) && { disks }),
+    ...(backups && { backups: { ...otherBackups, ...(hasAny(outdated) && { outdated }) } }),
+  };
 }
 
 /** The swarm's current or last known security settings. Docker's defaults are not persisted. */

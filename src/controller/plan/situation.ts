@@ -1,6 +1,8 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { ObservedData } from '../../model/data/data-work.ts';
+import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
+import type { Copy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Hold } from '../../model/hold.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
@@ -10,7 +12,7 @@ import type { ClusterRecord, ManagingController } from '../../model/record.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { Step } from '../../model/step.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
-import { withoutOutdatedVolumes } from './moves/outdated.ts';
+import { withoutEmptiedVolumes } from './moves/emptied.ts';
 import { holdLabelOf, membersWithoutMachine, type Node, nodesOf } from './nodes.ts';
 
 /** Planner inputs other than the declared and the observed state. */
@@ -55,6 +57,8 @@ export interface Situation {
   readonly infrastructure: InfrastructureView;
   /** The swarm view, corrected by `correctSwarmView`. Null if there is no swarm or it is unreachable. */
   readonly swarm: SwarmView | null;
+  /** The copies of volumes in the record. */
+  readonly copies: readonly Copy[];
   /** Why the swarm is unreachable. Null if it responded. */
   readonly swarmProblem: Problem | null;
   /** All nodes, with their members as listed by the swarm. */
@@ -95,14 +99,16 @@ export function situationOf(
   hasSpec: boolean,
 ): Situation {
   const listedSwarm = swarmResult.ok ? swarmResult.value : null;
-  const infrastructure = withoutOutdatedVolumes(observedInfrastructure, listedSwarm, record);
+  const copies = recordedCopies(record, listedSwarm?.services);
+  const infrastructure = withoutEmptiedVolumes(observedInfrastructure, listedSwarm, copies);
   const nodes = nodesOf(infrastructure, listedSwarm, desired.pools);
   const orphanedMembers = listedSwarm ? membersWithoutMachine(nodes, listedSwarm) : [];
   return {
     desired,
     record,
     infrastructure,
-    swarm: listedSwarm && withDisplacements(correctSwarmView(listedSwarm, nodes, orphanedMembers), record.volumes),
+    swarm: listedSwarm && withDisplacements(correctSwarmView(listedSwarm, nodes, orphanedMembers), copies),
+    copies,
     swarmProblem: swarmResult.ok ? null : swarmResult.problem,
     nodes,
     orphanedMembers,

@@ -56,9 +56,14 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
     const client = await openManagerClient({ cluster, provider, run, findLogins }, signal);
     try {
       switch (step.kind) {
-        case 'deploy':
+        case 'deploy': {
+          const options = { hasAuth, client, decrypt, render: renderStep };
+          // Without services, this only checks that Docker will accept the files. Nothing is removed otherwise.
+          const checked = step.first.length > 0 && (await submitServices({ ...step, services: [] }, options, signal));
+          if (checked && checked.problem !== null) return checked;
           await removeServices(client.engine, step.first, signal);
-          return await submitServices(step, { hasAuth, client, decrypt, render: renderStep }, signal);
+          return await submitServices(step, options, signal);
+        }
         case 'clean-deployment': {
           await removeServices(client.engine, step.services, signal);
           const rendered = await renderStep();

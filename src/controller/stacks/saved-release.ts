@@ -1,5 +1,6 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { RenderedStack } from '../../compose/render.ts';
+import { declaredStorageOf } from '../../compose/service-data.ts';
 import type { StackFile } from '../../compose/stack-file.ts';
 
 /**
@@ -27,10 +28,21 @@ export function decodeRelease(stack: string, data: string): SavedRelease | null 
     const text = gunzipSync(Buffer.from(data, 'base64')).toString();
     const { format, ...release } = JSON.parse(text) as SavedRelease & { readonly format: number };
     // Whatever the swarm returns, a rollback reads no file on the controller's host.
-    return format === FORMAT ? { ...release, file: withExistingContent(stack, release.file) } : null;
+    if (format !== FORMAT) return null;
+    return { ...release, file: withExistingContent(stack, release.file), desired: withStorage(stack, release) };
   } catch {
     return null;
   }
+}
+
+/** skep 0.7 did not save what the services store. */
+function withStorage(stack: string, { file, desired }: SavedRelease): SavedRelease['desired'] {
+  const services = desired.services.map((service) => {
+    const written = file.services[service.name.slice(stack.length + 1)] ?? {};
+    const storage = service.storage ?? declaredStorageOf(stack, written, file.volumes);
+    return { ...service, ...(storage && { storage }) };
+  });
+  return { ...desired, services };
 }
 
 /** Docker never sends these to the swarm, and they may have secrets: build arguments, and extension fields. */

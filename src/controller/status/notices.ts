@@ -1,4 +1,5 @@
 import { ON_SERVER, REMEDIATION_COMMANDS, SKEP, withName } from '../../model/commands.ts';
+import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import { isDiskLow, isInotifyLow } from '../../model/hosts/host-limits.ts';
@@ -19,6 +20,7 @@ import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
 import { networkNotices } from './network-notices.ts';
 import { recordSizeNotices } from './record-size-notice.ts';
 import { serverNotices } from './server-notices.ts';
+import { sharedVolumeNotices } from './shared-volumes.ts';
 import { skippedNotices } from './skipped-notices.ts';
 import { unpinnedServiceNotices } from './unpinned-notices.ts';
 import { displacedVolumeNotices } from './volume-left.ts';
@@ -64,9 +66,10 @@ const swarmOf = ({ swarm }: Observed) => (swarm.ok ? swarm.value : null);
 function dataNotices(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
   const listedSwarm = swarmOf(observed);
   if (listedSwarm === null) return [];
-  const swarm = withDisplacements(listedSwarm, record?.volumes);
+  const swarm = withDisplacements(listedSwarm, recordedCopies(record, listedSwarm.services));
   return [
     ...displacedVolumeNotices(swarm, observed.cluster),
+    ...sharedVolumeNotices(swarm, observed.infrastructure.ok ? observed.infrastructure.value.machines : []),
     ...unpinnedServiceNotices({ ...observed, swarm: { ok: true, value: swarm } }, desired),
   ];
 }

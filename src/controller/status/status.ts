@@ -35,6 +35,7 @@ import { taskHistoryOf } from './task-history.ts';
 import { statusWhileThrottled } from './throttled.ts';
 import { upcomingOf } from './upcoming.ts';
 import { evaluateCluster } from './verdict.ts';
+import { volumesStatusOf } from './volumes.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
 /** Maximum number of forecast steps in a status. */
@@ -109,6 +110,7 @@ export function makeStatus(input: StatusInput): StatusFile {
       ...sites,
       ...(jobs.length > 0 ? { jobs } : {}),
       ...(backups.length > 0 ? { backups } : {}),
+      ...volumesStatusOf(input),
       ...backupRequestsOf(input),
       ...moveOf(input),
       ...outagesOf(input),

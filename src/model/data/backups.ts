@@ -19,6 +19,8 @@ const recordedSnapshotSchema = z.object({
   way: optional(z.enum(BACKUP_METHODS)),
   /** The node that the data came from. */
   node: optional(z.string()),
+  /** The service that it was taken of, if that had another name. */
+  of: optional(z.string()),
 });
 
 const serviceSchema = z.object({
@@ -135,7 +137,9 @@ export const backupsRecordSchema = z.object({
   results: optional(z.array(requestResultSchema).readonly()),
   /** The last service that was moved with its data, or that is being moved. */
   move: optional(moveSchema),
-  /** Node hostname → the volumes left there by services that moved away with their data. */
+  /** What was known about the backups of a removed service whose volume still exists. Its successor inherits it. */
+  released: optional(z.record(z.string(), serviceSchema.pick({ repository: true, good: true, notRestored: true }))),
+  /** The emptied copies, as skep 0.7 reads them. Omitted once `writer` has risen. */
   outdated: optional(z.record(z.string(), ids)),
 });
 

@@ -1,42 +1,39 @@
-import { z } from 'zod';
+import { type Copy, copiesUsedBy, type Disk, isBind } from './volumes.ts';
 
-/**
- * The disk on which a pinned or backed-up service last ran with its data. A host name does not identify a disk, because
- * a reinstalled or replaced server keeps its name.
- */
-const dataDiskSchema = z.object({
-  /** The host name. */
-  node: z.string(),
-  /** The swarm node ID. It proves that the disk is the same, but a rejoin changes it. */
-  nodeId: z.string(),
-  /** The engine ID, which Docker stores in its data directory. Omitted if the engine did not report one. */
-  engine: z.exactOptional(z.string()),
-  /** The named volumes that the service had there. */
-  volumes: z.array(z.string()).readonly(),
+/** The disk on which a pinned or backed-up service last ran with its data. A view of its copies. */
+export interface DataDisk extends Disk {
+  /** The named volumes that the service has there. */
+  readonly volumes: readonly string[];
   /** Set while skep keeps the service from starting on another disk. */
-  missing: z.exactOptional(
-    z.object({
-      /** The service was pinned to `node`, and returns there when it is released. */
-      wasPinned: z.boolean(),
-      /** The engine ID does not tell the new disk from the old one, so volumes that appear on it prove nothing. */
-      hasSameEngine: z.exactOptional(z.literal(true)),
-      /** skep cannot log in to see the disk, because the server's SSH host key has changed. */
-      hasNewHostKey: z.exactOptional(z.literal(true)),
-      /** An operator has agreed to a start without the data. */
-      isAccepted: z.exactOptional(z.literal(true)),
-    }),
-  ),
-});
+  readonly missing?: {
+    /** The service was pinned to `node`, and returns there when it is released. */
+    readonly wasPinned: boolean;
+    /** An operator has agreed to a start without the data. */
+    readonly isAccepted?: true;
+  };
+}
 
-/** By service name. */
-export const dataDisksSchema = z.record(z.string(), dataDiskSchema);
+/** Undefined if the service is neither pinned nor backed up, or has data on several nodes. */
+export function dataDiskOf(service: Parameters<typeof copiesUsedBy>[0], copies: readonly Copy[]): DataDisk | undefined {
+  const own = copiesUsedBy(service, copies).filter(({ isPinned, backup, mark }) => isPinned ?? backup ?? mark);
+  const lost = own.find(({ mark }) => mark === 'lost');
+  const disk = (lost ?? own[0])?.disk;
+  const onDisk = own.filter((copy) => copy.disk?.node === disk?.node);
+  if (disk?.nodeId === undefined || (!lost && onDisk.length < own.length)) return undefined;
+  return {
+    ...disk,
+    volumes: onDisk.map(({ source }) => source).filter((source) => !isBind(source)),
+    ...(lost && { missing: { wasPinned: lost.isPinned === true, ...(lost.isGivenUp && { isAccepted: true }) } }),
+  };
+}
 
-export type DataDisk = Readonly<z.output<typeof dataDiskSchema>>;
-export type DataDisks = Readonly<Record<string, DataDisk>>;
+/** Whether skep keeps the service from starting, because the disk with its data is missing. */
+export const isDiskMissing: (...args: Parameters<typeof dataDiskOf>) => boolean = (service, copies) =>
+  dataDiskOf(service, copies)?.missing !== undefined;
 
 /** Why a service waits, as a clause. */
-export function describeMissingDisk({ node, missing }: DataDisk): string {
-  if (missing?.hasNewHostKey) return `${node} has a new SSH host key, and may no longer have the disk with its data`;
+export function describeMissingDisk({ node, missing, hasNewHostKey }: DataDisk): string {
+  if (hasNewHostKey) return `${node} has a new SSH host key, and may no longer have the disk with its data`;
   return missing?.wasPinned
     ? `${node} no longer has the disk with its data`
     : `its data is on ${node}, and it would start on a new node without it`;

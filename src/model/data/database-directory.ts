@@ -26,8 +26,8 @@ export const holdsDatabase = (target: string, env: readonly string[]): boolean =
 export interface DataDirectory {
   /** The path in the container. */
   readonly directory: string;
-  /** The volume or host path that has the directory, and the path within it. Null: the data ends with its task. */
-  readonly location: { readonly source: string; readonly path: string } | null;
+  /** The volume or host path that has the directory, and the path within it if known. Null: the data ends with its task. */
+  readonly location: { readonly source: string; readonly path?: string } | null;
 }
 
 /** @param version null if unknown. The mounts then tell which default applies. */

@@ -42,6 +42,8 @@ export const moveSchema = z.object({
   version: z.exactOptional(z.number()),
   /** True: the destination has all the data, so the service may be pinned there. */
   isWhole: z.exactOptional(z.literal(true)),
+  /** The node on which the move has just emptied the volumes. Omitted once `data` in the record says so. */
+  emptied: z.exactOptional(z.string()),
   /** The downtime, in ms. */
   awayMs: z.exactOptional(z.number()),
   /** The last failure in this phase. */

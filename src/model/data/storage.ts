@@ -45,6 +45,10 @@ export type Storage = Pick<
   | 'volatileDirectory'
 >;
 
+/** All that the rules for data read of a service. */
+export type StorageFacts = Storage &
+  Pick<ServiceView, 'labels' | 'mode' | 'replicas' | 'constraints' | 'maxReplicasPerNode' | 'hostPorts'>;
+
 const DATA_DIRECTORY = 'PGDATA=';
 
 export function storageOf({ image, env, mounts, labels }: StorageSpec): Storage {

@@ -1,14 +1,7 @@
-import { z } from 'zod';
 import type { NodeId } from '../ids.ts';
 import type { LocalDataItem } from '../swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
-
-/** By service name: the named volumes of the service, and the host names of the nodes on which it ran with them. */
-export const volumeLocationsSchema = z.record(
-  z.string(),
-  z.object({ volumes: z.array(z.string()).readonly(), nodes: z.array(z.string()).readonly() }),
-);
-export type VolumeLocations = Readonly<z.output<typeof volumeLocationsSchema>>;
+import { type Copy, copiesUsedBy, isBind, nodesOfCopies } from './volumes.ts';
 
 /** Host names of the nodes that run a task of the service, sorted. */
 export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }: SwarmView): readonly string[] {
@@ -21,16 +14,19 @@ export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }
 }
 
 /** Sets `displaced` on each service that left a node with its volumes, and runs on a node that did not have them. */
-export function withDisplacements(swarm: SwarmView, locations: VolumeLocations = {}): SwarmView {
+export function withDisplacements(swarm: SwarmView, copies: readonly Copy[]): SwarmView {
   const services = swarm.services.map((service) => {
-    const location = locations[service.name];
-    if (!location) return service;
+    const own = copiesUsedBy(service, copies).filter(({ source }) => !isBind(source));
+    if (own.length === 0) return service;
     const running = nodesRunning(service, swarm);
-    const from = location.nodes.filter((node) => !running.includes(node));
-    const to = running.filter((node) => !location.nodes.includes(node));
-    return from.length > 0 && to.length > 0
-      ? { ...service, displaced: { volumes: location.volumes, from, to } }
-      : service;
+    const nodesWith = (source: string) => nodesOfCopies(own.filter((copy) => copy.source === source));
+    const left = own.filter(
+      ({ source, disk }) =>
+        !running.includes(disk?.node ?? '') && running.some((node) => !nodesWith(source).includes(node)),
+    );
+    const volumes = [...new Set(left.map(({ source }) => source))];
+    const to = running.filter((node) => volumes.some((volume) => !nodesWith(volume).includes(node)));
+    return left.length > 0 ? { ...service, displaced: { volumes, from: nodesOfCopies(left), to } } : service;
   });
   return services.some(({ displaced }) => displaced) ? { ...swarm, services } : swarm;
 }

@@ -119,6 +119,8 @@ const NOTICE_ROWS = {
   LeftDisk: { ...ADVICE, title: 'Leftover disks' },
   NoHome: { ...ADVICE, title: 'Services not pinned to their data' },
   VolumeLeft: { ...ERROR, title: 'Volume left behind' },
+  TwoWriters: { ...ERROR, title: 'Two database servers use one data directory' },
+  VolumeSplit: { ...WARNING, title: 'A volume has separate data on several nodes' },
   HostAside: { ...ADVICE, title: 'Excluded hosts' },
   PortClosed: { ...WARNING, title: 'Published port unreachable' },
   DiskLow: { ...WARNING, title: 'Disk nearly full' },

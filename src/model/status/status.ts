@@ -15,6 +15,7 @@ import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts'
 import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';
 import { backupRunSchema, deploymentSchema, taskHistorySchema } from './trends.ts';
+import { volumeSchema } from './volume-status.ts';
 
 /** `<status-dir>/<name>.json`, read by users and pipelines. Times are ISO 8601 UTC. Never contains secrets. */
 
@@ -324,6 +325,10 @@ const clusterStatus = z.strictObject({
     .optional()
     .describe('HTTP checks of the stacks; if absent: there are none'),
   jobs: z.array(jobSchema).optional().describe('Scheduled jobs; if absent: there are none'),
+  volumes: z
+    .array(volumeSchema)
+    .optional()
+    .describe('One entry for each copy of a volume that skep tracks; if absent: none'),
   backups: z.array(backupSchema).optional().describe('Services with data; if absent: the spec does not enable backups'),
   backupRequests: z
     .array(backupRequestSchema)

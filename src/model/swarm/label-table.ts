@@ -50,6 +50,10 @@ export const LABEL_TABLE: Readonly<
     { service: ['home', 'discard'], volume: ['discard'], node: ['discard'], container: ['discard'] },
     '`home` pins a service to the node that has its data. `discard` allows its local data to be lost',
   ),
+  [LABEL.database]: user(
+    { service: ['client'] },
+    'Declares that a service which mounts a data directory, such as a `pg_dump` sidecar, is not a database server',
+  ),
   [LABEL.backup]: user(
     { service: ['postgres', 'mysql', 'files', 'freeze', 'stop', 'none'] },
     'The backup method of the service',

@@ -45,6 +45,8 @@ export const LABEL = {
    * starts only on the node with its data.
    */
   data: 'skep.data',
+  /** `client` on a service: it is no database server, although it mounts a data directory. */
+  database: 'skep.database',
   /** On a service: the hostname of the node that it is pinned to because its data is there. */
   home: 'skep.home',
   /** On a service: the constraints that keep it on the nodes with its data until a deployment is over. */

@@ -2,6 +2,7 @@ import { CliError } from '../../base/exit.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { SKEP } from '../../model/commands.ts';
+import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
@@ -98,7 +99,7 @@ async function collectSwarmInspection(
   const localData = new Map(
     machines.flatMap(({ engine, things: items }) => (engine?.nodeId && items ? [[engine.nodeId, items] as const] : [])),
   );
-  const view = withDisplacements(swarm.value, storedRecord?.volumes);
+  const view = withDisplacements(swarm.value, recordedCopies(storedRecord, swarm.value.services));
   return ok({
     swarm: view,
     self,

@@ -3,6 +3,7 @@ import { createGate } from '../../base/gate.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { createEngine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
+import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import { HOST_CHECKS, skipAll } from '../../model/hosts/skipped-check.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
@@ -19,7 +20,7 @@ import type { SshTarget } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import { probeNetworks } from '../swarm/network/examine-networks.ts';
 import { readNetworks } from '../swarm/networks-view.ts';
-import { readServerLocalData, recordedVolumes } from './check-volumes.ts';
+import { readServerLocalData, storedRecordOf } from './check-volumes.ts';
 import { surveySwarm } from './survey.ts';
 
 /** Each probe is a local ssh process. */
@@ -101,20 +102,20 @@ export async function inspectSwarm(
             [node, await gate(() => readServerLocalData(target, tunnels, clock, signal), signal)] as const,
         ),
       );
-      const volumes = await recordedVolumes(engine, signal);
-      return { ...networkResults, signs: new Map(await conditions), things: new Map(localData), volumes };
+      const record = await storedRecordOf(engine, signal);
+      return { ...networkResults, signs: new Map(await conditions), things: new Map(localData), record };
     } finally {
       engine.close();
     }
   });
   if (!examined.ok) return examined;
-  const { networks, faults, ports, findings, signs, things, volumes } = examined.value;
+  const { networks, faults, ports, findings, signs, things, record } = examined.value;
   const servers = hosts.map(({ node, ssh: destination, error }): CheckedServer => {
     return { node, ssh: destination, error, signs: null, ...signs.get(node), network: findings.get(node) ?? null };
   });
   return ok({
     self: survey.value.self,
-    swarm: withDisplacements(swarm, volumes),
+    swarm: withDisplacements(swarm, recordedCopies(record, swarm.services)),
     managedBy,
     networks,
     faults,

@@ -28,6 +28,7 @@ import { Services, Stacks } from './service-tables.tsx';
 import { Sites } from './sites.tsx';
 import { Summary } from './summary.tsx';
 import { TaskCharts } from './task-charts.tsx';
+import { Volumes } from './volumes.tsx';
 
 export interface ClusterProps {
   readonly file: StatusFile;
@@ -135,6 +136,7 @@ export const ClusterPage = (props: ClusterProps) => {
               <Sites status={status} />
               <Stacks file={file} now={now} />
               <Nodes file={file} filter="" />
+              <Volumes file={file} now={now} />
               <Backups file={file} now={now} />
               <Jobs file={file} now={now} />
             </div>

@@ -114,7 +114,7 @@ describe('the swarm checks of skep doctor', () => {
     it.each<[string, Partial<SwarmInspection>, string, string]>([
       [
         'the record says that it left its volume',
-        { swarm: withDisplacements(swarm, { db: { volumes: ['data'], nodes: ['m1'] } }) },
+        { swarm: withDisplacements(swarm, [{ source: 'data', disk: { node: 'm1' }, users: ['db'] }]) },
         'db runs on w1, but its earlier volume data is on m1',
         'm1',
       ],

@@ -1,5 +1,7 @@
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { isDiskMissing } from '../../../model/data/data-disks.ts';
 import { defaultSnapshot, isRestorable, type Snapshot } from '../../../model/data/snapshot.ts';
+import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
@@ -130,16 +132,18 @@ function missingData({ services }: DeclaredStack, situation: LiveSituation): rea
     if (!data?.isBackedUp || serviceNamed(name, situation.swarm)) return false;
     const volumes = data.sources.filter((source) => !source.startsWith('/'));
     // Engines do not report what an unused host directory contains.
-    return volumes.length === 0 || !volumes.every((volume) => isOnSomeNode(volume, situation));
+    if (volumes.length === 0) return !copiesOfSources(situation.copies, data.sources).some(isCurrent);
+    return !volumes.every((volume) => isOnSomeNode(volume, situation));
   });
 }
 
-export const isOnSomeNode = (volume: string, { nodes, record }: LiveSituation): boolean =>
+const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean =>
   nodes.some(
     ({ machine, member }) =>
       machine.things?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)) &&
-      // A move leaves an empty volume behind.
-      !record.backups?.outdated?.[member?.hostname ?? '']?.includes(volume),
+      !copiesOfSources(copies, [volume]).some(
+        ({ mark, disk }) => mark === 'emptied' && disk?.node === member?.hostname,
+      ),
   );
 
 /**
@@ -175,11 +179,10 @@ export function releaseSteps(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
 ): readonly Step[] {
-  const { disks = {} } = situation.record;
   const mustWait = (service: ServiceView): boolean => {
     if (!isAwaitingRestore(service)) return false;
     // `planMissingData` releases such a service.
-    if (disks[service.name]?.missing) return true;
+    if (isDiskMissing(service, situation.copies)) return true;
     if (backupMethodOf(service) === null) return false;
     const entry = entries[service.name];
     if (entry?.halfSwappedOn !== undefined) return true;

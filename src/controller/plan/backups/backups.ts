@@ -11,10 +11,11 @@ import { pendingRequests } from '../../../model/data/requests.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workResultOf } from '../data-work.ts';
-import { isMoveInProgress, planMoves } from '../moves/moves.ts';
+import { isMoveInProgress, planMoves, withoutEmptied } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { releaseSteps, withAwaitedData } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
+import { inheritedEntry, releasedEntries } from './inherited.ts';
 import { advanceMaintenance } from './maintenance.ts';
 import { advanceUpgrade, nextUpgrade } from './major-upgrade.ts';
 import { backupMethodOf } from './method.ts';
@@ -63,20 +64,27 @@ export function planBackups(situation: Situation): BackupsPlan | null {
 /** The recorded state, with one entry for each service that is backed up now. */
 function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
   const { record, desired, swarm, now } = situation;
-  const { services: recorded, results = [], ...otherFields } = record.backups ?? { services: {} };
+  const { services: recorded, results = [], released: _, move, ...otherFields } = record.backups ?? { services: {} };
   // An operation in progress still reports on the repository with which it started.
   const repository = otherFields.operation ? undefined : desired.spec.spec.backups?.to;
-  const { move } = otherFields;
-  const count = Object.keys(recorded).length;
-  const services = swarm.services.flatMap((service) => {
-    if (!backupMethodOf(service)) return [];
-    const entry = entryForSwarm(withinBudget(recorded[service.name] ?? { since: now }, count), swarm.id);
+  const backedUp = swarm.services.filter((service) => backupMethodOf(service));
+  const continuing = backedUp.flatMap(({ name }) => (recorded[name] ? name : []));
+  const released = releasedEntries(continuing, situation);
+  const services = backedUp.flatMap((service) => {
+    const known = recorded[service.name] ?? inheritedEntry(service, released, situation);
+    const entry = entryForSwarm(withinBudget(known, Object.keys(recorded).length), swarm.id);
     const current = repository === undefined ? entry : entryForRepository(entry, repository, now);
     const moved = move?.phase === 'aside' && servicesInMove(move).includes(service.name) && { movedTo: move.to };
     return [[service.name, withAwaitedData(service, { ...current, ...moved }, situation)] as const];
   });
   const recent = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
-  return { ...otherFields, services: Object.fromEntries(services), ...(recent.length > 0 && { results: recent }) };
+  return {
+    ...otherFields,
+    services: Object.fromEntries(services),
+    ...(move && { move: withoutEmptied(move) }),
+    ...(Object.keys(released).length > 0 && { released }),
+    ...(recent.length > 0 && { results: recent }),
+  };
 }
 
 function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecision {

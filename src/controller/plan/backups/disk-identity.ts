@@ -1,8 +1,7 @@
-import type { DataDisk } from '../../../model/data/data-disks.ts';
-import { localSourcesOf } from '../../../model/data/sources.ts';
+import { type DataDisk, dataDiskOf } from '../../../model/data/data-disks.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { STACK_LABEL } from '../../../model/stack.ts';
-import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
+import type { Disk } from '../../../model/data/volumes.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -24,36 +23,30 @@ export function nodeRunning(service: ServiceView, { swarm, nodes }: LiveSituatio
   );
 }
 
-/** Null if the service has no data on this node that must be protected. */
-export function diskOf(service: ServiceView, { machine, member, pool }: Node): DataDisk | null {
-  const isRemote = (source: string) => machine.things?.some(({ kind, name }) => kind === 'free' && name === source);
-  const sources = localSourcesOf(service).filter((source) => !isRemote(source));
-  if (!member || sources.length === 0 || isDiscarded(member.labels) || pool?.localData === 'Discard') return null;
-  return {
-    node: member.hostname,
-    nodeId: member.id,
-    ...(machine.engine?.id !== undefined && { engine: machine.engine.id }),
-    volumes: sources.filter((source) => !source.startsWith('/') && !source.includes('{{')),
-  };
-}
+/** The disk that a node has now. */
+export const diskOf = (node: Node): Disk => ({
+  node: hostnameOf(node),
+  ...(node.member && { nodeId: node.member.id }),
+  ...(node.machine.engine?.id !== undefined && { engine: node.machine.engine.id }),
+});
 
 /**
  * Whether the machine has the disk. Null: unknown, because its engine has not answered. Servers that were cloned from
  * one image share an engine ID, so the host name must match too, and the volumes must exist.
  */
-export function hasDisk(node: Node, disk: DataDisk): boolean | null {
+export function hasDisk(node: Node, disk: Omit<DataDisk, 'missing'>): boolean | null {
   const { engine, things } = node.machine;
   if (hostnameOf(node) !== disk.node) return false;
   if (engine === null) return null;
   if (engine.nodeId === disk.nodeId) return true;
-  if (hasOtherEngine(node, disk) || disk.missing?.hasSameEngine) return false;
+  if (hasOtherEngine(node, disk) || disk.hasSameEngine) return false;
   if (things === null) return null;
   // Older agents list no volumes, and a very long list ends in a placeholder such as "(3 more)".
   const isListComplete = things !== undefined && !things.some(({ name }) => name.startsWith('('));
   return !isListComplete || disk.volumes.every((volume) => things.some(({ name }) => name === volume));
 }
 
-export const hasOtherEngine = ({ machine: { engine } }: Node, disk: DataDisk): boolean =>
+export const hasOtherEngine = ({ machine: { engine } }: Node, disk: Disk): boolean =>
   engine?.id !== undefined && disk.engine !== undefined && engine.id !== disk.engine;
 
 /** Whether the disk's server has left the swarm or is down, and presents a new SSH host key, as after a reinstallation. */
@@ -64,15 +57,19 @@ export const seemsReinstalled = (node: Node, disk: DataDisk): boolean =>
 
 /** Whether an operator started the service without its data, or Docker did so on a server that skep did not join. */
 export function hasLeftItsDisk(service: ServiceView, situation: LiveSituation): boolean {
-  const disk = situation.record.disks?.[service.name];
+  const disk = dataDiskOf(service, situation.copies);
   if (!disk || disk.missing?.isAccepted) return disk !== undefined;
   const node = nodeRunning(service, situation);
   return node !== null && hostnameOf(node) === disk.node && hasDisk(node, disk) === false;
 }
 
-/** Whether an operator has confirmed a deployment that takes a volume away from the service. */
-export function hasLeftItsVolume(service: ServiceView, { record }: LiveSituation): boolean {
-  const isConfirmed = record.deployments?.[service.labels[STACK_LABEL] ?? '']?.agreed !== undefined;
-  const { volumes = [] } = record.disks?.[service.name] ?? {};
-  return isConfirmed && volumes.some((volume) => !service.localData.includes(volume));
+/** Whether a deployment that an operator has confirmed took the service off its volume, or out of its data directory. */
+export function hasLeftItsVolume(service: ServiceView, { copies }: LiveSituation): boolean {
+  const user = userOf(service);
+  return copies.some(({ source, users, isGivenUp, database }) => {
+    if (!isGivenUp || users[0] !== service.name) return false;
+    const { location } = user.database ?? {};
+    const isInDirectory = location?.source === source && (location.path ?? database?.path) === database?.path;
+    return !user.sources.includes(source) || (database?.path !== undefined && !isInDirectory);
+  });
 }

@@ -1,5 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
-import { type DataDisk, type DataDisks, describeMissingDisk } from '../../../model/data/data-disks.ts';
+import { type DataDisk, dataDiskOf, describeMissingDisk } from '../../../model/data/data-disks.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
@@ -19,15 +19,7 @@ import { isStoppedByMove } from '../moves/move.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { pinOf, sharersOf } from './data-nodes.ts';
-import {
-  diskOf,
-  hasDisk,
-  hasLeftItsDisk,
-  hasOtherEngine,
-  hostnameOf,
-  nodeRunning,
-  seemsReinstalled,
-} from './disk-identity.ts';
+import { hasDisk, hasLeftItsDisk, hasOtherEngine, hostnameOf, nodeRunning, seemsReinstalled } from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
 import { placeStep } from './transition.ts';
 
@@ -38,8 +30,6 @@ import { placeStep } from './transition.ts';
  * holds the services that are pinned to it.
  */
 export interface MissingDataPlan {
-  /** The state to persist in the record. */
-  readonly disks: DataDisks;
   readonly steps: readonly Step[];
   /** For the services that no backup can restore. The others report the state `AwaitingRestore`. */
   readonly holds: readonly Hold[];
@@ -48,50 +38,42 @@ export interface MissingDataPlan {
 }
 
 interface ServicePlan {
-  /** Omitted if there is no disk to remember. */
-  readonly disk?: DataDisk | undefined;
+  /** Set while the service must not take another disk for its own. `missing`: it must not start either. */
+  readonly disk?: DataDisk;
   readonly step?: Step;
   readonly hold?: Hold;
   readonly unsafe?: readonly Node[];
 }
 
 export function planMissingData(situation: Situation): MissingDataPlan {
-  if (!isLive(situation)) return { disks: situation.record.disks ?? {}, steps: [], holds: [], unsafe: new Map() };
-  const plans = situation.swarm.services.map((service) => ({ name: service.name, ...planService(service, situation) }));
+  if (!isLive(situation)) return { steps: [], holds: [], unsafe: new Map() };
+  const plans = situation.swarm.services.map((service) => ({ name: service.name, ...planDisk(service, situation) }));
   return {
-    disks: Object.fromEntries(plans.flatMap(({ name, disk }) => (disk ? [[name, disk] as const] : []))),
     steps: plans.flatMap(({ step }) => step ?? []),
     holds: plans.flatMap(({ hold }) => hold ?? []),
     unsafe: new Map(plans.flatMap(({ name, unsafe = [] }) => unsafe.map((node) => [node, name] as const))),
   };
 }
 
-function planService(service: ServiceView, situation: LiveSituation): ServicePlan {
-  const disk = situation.record.disks?.[service.name];
-  const destination = newDataNodeOf(service, situation);
-  if (destination !== null) {
-    // The server may be lost before the service is seen running there.
-    const node = situation.nodes.find((candidate) => hostnameOf(candidate) === destination);
-    return { disk: (node && diskOf(service, node)) ?? undefined };
-  }
-  if (!disk?.missing && !isProtected(service, disk, situation)) return {};
+/** `advanceData` records the `disk` of the result. */
+export function planDisk(service: ServiceView, situation: LiveSituation): ServicePlan {
+  const disk = dataDiskOf(service, situation.copies);
+  if (!disk || newDataNodeOf(service, situation) !== null) return {};
+  if (!disk.missing && !isProtected(service, disk, situation)) return {};
   const isWaiting = isAwaitingRestore(service);
-  const running = isWaiting ? null : nodeRunning(service, situation);
-  if (running && disk && hasStartedEmpty(service, disk, situation))
-    return { disk, hold: emptyStartHold(service, disk, situation) };
-  if (running) return { disk: diskOf(service, running) ?? undefined };
-  if (!disk) return {};
+  if (!isWaiting && nodeRunning(service, situation))
+    return hasStartedEmpty(service, disk, situation) ? { disk, hold: emptyStartHold(service, disk, situation) } : {};
   const isBusy = isStoppedBySkep(service, situation);
   const release = (node: string | null, why: string): ServicePlan =>
     isBusy || situation.record.backups?.services[service.name]?.halfSwappedOn !== undefined
       ? {}
       : { step: placeStep(service, { home: node }, why) };
-  const { missing, ...present } = disk;
+  const { missing } = disk;
   if (missing) {
     const namesake = situation.nodes.find((node) => hostnameOf(node) === disk.node);
     const pin = missing.wasPinned && namesake ? disk.node : null;
     if (namesake && hasDisk(namesake, disk) === true && !missing.isAccepted)
-      return isWaiting ? { disk, ...release(disk.node, 'the disk with its data is back') } : { disk: present };
+      return isWaiting ? { disk, ...release(disk.node, 'the disk with its data is back') } : {};
     if (!isProtected(service, disk, situation))
       return isWaiting ? { disk, ...release(pin, 'its data is no longer protected') } : {};
     if (missing.isAccepted || isAcceptedNow(service, disk, situation)) {
@@ -105,14 +87,16 @@ function planService(service: ServiceView, situation: LiveSituation): ServicePla
     situation.nodes.some((node) => seemsReinstalled(node, disk));
   const isLost = hasNewHostKey || candidates.some((node) => hasDisk(node, disk) === false);
   const isHeld = missing !== undefined || (isLost && nodesRunning(service, situation.swarm).length === 0);
-  if (!isHeld || isBusy) return { disk, unsafe: candidates };
+  if (!isHeld || isBusy) return { ...(missing && { disk }), unsafe: candidates };
   const hasSameEngine = candidates.some(
     (node) => hostnameOf(node) === disk.node && hasDisk(node, disk) === false && !hasOtherEngine(node, disk),
   );
-  const { hasNewHostKey: _, ...known } = missing ?? { wasPinned: pinOf(service) !== null };
+  const { hasNewHostKey: _, ...known } = disk;
   const held: DataDisk = {
-    ...disk,
-    missing: { ...known, ...(hasSameEngine && { hasSameEngine }), ...(hasNewHostKey && { hasNewHostKey }) },
+    ...known,
+    ...(hasSameEngine && { hasSameEngine }),
+    ...(hasNewHostKey && { hasNewHostKey }),
+    missing: missing ?? { wasPinned: pinOf(service) !== null },
   };
   if (!isWaiting)
     return {
@@ -131,12 +115,12 @@ function planService(service: ServiceView, situation: LiveSituation): ServicePla
 const isBackedUp = (service: ServiceView, { desired }: LiveSituation): boolean =>
   desired.spec.spec.backups !== undefined && backupMethodOf(service) !== null;
 
-function isProtected(service: ServiceView, disk: DataDisk | undefined, situation: LiveSituation): boolean {
+function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean {
   const { desired, swarm } = situation;
   if (localSourcesOf(service).length === 0 || !hasProtectedData(service) || isJob(service)) return false;
   if (desired.spec.spec.backups?.restoreBeforeStart === false) return false;
-  if (swarm.members.some(({ id, labels }) => id === disk?.nodeId && isDiscarded(labels))) return false;
-  const isPinned = isAwaitingRestore(service) ? disk !== undefined : pinOf(service) !== null;
+  if (swarm.members.some(({ id, labels }) => id === disk.nodeId && isDiscarded(labels))) return false;
+  const isPinned = isAwaitingRestore(service) || pinOf(service) !== null;
   return isPinned || (isBackedUp(service, situation) && (service.replicas ?? 0) <= 1);
 }
 
@@ -156,17 +140,20 @@ function emptyNodesFor(service: ServiceView, disk: DataDisk, { nodes, swarm }: L
 }
 
 /** The node on which a restore or a move has put the service's data, and is now starting it. Null if there is none. */
-function newDataNodeOf(service: ServiceView, { record }: LiveSituation): string | null {
+export function newDataNodeOf(service: ServiceView, { record }: LiveSituation): string | null {
   const { name } = service;
   const { operation, move } = record.backups ?? {};
-  const isCopied = move?.isWhole && isStoppedByMove(move) && servicesInMove(move).includes(name);
-  if (isCopied && pinnedNodeFromConstraints(service) === move.to) return move.to;
+  if (move?.isWhole && isStoppedByMove(move) && servicesInMove(move).includes(name)) {
+    // A move whose service does not start returns it to the old data.
+    const pin = pinnedNodeFromConstraints(service);
+    if (pin === move.to || (pin === move.from && move.phase === 'return')) return pin;
+  }
   if (operation?.kind !== 'restore' || operation.data !== 'new' || operation.phase !== 'start') return null;
   return operation.service === name || operation.stopped[name]?.next === operation.node ? operation.node : null;
 }
 
 /** The operation or move sets the pin itself when it ends. */
-function isStoppedBySkep({ name }: ServiceView, { record }: LiveSituation): boolean {
+export function isStoppedBySkep({ name }: ServiceView, { record }: LiveSituation): boolean {
   const { operation, move } = record.backups ?? {};
   const isMoving = move !== undefined && isStoppedByMove(move) && servicesInMove(move).includes(name);
   return isMoving || servicesStoppedBy(operation).includes(name);

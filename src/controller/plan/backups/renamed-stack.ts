@@ -12,17 +12,22 @@ export interface StackService {
 }
 
 /**
- * The names that the service may have had before its stack was renamed: the repository has backups of a service with the
- * same name and volumes in a stack that is no longer declared. Unrelated stacks often share names such as `db` and `data`.
+ * The names that the service may have had. The repository has backups of its volumes under a name that no longer exists, or of
+ * a service with the same name and volumes in a stack that is no longer declared. Unrelated stacks often share names such as `db` and `data`.
  */
 export function formerNamesOf(
   { name, stack, sources }: StackService,
   snapshots: readonly Snapshot[],
-  { desired, record, swarm, stacks }: LiveSituation,
+  { desired, copies, swarm, stacks }: LiveSituation,
 ): readonly string[] {
   if (stack === undefined) return [];
+  const declared = stacks.flatMap((one) =>
+    one.desired?.ok ? one.desired.value.services.map((each) => each.name) : [],
+  );
   const suffix = name.slice(stack.length);
   const isFormer = (snapshot: Snapshot): boolean => {
+    const hasSameVolume = volumesOf(snapshot).some((volume) => sources.includes(volume));
+    if (hasSameVolume && !serviceNamed(snapshot.service, swarm) && !declared.includes(snapshot.service)) return true;
     const formerStack = snapshot.service.slice(0, -suffix.length);
     if (!snapshot.service.endsWith(suffix) || desired.spec.spec.stacks?.some((other) => other.name === formerStack))
       return false;
@@ -30,7 +35,10 @@ export function formerNamesOf(
     const live = serviceNamed(snapshot.service, swarm);
     if (live && !stacks.some((other) => other.name === live.labels[STACK_LABEL] && other.desired === null))
       return false;
-    const volumes = [...volumesOf(snapshot), ...(record.volumes?.[snapshot.service]?.volumes ?? [])];
+    const volumes = [
+      ...volumesOf(snapshot),
+      ...copies.flatMap(({ source, users }) => (users.includes(snapshot.service) ? source : [])),
+    ];
     const renamed = (volume: string): string =>
       volume.startsWith(`${formerStack}_`) ? stack + volume.slice(formerStack.length) : volume;
     return volumes.some((volume) => sources.includes(renamed(volume)));

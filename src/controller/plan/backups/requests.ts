@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { isDiskMissing } from '../../../model/data/data-disks.ts';
 import type { RequestRef, RestoreOperation } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
@@ -117,7 +118,7 @@ function startEmpty(
   return {
     kind: 'update',
     // `planMissingData` reads the request too, and returns the service to its node.
-    steps: situation.record.disks?.[service.name]?.missing ? [] : [releaseStep(service, situation)],
+    steps: isDiskMissing(service, situation.copies) ? [] : [releaseStep(service, situation)],
     entry: { ...entry, since: Math.max(entry.since, request.at), ...(lost?.bytes && { notRestored: lost }) },
   };
 }

@@ -143,7 +143,7 @@ function backupDueAt(service: ServiceView, entry: ServiceBackupRecord, scheduled
 /** A test follows a new good backup. After a failed test, the next backup is tested, but not every frequent one. */
 function isTestDue(service: ServiceView, entry: ServiceBackupRecord, { prove }: BackupsSpec, now: number): boolean {
   const { good, proof, unproved, shrunk, failed, scheduledAt = 0 } = entry;
-  if (!good?.bytes || shrunk || failed || entry.swappedAt) return false;
+  if (!good?.bytes || good.of || shrunk || failed || entry.swappedAt) return false;
   if (unproved?.retryAt !== undefined && unproved.retryAt <= now) return true;
   if (good.at <= Math.max(proof?.at ?? 0, unproved?.at ?? 0)) return false;
   if (unproved) return intervalOf(service, entry) === null || scheduledAt > unproved.at;

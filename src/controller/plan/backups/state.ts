@@ -8,7 +8,7 @@ import {
   lastGoodOf,
   type ServiceBackupRecord,
 } from '../../../model/data/backups.ts';
-import { describeMissingDisk } from '../../../model/data/data-disks.ts';
+import { dataDiskOf, describeMissingDisk } from '../../../model/data/data-disks.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -76,6 +76,7 @@ function stateOf(
   const availability = isAwaitingRestore(service) ? backupAvailabilityOf(service, situation) : null;
   const available = availability?.kind === 'backup' ? availability : null;
   const snapshot = available?.snapshot ?? (good && { way, ...good });
+  const takenOf = available?.snapshot.service ?? (notRestored ?? good)?.of;
   const restorable = available?.all.filter(isRestorable).slice(-MAX_RESTORABLE).reverse() ?? kept;
   return {
     service: service.name,
@@ -85,7 +86,7 @@ function stateOf(
     ...(notRestored && {
       notRestored: { id: notRestored.id, at: notRestored.at, bytes: notRestored.bytes, way: notRestored.way ?? way },
     }),
-    ...(available && available.snapshot.service !== service.name && { renamedFrom: available.snapshot.service }),
+    ...(takenOf !== undefined && takenOf !== service.name && { renamedFrom: takenOf }),
     proof: proof ? { at: proof.at, of: proof.of, count: proof.count } : null,
     ...(entry.unproved && {
       restoreTestFailed: `${entry.unproved.why}; skep ${entry.unproved.retryAt ? 'will retry' : 'tests the next regular backup'}`,
@@ -127,7 +128,7 @@ function summarizeState(
   if (availability)
     return {
       state: 'AwaitingRestore',
-      because: describeWait(service.name, entry, availability, situation),
+      because: describeWait(service, entry, availability, situation),
     };
   const obstacle = backupMethodOf(service)?.mode === 'stop' ? reasonCannotStop(service, situation.swarm) : null;
   if (obstacle !== null)
@@ -167,15 +168,17 @@ function describeFirstBackup({ data, record }: LiveSituation): string {
 }
 
 function describeWait(
-  service: string,
+  view: ServiceView,
   entry: ServiceBackupRecord,
   availability: BackupAvailability,
-  { record: { cluster, disks } }: LiveSituation,
+  { record: { cluster }, copies }: LiveSituation,
 ): string {
+  const service = view.name;
   const restore = SKEP.restore(cluster, service);
   if (entry.halfSwappedOn !== undefined)
     return `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new. Run ${restore}`;
-  const disk = disks?.[service]?.missing && disks[service];
+  const recorded = dataDiskOf(view, copies);
+  const disk = recorded?.missing && recorded;
   const cause = disk ? describeMissingDisk(disk) : 'the volume is missing';
   const empty = `To start without the data, run ${SKEP.startEmpty(cluster, service)}`;
   switch (availability.kind) {
@@ -184,7 +187,7 @@ function describeWait(
       const backup = `a backup of ${formatUtcTime(at)} (${formatByteSize(bytes)})`;
       return source === service
         ? `${cause}, and the repository has ${backup}. Run ${restore}. ${empty}`
-        : `${cause}, and the stack seems to be renamed: ${source} has ${backup}. To keep later changes, give the stack its old name again. Otherwise run ${restore}. If ${service} is a new service, run ${SKEP.startEmpty(cluster, service)}`;
+        : `${cause}, and the service or its stack seems to be renamed: ${source} has ${backup}. To keep later changes, give it its old name again. Otherwise run ${restore}. If ${service} is a new service, run ${SKEP.startEmpty(cluster, service)}`;
     }
     case 'ambiguous':
       return `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names. To restore one of them, run ${SKEP.restoreFrom(cluster, service, 'SERVICE')}. ${empty}`;

@@ -1,6 +1,9 @@
+import { isDiskMissing } from '../../../model/data/data-disks.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../model/data/database-version.ts';
 import { localSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import type { DatabaseSetup, VersionChange, VersionChanges } from '../../../model/data/version-change.ts';
+import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { DesiredService, ObservedStack } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -76,12 +79,13 @@ function pendingChangeOf(
   if (sourcesOf(service).length === 0 && !service.networkData) return null;
   const recorded = record.versionChanges?.[service.name];
   // A restore loads its dump into whichever version the service has, but a missing disk may return with its files.
-  const mayHaveFiles = record.backups?.operation?.service === service.name || record.disks?.[service.name]?.missing;
+  const mayHaveFiles = record.backups?.operation?.service === service.name || isDiskMissing(service, situation.copies);
   if (isAwaitingRestore(service) && !mayHaveFiles) return null;
   const isKnown = recorded?.hash === declared.hash;
   if (isKnown && recorded.decision?.action === 'deploy' && service.labels[LABEL.deployed] === declared.hash)
     return null;
-  const change = isKnown && recorded.image === imageOf(service) ? recorded : detect(service, declared, stack, isKnown);
+  const change =
+    isKnown && recorded.image === imageOf(service) ? recorded : detect(service, declared, stack, isKnown, situation);
   if (!change) return null;
   const setup = setupOf(declared, stack);
   const subject = `${service.name} ${change.hash} ${change.image} ${change.failure?.at ?? ''}`;
@@ -106,12 +110,19 @@ function detect(
   { name, hash, image = '' }: DesiredService,
   { desired, pulled }: ObservedStack,
   hasChanged: boolean,
+  { copies, record }: LiveSituation,
 ): VersionChange | null {
   // A service without a data directory only uses the client tools of its image.
-  const isServer =
-    service.databaseData !== undefined || ['postgres', 'mysql'].includes(service.labels[LABEL.backup] ?? '');
+  const user = userOf(service);
+  const source = user.database?.location?.source;
+  const hasDirectory =
+    source ?? service.databaseData ?? ['postgres', 'mysql'].includes(service.labels[LABEL.backup] ?? '');
+  const isServer = user.database !== null && Boolean(hasDirectory);
+  // An image that has never run, such as one that refused the data, has not changed it.
+  const written = copiesOfSources(copies, [source ?? '']).find((copy) => isCurrent(copy) && copy.image !== user.image);
+  const { product, major } = (record.backups?.operation?.service !== name && written?.database) || {};
   const env = desired?.ok && pulled?.hash === desired.value.hash && !hasChanged ? pulled.env[name] : undefined;
-  const from = databaseVersionOf(imageOf(service), env?.current);
+  const from = product && major ? { product, major } : databaseVersionOf(imageOf(service), env?.current);
   const to = databaseVersionOf(image, env?.pulled);
   const direction = isServer && from && to && majorChangeOf(from, to);
   if (!direction) return null;
@@ -139,7 +150,7 @@ function obstacleOf(
   const entry = situation.record.backups?.services[name];
   const way = backupMethodOf(service)?.way;
   if (isDowngrade) return 'a database cannot be downgraded';
-  if (situation.record.disks?.[name]?.missing) return `${name} is waiting for its data`;
+  if (isDiskMissing(service, situation.copies)) return `${name} is waiting for its data`;
   if (!situation.desired.spec.spec.backups) return 'the cluster spec has no spec.backups to store the dump';
   if (way !== (to.startsWith('PostgreSQL') ? 'postgres' : 'mysql'))
     return `${name} is not backed up with dumps: set its label skep.backup in an earlier commit`;

@@ -12,13 +12,12 @@ import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../
 import type { LiveSituation } from '../situation.ts';
 import { mayMove, reasonNotAcceptingTasks } from './may-move.ts';
 import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './move.ts';
-import { outdatedVolumesAfter } from './outdated.ts';
 
 /** The plan for the move in progress. */
 interface MovesPlan {
   readonly steps: readonly Step[];
   /** Must be on the record before the work starts. */
-  readonly note: Pick<BackupsRecord, 'move' | 'work' | 'outdated'>;
+  readonly note: Pick<BackupsRecord, 'move' | 'work'>;
   readonly requeueAfterMs: number;
 }
 
@@ -31,13 +30,17 @@ const REQUEUE_MS = 1;
 
 export const isMoveInProgress = (move: Move | undefined): boolean => move !== undefined && move.phase !== 'over';
 
+/** `advanceData` has read the field by now, and its result is written together with this plan. */
+export const withoutEmptied = ({ emptied: _, ...move }: Move): Move => move;
+
 /**
  * Moves one service at a time; no backup or restore starts meanwhile. Null: no move is requested, or other work must finish
  * first.
  */
 export function planMoves(situation: LiveSituation): MovesPlan | null {
   const { record, now, desired } = situation;
-  const { move, work } = record.backups ?? {};
+  const { work } = record.backups ?? {};
+  const move = record.backups?.move && withoutEmptied(record.backups.move);
   if (move && isMoveInProgress(move)) {
     const updatedMove = desired.spec.spec.backups
       ? applyCancellation(move, record.intents, now)
@@ -124,17 +127,10 @@ function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
     return { steps: [...steps, ...startSteps], note: state, requeueAfterMs: pollInterval(next, situation.now) };
   }
   // A canceled move leaves only copies on the destination.
-  const effectiveMove = move.phase === 'tidy' && move.isFresh ? { ...move, from: move.to, to: move.from } : move;
-  const isOldDataRenamed = (move.phase === 'aside' || effectiveMove !== move) && result?.problem === null;
-  const { note, requeueAfterMs } = recordPhase(next, situation);
-  const outdated = isOldDataRenamed
-    ? { outdated: outdatedVolumesAfter(effectiveMove, situation.record.backups?.outdated) }
-    : {};
-  return {
-    steps: [...steps, ...standbysFor(next, situation)],
-    note: { ...note, ...outdated },
-    requeueAfterMs,
-  };
+  const renamedOn = move.phase === 'aside' ? move.from : move.phase === 'tidy' && move.isFresh && move.to;
+  const emptied = result?.problem === null && renamedOn;
+  const { note, requeueAfterMs } = recordPhase(emptied ? { ...next, emptied } : next, situation);
+  return { steps: [...steps, ...standbysFor(next, situation)], note, requeueAfterMs };
 }
 
 function pollInterval(move: Move, now: number): number {

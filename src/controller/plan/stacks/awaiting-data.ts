@@ -1,10 +1,12 @@
 import { SKEP } from '../../../model/commands.ts';
-import { describeMissingDisk } from '../../../model/data/data-disks.ts';
+import { dataDiskOf, describeMissingDisk } from '../../../model/data/data-disks.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import type { LiveSettings } from '../../../model/stack.ts';
 import { servicesToHoldBack } from '../backups/awaiting.ts';
-import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { admit } from '../data/admit.ts';
+import { changeOf } from '../data/change.ts';
+import { emptyRecord, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /**
  * Applies restore-before-start to a stack: a deployment pins the services that await a restore, and the stack's state
@@ -12,11 +14,19 @@ import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict
  */
 export function withRestoreGate(stack: StackSituation, plan: StackPlan): StackPlan {
   const { steps = [] } = plan;
+  if (steps.some((step) => step.kind === 'clean-deployment' && step.services.length > 0)) {
+    // A commit that only removes services submits nothing, so it has not passed the gate yet.
+    const { hold } = admit(changeOf(stack), [], plan.note ?? undefined);
+    if (hold) return { state: 'Held', ...hold };
+  }
   if (!steps.some(({ kind }) => kind === 'deploy')) return { ...plan, ...waitingState(stack, plan) };
   const heldServices = servicesToHoldBack(stack.observed.name, stack.desired, stack.situation);
   if (heldServices === null) {
     const reason = 'skep is checking the backup repository for the data of its new services';
-    return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS, needsListing: true };
+    const { allowed } = plan.note ?? {};
+    const previous = stack.situation.record.deployments?.[stack.observed.name] ?? emptyRecord(stack.situation);
+    const note = allowed && { note: { ...previous, allowed } };
+    return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS, needsListing: true, ...note };
   }
   return {
     ...plan,
@@ -50,10 +60,14 @@ function waitingState(
     return { state: 'Waiting', because: `${requested[0]} is being restored`, recheckMs: STACK_RECHECK_MS };
   const awaitingRestore = liveServices.filter(isAwaitingRestore).map(({ name }) => name);
   if (awaitingRestore.length === 0) return {};
-  const { disks = {}, backups } = situation.record;
-  const lacksBackup = (name: string): boolean => disks[name]?.missing !== undefined && !backups?.services[name];
+  const { backups } = situation.record;
+  const diskOf = (name: string | undefined) => {
+    const service = liveServices.find((candidate) => candidate.name === name);
+    return service && dataDiskOf(service, situation.copies);
+  };
+  const lacksBackup = (name: string): boolean => diskOf(name)?.missing !== undefined && !backups?.services[name];
   const withoutBackup = awaitingRestore.find(lacksBackup);
-  const disk = awaitingRestore.some((name) => backups?.services[name]) ? undefined : disks[withoutBackup ?? ''];
+  const disk = awaitingRestore.some((name) => backups?.services[name]) ? undefined : diskOf(withoutBackup);
   if (disk)
     return {
       state: 'Held',

@@ -7,18 +7,23 @@ import { type LiveSettings, requiredPortsOf } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { admit } from '../data/admit.ts';
+import { type Change, changeOf } from '../data/change.ts';
+import { handOverOf } from '../data/one-writer.ts';
+import type { Placement } from '../data/placement.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import { baselineDuring, imagesToRestore, inheritedDrift, inheritedDriftHold } from './baseline.ts';
 import { advisedLabels } from './comparison.ts';
-import { dataStrandedBy } from './data-left.ts';
 import { changedServices, undeclaredServicesOf } from './differences.ts';
 import { needsForceUpdate } from './health.ts';
-import { pinnedNodesOf } from './pinned-nodes.ts';
-import { displacementHold, isScaleUpOnly, obstacleHold, pinsOf } from './pins.ts';
-import { isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { isScaleUpOnly } from './pins.ts';
+import { emptyRecord, isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { versionHold } from './version-hold.ts';
 
 /** Builds the step that submits services to Docker, unless that could lose data. */
+
+/** No event reports that a container has exited, and the service is down until skep sees it. */
+const EXIT_RECHECK_MS = 300;
 
 /** Whether `skep adopt` found that deploying these files over these services restarts no task, and the operator agreed. */
 export function isVerifiedTakeover({ desired, liveServices, situation: { record, now } }: StackSituation): boolean {
@@ -26,12 +31,16 @@ export function isVerifiedTakeover({ desired, liveServices, situation: { record,
   return record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0));
 }
 
-/** A service that would lose its data holds the whole stack, because its services may depend on each other. */
+/**
+ * A service that would lose its data holds the whole stack, because its services may depend on each other.
+ * @param wave those of the services that are submitted now
+ */
 export function deploy(
   stack: StackSituation,
   names: readonly string[],
   reason: string,
   previous: StackRecord | undefined,
+  wave: readonly string[] = names,
 ): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
   const inherited = inheritedDrift(stack, previous);
@@ -39,25 +48,23 @@ export function deploy(
     return inheritedDriftHold(inherited);
   const versionPlan = versionHold(stack, names);
   if (versionPlan !== null) return versionPlan;
-  const displacementPlan = displacementHold(stack, names);
-  if (displacementPlan !== null) return displacementPlan;
-  const stranded = dataStrandedBy(stack, names, previous?.agreed);
-  if (stranded?.isHeld) return { state: 'Held', because: stranded.because, change: stranded.change };
-  const pinnedNodes = pinnedNodesOf(stack, names);
-  if (pinnedNodes.holdReason !== null) return { state: 'Held', because: pinnedNodes.holdReason };
-  // A deployment that replaces no task cannot move one away from its data. A new registry login replaces tasks.
-  const keepsTasks = isVerifiedTakeover(stack) && !stack.declared.registryAuth;
-  const pins = pinsOf(
-    stack,
-    names.filter((name) => !keepsTasks && !pinnedNodes.byService.has(name) && !isScaleUpOnly(name, stack, previous)),
-  );
-  // An operator who agreed to leave data behind is not asked a second time.
-  const pinObstacle = stranded ? null : obstacleHold(stack, pins, previous?.agreed);
-  if (pinObstacle?.isHeld) return { state: 'Held', because: pinObstacle.because, change: pinObstacle.change };
-  const confirmedChange = (stranded ?? pinObstacle)?.change;
+  // A new registry login replaces tasks.
+  const isTakeover = isVerifiedTakeover(stack) && !stack.declared.registryAuth;
+  const change = changeOf(stack);
+  const keepsTasks = (name: string): boolean => isTakeover || isScaleUpOnly(name, stack, previous);
+  const { hold, placements, allowed } = admit(change, names, previous, keepsTasks);
+  if (hold) return { state: 'Held', ...hold };
+  const handOver = handOverOf(change, wave, (name) => placements.get(name)?.nodes ?? []);
+  if (handOver.wait !== null) {
+    const note = allowed.length > 0 && { note: { ...(previous ?? emptyRecord(situation)), allowed } };
+    const [state, recheckMs] = handOver.isBlocked
+      ? (['Waiting', STACK_RECHECK_MS] as const)
+      : (['Deploying', EXIT_RECHECK_MS] as const);
+    return { state, because: handOver.wait, recheckMs, ...note };
+  }
   const pinFirst = liveServices.filter(
     (service) =>
-      pins.constraints.has(service.name) &&
+      placements.get(service.name)?.pin &&
       pinOf(service.labels).length === 0 &&
       desired.services.some(({ name, data }) => name === service.name && data?.rollsBack) &&
       !isJob(service),
@@ -75,18 +82,16 @@ export function deploy(
   const jobs = desired.services
     .filter(({ name, isOneShot }) => isOneShot && names.includes(name))
     .map(({ name }) => [name, liveServices.find((service) => service.name === name)?.version ?? 0] as const);
-  const step: StackStep = {
+  const step: StackStep & { readonly kind: 'deploy' } = {
     kind: 'deploy',
     stack: observed.name,
     hash: desired.hash,
     services: desired.services.flatMap(({ name }) => (names.includes(name) ? name : [])),
-    kept: withPins(
-      { ...preservedSettingsOf(stack), ...pinnedSettingsOf(stack, pinnedNodes.byService) },
-      pins.constraints,
-      stack,
-    ),
+    kept: withPlacements(preservedSettingsOf(stack), placements, change, keepsTasks),
     first: undeclaredServicesOf({ desired, liveServices })
-      .filter(({ ports = [] }) => ports.some((port) => desiredPorts.has(port)))
+      .filter(
+        ({ name, ports = [] }) => handOver.stopFirst.includes(name) || ports.some((port) => desiredPorts.has(port)),
+      )
       .map(({ name }) => name),
     ...(forceUpdated.length > 0 && { forceRestart: forceUpdated.map(({ name }) => name) }),
     ...(pinFirst.length > 0 && { pinFirst: pinFirst.map(({ name }) => name) }),
@@ -105,10 +110,15 @@ export function deploy(
     ...baselineDuring(stack, previous, names, changed, isRetry),
     isClean: false,
     ...(previous?.images && { images: previous.images }),
-    ...(confirmedChange && { agreed: confirmedChange }),
+    ...(allowed.length > 0 && { allowed }),
     attempt: previous?.attempt?.hash === desired.hash ? previous.attempt : { hash: desired.hash },
   };
-  return { state: 'Deploying', because: reason, recheckMs: STACK_RECHECK_MS, steps: [step], note: stackRecord };
+  const plan = { state: 'Deploying', because: reason, recheckMs: STACK_RECHECK_MS, note: stackRecord } as const;
+  // A forecast ends with a stack's first step, so that step stands for both.
+  if (handOver.stopFirst.length === 0 || situation.facts.isForecast) return { ...plan, steps: [step] };
+  const why = `${reason}; another service takes over the volumes of ${handOver.stopFirst.join(', ')}`;
+  const { kind, hash, kept } = step;
+  return { ...plan, steps: [{ kind, stack: observed.name, hash, kept, services: [], first: handOver.stopFirst, why }] };
 }
 
 /** The live settings that a deployment preserves. */
@@ -128,33 +138,34 @@ const preservedSettingsOf = ({ observed, desired, liveServices }: StackSituation
     }),
   );
 
-/** The preserved settings of permanently pinned services, including the pin. */
-const pinnedSettingsOf = (stack: StackSituation, pinnedNodes: ReadonlyMap<string, string>): LiveSettings => {
-  const settings = preservedSettingsOf(stack);
-  return Object.fromEntries(
-    [...pinnedNodes].map(([name, hostname]) => {
-      const { constraints = [], labels = {}, ...rest } = settings[name] ?? {};
-      const pin = pinToNode(hostname);
-      return [
-        name,
-        { ...rest, constraints: [...constraints, ...pin.constraints], labels: { ...labels, ...pin.labels } },
-      ];
-    }),
-  );
-};
-
-function withPins(
+/** Adds the pins. A database is also updated stop-first, whatever its files say. */
+function withPlacements(
   settings: LiveSettings,
-  pins: ReadonlyMap<string, readonly string[]>,
-  { desired }: StackSituation,
+  placements: ReadonlyMap<string, Placement>,
+  { declared }: Change,
+  keepsTasks: (name: string) => boolean,
 ): LiveSettings {
-  const pinned = [...pins].map(([name, pin]) => {
-    const declared = desired.services.find((service) => service.name === name)?.data?.constraints ?? [];
+  const placed = declared.flatMap(({ name, constraints: own, database, isDiscarded }) => {
+    const placement = placements.get(name);
+    const isStopFirst = Boolean(
+      placement && database?.location && !isDiscarded && name in settings && !keepsTasks(name),
+    );
+    const { home, pin } = placement ?? {};
+    if (home === undefined && !pin && !isStopFirst) return [];
     const current = settings[name] ?? { constraints: [], labels: {} };
-    const added = pin.filter((constraint) => !declared.includes(constraint));
-    return [name, { ...current, ...withPin(current, added) }] as const;
+    const permanent = home === undefined ? undefined : pinToNode(home);
+    const rules = permanent
+      ? {
+          constraints: [...current.constraints, ...permanent.constraints],
+          labels: { ...current.labels, ...permanent.labels },
+        }
+      : withPin(
+          current,
+          (pin ?? []).filter((constraint) => !own.includes(constraint)),
+        );
+    return [[name, { ...current, ...rules, ...(isStopFirst && { isStopFirst }) }] as const];
   });
-  return { ...settings, ...Object.fromEntries(pinned) };
+  return { ...settings, ...Object.fromEntries(placed) };
 }
 
 /** Whether a scheduled job is running. A deployment would interrupt it. */

@@ -113,8 +113,9 @@ export function deployNextWave(
   }
   const selected = current ? wave : [...wave, ...extras.filter((name) => !queued.includes(name))];
   // Holds apply to all queued services, so that none stops the deployment after a migration has run.
-  const plan = deploy(stack, [...queued, ...selected], reason, previous);
-  if (!plan.steps || !plan.note) return plan;
+  const plan = deploy(stack, [...queued, ...selected], reason, previous, selected);
+  // A step without services only removes those whose volumes the wave takes over.
+  if (!plan.steps?.some((step) => step.kind === 'deploy' && step.services.length > 0) || !plan.note) return plan;
   // A forecast ends with a stack's first deployment step, so that step stands for all waves.
   if (situation.facts.isForecast && wave.length < queued.length) {
     const why = `${reason}; in the order ${inDependencyOrder(queued, desired.services).join(', ')}`;

@@ -10,8 +10,12 @@ import { aBackupWorld, BACKUPS, DAY, DB, HOME, MINUTE } from './support/backup-w
 const OLD_MOUNT = { shop_pg: '/var/lib/postgresql/data' };
 const NEW_MOUNT = { shop_pg: '/var/lib/postgresql' };
 const ON_NFS = { service: { localData: [], networkData: ['shop_pg'] } };
+const CLIENT = { databaseData: undefined as never, database: { image: 'postgres:17', targets: { shop_pg: '/dumps' } } };
 const ROWS = { proof: { of: 'rows', count: 7, tables: { a: 3, b: 4 } } } as const;
 const SAME_ROWS = { backup: ROWS, stage: ROWS };
+
+const mountOf = (image: string, postgres: Readonly<Record<string, string>>) =>
+  image.startsWith('postgres') ? postgres : { shop_pg: '/var/lib/mysql' };
 
 interface Files {
   readonly targets?: Readonly<Record<string, string>>;
@@ -25,7 +29,7 @@ function changing(from: string, to: string, { targets = NEW_MOUNT, env = {}, bac
   const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'old' };
   const live = {
     ...{ ...DB, image: from.split('@')[0] ?? '', labels, databaseData: ['shop_pg'] },
-    database: { image: from, targets: OLD_MOUNT },
+    database: { image: from, targets: mountOf(from, from.startsWith('postgres:18') ? NEW_MOUNT : OLD_MOUNT) },
     deployment: { specHash: 's', monitorMs: 0, startedAt: START },
     ...service,
   };
@@ -41,8 +45,9 @@ function changing(from: string, to: string, { targets = NEW_MOUNT, env = {}, bac
   };
   world.store({ ...world.record(), deployments: { shop: record } });
   const data = { sources: ['shop_pg'], constraints: [], ...(to.startsWith('postgres') && { database: { targets } }) };
+  const storage = { ...live, database: { image: to, targets: mountOf(to, targets) } };
   const services = [
-    { name: 'shop_db', hash: 'new', ports: [], isLive: false, image: to, ...(!live.networkData && { data }) },
+    { name: 'shop_db', hash: 'new', ports: [], isLive: false, image: to, storage, ...(!live.networkData && { data }) },
   ];
   const pulled = { hash: 'new', successes: [], failures: [], env: { shop_db: env } };
   world.stacks = [{ name: 'shop', desired: ok({ hash: 'new', services }), doing: null, last: null, pulled }];
@@ -87,10 +92,10 @@ describe('a deployment', () => {
   });
 
   it.each<[string, string, Files]>([
-    ['postgres:17.2', 'postgres:17.6', {}],
+    ['postgres:17.2', 'postgres:17.6', { targets: OLD_MOUNT }],
     ['mysql:8.4.2', 'mysql:8', {}],
-    ['postgres:17', 'postgres:latest', pg('17', '17')],
-    ['postgres:17', 'postgres:18', { service: { databaseData: undefined as never } }],
+    ['postgres:17', 'postgres:latest', { ...pg('17', '17'), targets: OLD_MOUNT }],
+    ['postgres:17', 'postgres:18', { service: CLIENT, targets: CLIENT.database.targets }],
   ])('from %s to %s is not held, if it changes no server', (from, to, files) =>
     expect(changing(from, to, files).deploys()).toBe(true),
   );
@@ -104,7 +109,7 @@ describe('a deployment', () => {
       volumes: ['shop_pg'],
       missing: { wasPinned: true, hasSameEngine: true },
     };
-    world.store({ ...world.record(), disks: { shop_db: disk } });
+    world.store({ ...world.record(), data: undefined, disks: { shop_db: disk } });
     expect(stack()).toMatchObject({ state: 'Held', because: expect.stringContaining('is waiting for its data') });
   });
 

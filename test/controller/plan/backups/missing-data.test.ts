@@ -251,7 +251,11 @@ describe('a server that an operator joins', () => {
     const [lost] = world.stored();
     world.tasksRun = true;
     // The tasks of this world name their node by its first ID.
-    world.store({ ...world.record(), disks: { shop_db: { ...world.record().disks?.shop_db, nodeId: 'earlier' } } });
+    const { data } = world.record();
+    world.store({
+      ...world.record(),
+      data: { ...data, disks: data?.disks.map((disk) => ({ ...disk, nodeId: 'earlier' })) },
+    });
     world.change(HOME, { engine: { ...world.engine(HOME), swarm: 'active', nodeId: `n-${HOME}` as NodeId } });
     world.settle();
     expect(world.placed).toEqual([]);

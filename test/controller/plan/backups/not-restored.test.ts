@@ -81,18 +81,13 @@ describe('a change of spec.backups.to', () => {
 
 describe('a service that no longer mounts the volume on which it last ran', () => {
   it.each([
-    [{ agreed: 'digest' }, true],
+    [{ isGivenUp: true }, true],
     [{}, false],
   ])('is reported as not restored only after a confirmed deployment: %j', (confirmation, isReported) => {
     const world = aBackedUpWorld([{ ...DB, labels: { [STACK_LABEL]: 'shop' } }]);
-    const disk = world.record().disks?.shop_db;
-    world.store({
-      ...world.record(),
-      disks: { shop_db: { ...disk, volumes: ['shop_old'] } },
-      deployments: {
-        shop: { hash: 'h', at: START, commit: null, services: {}, isClean: true, releases: [], ...confirmation },
-      },
-    });
+    const { disks, volumes } = world.record().data ?? {};
+    const old = { ...volumes?.shop_pg?.[0], ...confirmation };
+    world.store({ ...world.record(), data: { disks, volumes: { shop_old: [old] } } });
     world.repeat(2, EMPTY);
     expect(world.state()?.notRestored?.id).toBe(isReported ? world.stored()[0] : undefined);
   });

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { type Failpoint, noFailpoint } from '../../../../src/base/failpoint.ts';
 import { fail, ok } from '../../../../src/base/result.ts';
+import { withoutEmptiedVolumes } from '../../../../src/controller/plan/moves/emptied.ts';
 import { planMove } from '../../../../src/controller/plan/moves/move.ts';
-import { withoutOutdatedVolumes } from '../../../../src/controller/plan/moves/outdated.ts';
 import type { Move } from '../../../../src/model/data/move.ts';
 import type { Intent } from '../../../../src/model/record.ts';
-import { aMachine, anInfrastructure, aRecord, aService, aSwarm } from '../../../support/planner/builders.ts';
+import { aMachine, anInfrastructure, aService, aSwarm } from '../../../support/planner/builders.ts';
 import { namesOf, recordOf } from '../../../support/planner/healing.ts';
 import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
 import { aNode } from '../../../support/planner/worlds.ts';
@@ -341,10 +341,10 @@ describe('a volume that a move set aside', () => {
   const { member, machine } = aNode('web', 1);
   const thing = { kind: 'volume', name: 'pg' } as const;
   const seen = anInfrastructure([{ ...aMachine(machine.id), ...machine, things: [thing] }]);
-  const record = { ...aRecord(), backups: { services: {}, outdated: { [member.hostname]: ['pg'] } } };
+  const copies = [{ source: 'pg', disk: { node: member.hostname }, users: ['db'], mark: 'emptied' }] as const;
   const kindWith = (constraints: readonly string[]) => {
     const swarm = aSwarm({ members: [member], services: [aService('db', { localData: ['pg'], constraints })] });
-    return withoutOutdatedVolumes(seen, swarm, record).machines[0]?.things?.[0]?.kind;
+    return withoutEmptiedVolumes(seen, swarm, copies).machines[0]?.things?.[0]?.kind;
   };
 
   it('does not block node removal while its service is pinned elsewhere', () => {

@@ -26,7 +26,6 @@ const NOTE: StackRecord = {
 interface Case {
   /** What the new version of the file says. */
   readonly data?: DeclaredData | null;
-  readonly isVolatile?: true;
   readonly service?: Partial<ServiceView> | null;
   /** Where its task runs. */
   readonly runsOn?: string | null;
@@ -41,18 +40,7 @@ interface Case {
 }
 
 /** A database that runs on w1, and whose file was changed. */
-function plan({
-  data = on(W2),
-  service,
-  runsOn = W1,
-  disks = [W1],
-  record,
-  note,
-  pool,
-  labels,
-  isVolatile,
-  ...rest
-}: Case = {}) {
+function plan({ data = on(W2), service, runsOn = W1, disks = [W1], record, note, pool, labels, ...rest }: Case = {}) {
   const workers = [{ name: 'web', count: 2, ...pool }];
   const stacks = [{ name: 'shop', compose: ['shop.yaml'] }];
   const desired = aDesired({ spec: { provider: 'local', stacks, workers } });
@@ -79,7 +67,6 @@ function plan({
         ports: [],
         isLive: false,
         ...(data && { data }),
-        ...(isVolatile && { isVolatile }),
       },
     ],
   };
@@ -96,6 +83,12 @@ function plan({
   const kept = steps.flatMap((step) => (step.kind === 'deploy' ? [step.kept.shop_db] : []))[0];
   return { state, because, change, kinds: steps.map(({ kind }) => kind), note: records.shop, kept, differences };
 }
+
+function confirmed(change: Case) {
+  const intent = { id: 'c', kind: 'confirm-change', by: 'me', at: START, reason: null, until: null } as const;
+  return plan({ ...change, record: { intents: [{ ...intent, change: plan(change).change }] } });
+}
+
 const DEPLOYED = { state: 'Deploying', kinds: ['deploy'] };
 const HELD = { state: 'Held', kinds: [] };
 
@@ -113,14 +106,20 @@ describe('the deployment of a service with data', () => {
     });
     const intent = { id: 'c', by: 'me', at: START, reason: null, until: null, change: held.change } as const;
     const agreed = plan({ record: { intents: [{ ...intent, kind: 'confirm-change' }] } });
-    expect(agreed).toMatchObject({ ...DEPLOYED, note: { hash: '', agreed: held.change } });
+    expect(agreed).toMatchObject({ ...DEPLOYED, note: { hash: '', allowed: [expect.any(String)] } });
     // The confirmation is spent, and skep died before docker began.
     expect(plan({ note: { ...agreed.note, services: {} } })).toMatchObject(DEPLOYED);
   });
 
   it('requires a new confirmation when the files or the data change', () => {
-    const { change } = plan();
-    expect(plan({ runsOn: W2, disks: [W1, W2], data: on(W1), note: { agreed: change } })).toMatchObject(HELD);
+    const { allowed = [] } = confirmed({}).note ?? {};
+    expect(plan({ note: { allowed } })).toMatchObject(DEPLOYED);
+    expect(plan({ runsOn: W2, disks: [W1, W2], data: on(W1), note: { allowed } })).toMatchObject(HELD);
+  });
+
+  it('continues a deployment that an operator confirmed under skep 0.7', () => {
+    expect(plan({ note: { hash: '', agreed: 'digest', attempt: { hash: 'h2' } } })).toMatchObject(DEPLOYED);
+    expect(plan({ note: { hash: '', agreed: 'digest', attempt: { hash: 'h1' } } })).toMatchObject(HELD);
   });
 
   it.each<[string, Case]>([
@@ -154,23 +153,14 @@ describe('a pinned service whose volume is renamed', () => {
     expect(held).toMatchObject({ ...HELD, because: expect.stringContaining('shop_db on shop_pg instead of shop_db') });
     const intent = { id: 'c', by: 'me', at: START, reason: null, until: null, change: held.change } as const;
     const agreed = plan({ data: RENAMED, record: { intents: [{ ...intent, kind: 'confirm-change' }] } });
-    expect(agreed).toMatchObject({ ...DEPLOYED, note: { agreed: held.change } });
+    expect(agreed).toMatchObject({ ...DEPLOYED, note: { allowed: [expect.any(String)] } });
   });
-
-  it.each<Case>([{ data: null, isVolatile: true }, { data: { ...RENAMED, sources: [] } }])(
-    'is also held if it is a database that loses its volume: %j',
-    (change) =>
-      expect(plan({ ...change, service: { databaseData: ['shop_db'] } })).toMatchObject({
-        ...HELD,
-        because: expect.stringContaining('shop_db without shop_db'),
-      }),
-  );
 
   it.each<[string, Case]>([
     ['it drops a volume and is no database', { data: { ...RENAMED, sources: [] } }],
     ['its data may now be discarded', { data: null, service: { databaseData: ['shop_db'] } }],
     ['it only gets another volume', { data: { ...RENAMED, sources: ['shop_db', 'shop_pg'] } }],
-    ['the old volume does not exist', { data: RENAMED, disks: [] }],
+    ['the old volume does not exist', { data: RENAMED, disks: [], runsOn: null }],
     ['the old volume is disposable', { data: RENAMED, kind: 'free' }],
     ['it is neither pinned nor backed up', { data: RENAMED, service: { constraints: [] } }],
   ])('is not held when %s', (_, change) => expect(plan(change)).toMatchObject(DEPLOYED));
@@ -235,9 +225,7 @@ describe('a stack service with skep.data: home', () => {
 
   it('moves to another node when its compose files name that node and an operator confirms', () => {
     const away: Case = { data: { ...on(W2), hasHome: true }, service: SETTLED, runsOn: null, disks: [] };
-    const { change, ...held } = plan(away);
-    expect(held).toMatchObject(HELD);
-    const moved = plan({ ...away, note: { agreed: change } });
-    expect(moved).toMatchObject({ ...DEPLOYED, kept: { constraints: [], labels: {} } });
+    expect(plan(away)).toMatchObject(HELD);
+    expect(confirmed(away)).toMatchObject({ ...DEPLOYED, kept: { constraints: [], labels: {} } });
   });
 });

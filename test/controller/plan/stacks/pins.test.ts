@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
+import { advanceData } from '../../../../src/controller/plan/data/advance.ts';
 import { leftBehindHold } from '../../../../src/controller/plan/drains/left-behind.ts';
-import { situationOf } from '../../../../src/controller/plan/situation.ts';
+import { type LiveSituation, situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
-import { volumeLocations } from '../../../../src/controller/plan/stacks/volume-locations.ts';
+import { isCurrent, nodesOfCopies } from '../../../../src/model/data/volumes.ts';
 import { NOWHERE, withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
 import type { DeclaredData, ObservedStack } from '../../../../src/model/stack.ts';
 import type { Member, ServiceView, StackFacts } from '../../../../src/model/swarm/swarm-view.ts';
@@ -68,11 +69,12 @@ function plan({ data = {}, isChanged = true, service, runsOn = [W1], disks = run
   const desiredStack = { hash: isChanged ? 'h2' : 'h1', services: [db] };
   const look = { name: 'shop', desired: ok(desiredStack), doing: null, last: null, ...rest.look };
   const seen = { swarm: ok(swarm), now: START, stacks: [look] };
-  const at = situationOf(desired, world.record, anInfrastructure(world.machines), seen, FACTS, true);
-  const { states, steps } = planStacks(at, true);
+  const at = situationOf(desired, world.record, anInfrastructure(world.machines), seen, FACTS, true) as LiveSituation;
+  const { states, steps, records } = planStacks(at, true);
   const { state, because = '', change = '' } = states[0] ?? {};
   const kept = steps.flatMap((step) => (step.kind === 'deploy' ? [step.kept.shop_db] : []))[0];
-  return { at, state, because, change, steps, kept, remembered: volumeLocations(at).shop_db?.nodes };
+  const copies = advanceData(at, records).filter(isCurrent);
+  return { at, state, because, change, steps, kept, copies, remembered: copies[0] && nodesOfCopies(copies) };
 }
 
 describe('the deployment of a service with a local volume', () => {
@@ -89,7 +91,9 @@ describe('the deployment of a service with a local volume', () => {
   it('keeps several replicas off the nodes without their data, also while one replica is down', () => {
     const constraints = [`node.hostname!=${M1}`, `node.hostname!=${W3}`];
     expect(plan({ data: { replicas: 2 }, runsOn: [W1, W2] }).kept).toMatchObject({ constraints });
-    expect(plan({ data: { replicas: 2 }, remembered: [W1, W2], disks: [W1, W2] }).kept).toMatchObject({ constraints });
+    expect(
+      plan({ data: { replicas: 2 }, service: { replicas: 2 }, remembered: [W1, W2], disks: [W1, W2] }).kept,
+    ).toMatchObject({ constraints });
   });
 
   it('pins the running version too if Docker may roll back to it', () => {
@@ -108,7 +112,7 @@ describe('the deployment of a service with a local volume', () => {
 
   it.each<[string, Case, string]>([
     ['its node is paused', { w1: { availability: 'pause' } }, 'accepts no tasks'],
-    ['its node is down', { w1: { state: 'down' }, runsOn: [], remembered: [W1] }, 'accepts no tasks'],
+    ['its node is down', { w1: { state: 'down' }, runsOn: [], disks: [W1], remembered: [W1] }, 'accepts no tasks'],
     ['it is unknown which copy has the data', { runsOn: [], disks: [W1, W2] }, `copies of its volumes on ${W1}, ${W2}`],
     ['the new task does not fit beside the old one', { data: { needsSpareNode: true } }, 'stop-first'],
   ])('is held until it is confirmed if %s', (_, change, because) => {
@@ -173,7 +177,7 @@ describe('a service that left its volume on w1 and runs on w2', () => {
     const held = plan(LEFT);
     expect(held).toMatchObject({ state: 'Held', steps: [], remembered: [W1] });
     expect(held.because).toContain(`shop_db runs on ${W2}, but its earlier volume shop_data is on ${W1}`);
-    expect(plan({ ...LEFT, confirmed: held.change })).toMatchObject({ kept: pinTo(W2), remembered: [W2] });
+    expect(plan({ ...LEFT, confirmed: held.change })).toMatchObject({ kept: pinTo(W2), copies: [{ isGivenUp: true }] });
   });
 
   it('is not pinned to the new copy', () => {
@@ -196,13 +200,18 @@ describe('a service that left its volume on w1 and runs on w2', () => {
 });
 
 describe('the remembered location of a volume', () => {
-  it('is forgotten when a restore has replaced the data, and not before', () => {
+  it('follows a restore once that has replaced the data, and not before', () => {
     const { at } = plan({ disks: [W1, W2], remembered: [W2] });
     const during = (data: string) => {
-      const backups = { services: {}, operation: { kind: 'restore', service: 'shop_db', stopped: {}, data } };
-      return volumeLocations({ ...at, record: { ...at.record, backups: backups as never } }).shop_db?.nodes;
+      const operation = { kind: 'restore', service: 'shop_db', node: W1, phase: 'start', stopped: {}, data };
+      const record = { ...at.record, backups: { services: {}, operation } as never };
+      return advanceData({ ...at, record }, {}).map(({ disk, mark }) => [disk?.node, mark]);
     };
-    expect([during('old'), during('new')]).toEqual([[W2], undefined]);
+    expect(during('old')).toEqual([[W2, undefined]]);
+    expect(during('new')).toEqual([
+      [W1, undefined],
+      [W2, 'superseded'],
+    ]);
   });
 
   it.each<[string, Case, readonly string[] | undefined]>([

@@ -1,0 +1,43 @@
+import { type BackupsRecord, lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { backsUp, userOf } from '../../../model/data/data-users.ts';
+import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/**
+ * Backups belong to the data, so a service that takes over a volume continues those of its predecessor: it has the same
+ * baseline for their size, and the same default for a restore.
+ */
+
+type Released = NonNullable<BackupsRecord['released']>;
+
+/** What is known about the backups of services that no longer back up their volumes. */
+export function releasedEntries(names: readonly string[], { record, copies }: LiveSituation): Released {
+  const { services = {}, released = {} } = record.backups ?? {};
+  const formerUsers = copies.flatMap((copy) => (isCurrent(copy) && copy.backup ? copy.users : []));
+  const entries = formerUsers.flatMap((name) => {
+    const entry = services[name];
+    const { repository, notRestored } = entry ?? released[name] ?? {};
+    const good = entry ? lastGoodOf(entry) : released[name]?.good;
+    if (names.includes(name) || !good) return [];
+    return [[name, { good, ...(repository && { repository }), ...(notRestored && { notRestored }) }] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** The first entry of a service. */
+export function inheritedEntry(service: ServiceView, released: Released, { copies, now }: LiveSituation) {
+  const user = userOf(service);
+  const backedUp = user.sources.filter((source) => backsUp(user, source));
+  const former = copiesOfSources(copies, backedUp)
+    .flatMap((copy) => (isCurrent(copy) && copy.backup === user.backup ? copy.users : []))
+    .find((name) => released[name]);
+  const { good, notRestored, repository } = released[former ?? ''] ?? {};
+  const takenOf = former !== undefined && former !== service.name && { of: former };
+  return {
+    since: now,
+    ...(repository && { repository }),
+    ...(good && { good: { ...takenOf, ...good } }),
+    ...(notRestored && { notRestored: { ...takenOf, ...notRestored } }),
+  } satisfies ServiceBackupRecord;
+}

@@ -1,0 +1,43 @@
+import { type Copy, isCurrent } from '../../../model/data/volumes.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
+import type { LiveSituation } from '../situation.ts';
+import { admit, keyOf } from './admit.ts';
+import { changeOf, type Finding } from './change.ts';
+import { currentCopies } from './current-copies.ts';
+import { futureUsers } from './users.ts';
+
+/**
+ * The only writer of `data` in the record: what the swarm shows, and what operators have decided.
+ * @param stacks the stacks' records as this reconciliation writes them
+ */
+export function advanceData(situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly Copy[] {
+  const copies = currentCopies(situation);
+  const confirmed = Object.values(stacks).flatMap(({ allowed = [] }) => allowed);
+  if (confirmed.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;
+  const findings = findingsOf(situation);
+  return copies.map((copy): Copy => {
+    const { allowed: before = [], isGivenUp: wasGivenUp, ...rest } = copy;
+    const own = findings.filter(
+      (finding) => finding.copies?.includes(copy) && [...confirmed, ...before].includes(keyOf(finding)),
+    );
+    const allowed = own.length > 0 && { allowed: [...new Set(own.map(keyOf))] };
+    if (own.some(({ givesUp }) => givesUp)) return { ...rest, ...allowed, isGivenUp: true };
+    if (!wasGivenUp || !isCurrent(copy)) return { ...rest, ...allowed };
+    // The finding is gone: the change has happened, or the files were reverted.
+    const isWanted = futureUsers(situation).some(({ sources }) => sources.includes(copy.source));
+    if (copy.releasedAt !== undefined && !isWanted) return { ...rest, mark: 'abandoned' };
+    const isPending = copy.mark === 'lost' ? before.length === 0 : !isWanted;
+    return { ...rest, ...allowed, ...(isPending && { isGivenUp: true }) };
+  });
+}
+
+/** What the gate would find if every service were deployed now. */
+const findingsOf = (situation: LiveSituation): readonly Finding[] =>
+  situation.stacks.flatMap((observed) => {
+    if (!observed.desired?.ok) return [];
+    const desired = observed.desired.value;
+    const liveServices = situation.swarm.services.filter(({ labels }) => labels[STACK_LABEL] === observed.name);
+    const names = desired.services.map(({ name }) => name);
+    return admit(changeOf({ observed, desired, liveServices, situation }), names, undefined).findings;
+  });

@@ -1,0 +1,76 @@
+import { type DataUser, declaredUserOf, userOf } from '../../../model/data/data-users.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { type Copy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import type { DeclaredStack, ObservedStack } from '../../../model/stack.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { LiveSituation } from '../situation.ts';
+import { currentCopies, withFacts } from './current-copies.ts';
+import { futureUsers, hasLocally, liveServicesBySource } from './users.ts';
+
+/** The deployment of one stack, from its files or from a saved release. */
+export interface StackDeployment {
+  readonly observed: ObservedStack;
+  readonly desired: DeclaredStack;
+  /** The stack's services that the deployment updates or removes. */
+  readonly liveServices: readonly ServiceView[];
+  readonly situation: LiveSituation;
+}
+
+/** What a deployment changes about the users of data. */
+export interface Change extends StackDeployment {
+  /** The stack's services after the deployment. */
+  readonly declared: readonly DataUser[];
+  /** All services after this deployment and those of the other stacks. */
+  readonly future: readonly DataUser[];
+  readonly copies: readonly Copy[];
+  /** The current copies, and what live services say about the sources without one, such as those of a global service. */
+  readonly known: readonly Copy[];
+}
+
+/** Why a deployment is held. */
+export interface Finding {
+  /** Identifies what an operator confirms. It stays the same through unrelated commits, and while the deployment runs. */
+  readonly subject: string;
+  /** What would happen, and to which data. */
+  readonly problem: string;
+  /** The edit that keeps the data. */
+  readonly advice: string;
+  /** The copies that it is about. */
+  readonly copies?: readonly Copy[];
+  /** True: after a confirmation, their users continue without these copies. */
+  readonly givesUp?: true;
+  /** True: no confirmation allows it. */
+  readonly isFinal?: true;
+}
+
+export function changeOf(deployment: StackDeployment): Change {
+  const { observed, desired, liveServices, situation } = deployment;
+  const declared = desired.services.map((service) => declaredUserOf(observed.name, service));
+  const isUntouched = (service: ServiceView): boolean =>
+    userOf(service).stack === observed.name &&
+    ![...liveServices, ...declared].some(({ name }) => name === service.name);
+  const future = [
+    ...declared,
+    ...situation.swarm.services.filter(isUntouched).map(userOf),
+    ...futureUsers(situation).filter(({ stack }) => stack !== observed.name),
+  ];
+  const copies = currentCopies(situation);
+  const sources = new Set([...declared, ...liveServices.map(userOf)].flatMap((user) => user.sources));
+  const unrecorded = [...sources].flatMap((source) => {
+    const services = liveServicesBySource(situation).get(source) ?? [];
+    const writers = services.filter((service) => !userOf(service).isJob && !userOf(service).isDiscarded);
+    if (writers.length === 0 || copiesOfSources(copies, [source]).some(isCurrent)) return [];
+    const isRunning = writers.some((service) => nodesRunning(service, situation.swarm).length > 0);
+    if (!isRunning && !situation.nodes.some((node) => hasLocally(node, source))) return [];
+    return withFacts({ source, users: writers.map(({ name }) => name) }, services, situation);
+  });
+  return { ...deployment, declared, future, copies, known: [...copies.filter(isCurrent), ...unrecorded] };
+}
+
+export const liveServiceOf = ({ name }: Pick<DataUser, 'name'>, { situation }: Change): ServiceView | undefined =>
+  situation.swarm.services.find((service) => service.name === name);
+
+export function liveUserOf(user: Pick<DataUser, 'name'>, change: Change): DataUser | undefined {
+  const service = liveServiceOf(user, change);
+  return service && userOf(service);
+}

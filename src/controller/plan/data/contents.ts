@@ -1,0 +1,115 @@
+import {
+  backsUp,
+  contentsWrittenBy,
+  type DataUser,
+  describeDatabase,
+  isServerOn,
+} from '../../../model/data/data-users.ts';
+import { nameAndTagOf } from '../../../model/data/database-image.ts';
+import { majorChangeOf } from '../../../model/data/database-version.ts';
+import { type Copy, describeCopy } from '../../../model/data/volumes.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { pendingChangesIn } from '../backups/version-changes.ts';
+import { type Change, type Finding, liveUserOf } from './change.ts';
+
+/** What a volume contains must stay readable, and backed up. The comparison is with the copy, whatever its user is called. */
+
+/** The product, major version, C library and data directory of a database do not change. */
+export function changedDatabases(change: Change): readonly Finding[] {
+  const { observed, desired, situation } = change;
+  // A service that keeps its name can be upgraded, and has a hold of its own.
+  const upgraded = [
+    ...pendingChangesIn(observed, situation).map(({ service }) => service.name),
+    ...desired.services.flatMap(({ name, hash }) =>
+      situation.record.versionChanges?.[name]?.hash === hash ? name : [],
+    ),
+  ];
+  return change.known.flatMap((copy) => {
+    const hasServer = change.future.some((user) => isServerOn(user, copy.source));
+    return change.declared.flatMap((next) => {
+      if (!copy.database || !next.database || next.isDiscarded || !next.writes.includes(copy.source)) return [];
+      if (upgraded.includes(next.name) || (hasServer && !isServerOn(next, copy.source))) return [];
+      const live = liveUserOf(next, change);
+      const finding = movedDirectory(copy, next, live) ?? changedFormat(copy, next, live, change);
+      return finding ? { ...finding, copies: [copy] } : [];
+    });
+  });
+}
+
+function movedDirectory(copy: Copy, next: DataUser, live: DataUser | undefined): Finding | null {
+  const { source, database } = copy;
+  const { directory, location } = next.database ?? {};
+  if (database?.path === undefined || (location?.source === source && location.path === database.path)) return null;
+  const current = live?.database?.location;
+  if (live?.writes.includes(source) && current?.source === location?.source && current?.path === location?.path)
+    return null;
+  const isElsewhere = location?.source !== source;
+  const onVolume =
+    database.path === '' ? 'at the top' : `in ${database.path.replace('*', String(database.major ?? 'MAJOR'))}`;
+  return {
+    subject: `directory ${next.name} ${source} ${location?.source} ${location?.path}`,
+    problem: `its files would start ${next.name} with an empty data directory, because ${directory} would ${isElsewhere ? 'not be on' : 'be another directory of'} ${describeCopy(copy)}, which has ${describeDatabase(database)} ${onVolume}`,
+    advice: `to keep the data, restore the target of the mount${database.product === 'PostgreSQL' ? ' and PGDATA' : ''}`,
+    givesUp: true,
+  };
+}
+
+function changedFormat(
+  copy: Copy,
+  next: DataUser,
+  live: DataUser | undefined,
+  { observed, desired }: Change,
+): Finding | null {
+  const { source, database: written, image = '' } = copy;
+  const env = observed.pulled?.hash === desired.hash ? observed.pulled.env[next.name]?.pulled : undefined;
+  const contents = contentsWrittenBy(next, env);
+  if (!written || !contents || (live && isServerOn(live, source) && live.image === next.image)) return null;
+  const subject = `format ${next.name} ${source} ${next.image}`;
+  const data = `${describeCopy(copy)}, which ${describeDatabase(written)} wrote`;
+  const { major: from } = written;
+  const { major: to } = contents;
+  const isOtherVersion = from && to && majorChangeOf({ ...written, major: from }, { ...contents, major: to });
+  if (isOtherVersion)
+    return {
+      subject,
+      problem: `its files would start ${next.name} with ${describeDatabase(contents)} on ${data}`,
+      advice: `to keep the data, deploy ${next.name} with ${image} first, and change the version in a later commit`,
+    };
+  if (!to && from && image !== next.image && (!live || nameOf(image) !== nameOf(next.image)))
+    return {
+      subject,
+      problem: `its files would start ${next.name} with ${next.image}, whose major version is unknown, on ${data}`,
+      advice: `to keep the data, use ${image}, or a tag that names the same version`,
+    };
+  if (written.libc && contents.libc && written.libc !== contents.libc)
+    return {
+      subject,
+      problem: `its files would start ${next.name} with ${contents.libc} on ${data} with ${written.libc}, and another C library sorts text differently, which corrupts indexes`,
+      advice: `to keep the data, use ${written.libc === 'musl' ? 'an Alpine' : 'a Debian'} image such as ${image}`,
+    };
+  return null;
+}
+
+const nameOf = (image: string): string => nameAndTagOf(image).name;
+
+/** Data never loses its backups silently. The method is not inherited from the record: a rebuilt swarm has only the files. */
+export function endedBackups(change: Change): readonly Finding[] {
+  return change.known.flatMap((copy) => {
+    const { source, backup } = copy;
+    const users = change.future.filter(({ sources }) => sources.includes(source));
+    if (!backup || users.some((user) => backsUp(user, source) || user.backup === 'none')) return [];
+    const writer = change.declared.find((user) => !user.isJob && !user.isDiscarded && user.writes.includes(source));
+    // A dump that no longer covers the source is a change of the data directory.
+    if (!writer || writer.backup === backup) return [];
+    const backer = copy.users
+      .flatMap((name) => liveUserOf({ name }, change) ?? [])
+      .find((user) => backsUp(user, source));
+    if (backer && backer.stack !== writer.stack) return [];
+    return {
+      subject: `backups ${source}`,
+      problem: `its files would end the backups of ${describeCopy(copy)}`,
+      advice: `to keep them, add ${LABEL.backup}: ${backup} to the deploy.labels of ${writer.name}, or ${LABEL.backup}: none to end them`,
+      copies: [copy],
+    };
+  });
+}

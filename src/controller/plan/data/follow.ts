@@ -1,0 +1,180 @@
+import type { DataDisk } from '../../../model/data/data-disks.ts';
+import { userOf } from '../../../model/data/data-users.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { type Copy, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
+import {
+  lacksPinConstraint,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+} from '../../../model/policy/pinned-node.ts';
+import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { pinOf } from '../backups/data-nodes.ts';
+import { diskOf, hasDisk } from '../backups/disk-identity.ts';
+import { isStoppedBySkep, newDataNodeOf, planDisk } from '../backups/missing-data.ts';
+import type { Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+import { discardsData, futureUsers, hasLocally, nodeNamed } from './users.ts';
+
+/** Which disks have the data of one local source. A task on another disk is followed only after a decision. */
+
+/** @param holders the live services that mount the source, and whose data is recorded */
+export function followDisks(
+  source: string,
+  recorded: readonly Copy[],
+  holders: readonly ServiceView[],
+  situation: LiveSituation,
+): readonly Copy[] {
+  const copies = withEmptied(source, recorded, situation);
+  const [destination] = holders.flatMap(
+    (service) => nodeNamed(newDataNodeOf(service, situation) ?? '', situation) ?? [],
+  );
+  if (destination) return relocated(source, copies, destination, holders);
+  const held = holders.flatMap((service) => planDisk(service, situation).disk ?? []);
+  const isOnHeldDisk = (copy: Copy) => held.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
+  if (copies.some(isOnHeldDisk)) return copies.map((copy) => withLoss(copy, isOnHeldDisk(copy)));
+  if (holders.some((service) => isStoppedBySkep(service, situation))) return copies;
+  return holders.reduce(
+    (before, service) => followService(source, before, service, holders, situation),
+    holders.length > 0 ? copies.map(withoutLoss) : copies,
+  );
+}
+
+function withEmptied(source: string, copies: readonly Copy[], situation: LiveSituation): readonly Copy[] {
+  const { emptied, sources, service } = situation.record.backups?.move ?? {};
+  const node = service !== undefined && sources?.includes(source) && nodeNamed(emptied, situation);
+  if (!node) return copies;
+  const others = copies.filter(({ disk }) => disk?.node !== emptied);
+  return [...others, { source, disk: diskOf(node), users: [service], mark: 'emptied' }];
+}
+
+/** A restore or a move has put the data on this node. */
+function relocated(
+  source: string,
+  copies: readonly Copy[],
+  node: Node,
+  holders: readonly ServiceView[],
+): readonly Copy[] {
+  const disk = diskOf(node);
+  const { mark: _, isGivenUp: __, ...facts } = copies.find(isCurrent) ?? {};
+  const others = copies.filter((copy) => copy.disk?.node !== disk.node);
+  return [
+    { ...facts, source, disk, users: holders.map(({ name }) => name) },
+    ...others.map((copy): Copy => (isCurrent(copy) ? { ...withoutLoss(copy), mark: 'superseded' } : copy)),
+  ];
+}
+
+function withLoss(copy: Copy, held: DataDisk | undefined): Copy {
+  if (!held?.missing) return copy;
+  const { volumes: _, missing, ...disk } = held;
+  const { isPinned: __, ...rest } = copy;
+  return {
+    ...{ ...rest, disk, mark: 'lost' },
+    ...(missing.wasPinned && { isPinned: true }),
+    ...(missing.isAccepted && { isGivenUp: true }),
+  } as Copy;
+}
+
+function withoutLoss(copy: Copy): Copy {
+  if (copy.mark !== 'lost' || !copy.disk) return copy;
+  const { mark: _, ...rest } = copy;
+  const { hasSameEngine: __, hasNewHostKey: ___, ...disk } = copy.disk;
+  return { ...rest, disk };
+}
+
+/**
+ * - A service that has used no copy yet takes over those that no other service uses.
+ * - If it has left a node that may have its data, that copy stays, and the nodes of its new tasks are not added: their
+ *   volumes started empty.
+ * - Otherwise, also after a scale-down, it has the copies on which it still runs or has settled.
+ */
+function followService(
+  source: string,
+  copies: readonly Copy[],
+  service: ServiceView,
+  holders: readonly ServiceView[],
+  situation: LiveSituation,
+): readonly Copy[] {
+  const { name } = service;
+  const hasOtherUser = ({ users }: Copy) => holders.some((other) => other !== service && users.includes(other.name));
+  const used = copies.filter((copy) => isCurrent(copy) && copy.users.includes(name));
+  const own = used.length > 0 ? used : copies.filter((copy) => isCurrent(copy) && !hasOtherUser(copy));
+  const running = nodesRunning(service, situation.swarm);
+  const isSettled = hasSettled(service, situation) || pinOf(service) !== null;
+  const retained = own.filter(({ disk }) => running.includes(disk?.node ?? ''));
+  const isScaledDown = retained.length > 0 && retained.length === running.length && runsAllReplicas(service, situation);
+  const vacated = own.filter((copy) => {
+    if (retained.includes(copy) || isScaledDown) return false;
+    const node = nodeNamed(copy.disk?.node, situation);
+    if (node && discardsData(node)) return false;
+    // A lost node is worth a report only if it had the only copy.
+    const mayHaveData = node ? !isGoneFrom(node, copy) : own.length === 1;
+    if (running.length === 0) return mayHaveData || (own.length === 1 && isGuarded(copy));
+    // The same path on another node may be shared storage.
+    if (!mayHaveData || copy.isGivenUp || isBind(source)) return false;
+    return !isSettled || mayReturnTo(copy.disk?.node ?? '', service, situation);
+  });
+  const reached = running.flatMap((hostname) => {
+    const node = nodeNamed(hostname, situation);
+    const isOwn = retained.some(({ disk }) => disk?.node === hostname);
+    return node && !discardsData(node) && (isOwn || (isSettled && vacated.length === 0)) ? [node] : [];
+  });
+  const withUser = (copy: Copy): Copy => ({ ...copy, users: [...new Set([...copy.users, name])] });
+  const elsewhere = copies.flatMap((copy): readonly Copy[] => {
+    if (reached.some((node) => diskOf(node).node === copy.disk?.node)) return [];
+    if (!own.includes(copy)) return [copy];
+    if (vacated.includes(copy)) return [withUser(copy)];
+    if (hasOtherUser(copy)) return [{ ...copy, users: copy.users.filter((user) => user !== name) }];
+    return isBind(source) ? [] : [{ ...copy, mark: copy.isGivenUp || isScaledDown ? 'abandoned' : 'superseded' }];
+  });
+  const inUse = reached.map((node): Copy => {
+    const existing = copies.find(({ disk }) => disk?.node === diskOf(node).node);
+    const { mark: _, ...copy }: Copy = existing ?? { source, users: [] };
+    // Only a responding engine identifies its disk.
+    return withUser({ ...copy, disk: node.machine.engine === null && existing?.disk ? existing.disk : diskOf(node) });
+  });
+  return [...elsewhere, ...inUse];
+}
+
+/** Whether the node is known not to have the copy. A listing may be missing, or cut off after 200 items. */
+export function isGoneFrom(node: Node, { source, disk }: Copy): boolean {
+  const { things } = node.machine;
+  if (disk && hasDisk(node, { ...disk, volumes: isBind(source) ? [] : [source] }) === false) return true;
+  // Engines do not report an unused host directory.
+  if (!things || isBind(source) || things.some(({ name }) => name.startsWith('('))) return false;
+  return !hasLocally(node, source);
+}
+
+/** A task that crashes right after its start moves from node to node, and leaves no data worth remembering. */
+export function hasSettled({ updating, deployment }: ServiceView, { now }: LiveSituation): boolean {
+  const ageMs = now - (deployment?.startedAt ?? 0);
+  return !updating && (ageMs < 0 || ageMs >= (deployment?.monitorMs ?? 0));
+}
+
+const runsAllReplicas = ({ id, replicas, deployment }: ServiceView, { swarm }: LiveSituation): boolean =>
+  swarm.tasks.filter(
+    ({ serviceId, desired, state }) => serviceId === id && desired === 'running' && state === 'running',
+  ).length >=
+  (replicas ?? 0) - (deployment?.done ?? 0);
+
+/**
+ * False: the service left the node on purpose, because its constraints exclude the node. For a service of a declared
+ * stack only its files and skep's own pin count: skep reverts any other constraint.
+ */
+function mayReturnTo(hostname: string, service: ServiceView, situation: LiveSituation): boolean {
+  if (!lacksPinConstraint(service)) return pinnedNodeFromLabels(service.labels) === hostname;
+  const live = userOf(service);
+  const future = futureUsers(situation).find(({ name }) => name === service.name) ?? live;
+  const { constraints } =
+    future === live
+      ? excludedNodesOf(service.labels).reduce((rest, node) => withSurge(rest, node, false), {
+          constraints: live.constraints,
+          labels: service.labels,
+        })
+      : future;
+  const member = nodeNamed(hostname, situation)?.member;
+  return member
+    ? meetsConstraints(constraints, member)
+    : (pinnedNodeFromConstraints({ constraints }) ?? hostname) === hostname;
+}

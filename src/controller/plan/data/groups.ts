@@ -1,0 +1,102 @@
+import type { DataUser } from '../../../model/data/data-users.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { isBind, isTemplate } from '../../../model/data/volumes.ts';
+import { lacksPinConstraint, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { type Member, PLAIN_SERVICE, type ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { acceptsTasks, canPlace, capacitiesOf, capacityAfterPlacing, tasksOn } from '../drains/placement.ts';
+import { isJoining } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+import { type Change, liveServiceOf } from './change.ts';
+import { discardsData, isRemote } from './users.ts';
+
+/** Services that share a local volume must run on one node. Groups are derived from the services, and have no state. */
+
+export interface Group {
+  readonly members: readonly DataUser[];
+  /** The sources that connect them. */
+  readonly shared: readonly string[];
+}
+
+export const canShareNode = (users: readonly DataUser[], { swarm }: Pick<LiveSituation, 'swarm'>): boolean =>
+  swarm.members.some((member) => users.every(({ constraints }) => meetsConstraints(constraints, member)));
+
+/** Whether its files pin the service, or a restore, backup or move has. Removing `skep.data: home` unpins it. */
+export const isPermanentlyPinned = ({ hasHome }: DataUser, service: ServiceView | undefined): boolean =>
+  hasHome || (service !== undefined && !lacksPinConstraint(service) && service.labels[LABEL.data] !== 'home');
+
+/** The services that must share a node for this source. Empty if each node may have its own copy. */
+function sharersOf(source: string, change: Change): readonly DataUser[] {
+  const all = change.future.filter(({ sources }) => sources.includes(source));
+  const writers = all.filter(({ writes }) => writes.includes(source));
+  // A global reader, such as a log shipper, reads whatever its node has.
+  const users = all.filter(({ isGlobal }) => !isGlobal);
+  if (users.length < 2 || writers.length === 0 || writers.some(({ isGlobal }) => isGlobal) || isTemplate(source))
+    return [];
+  if (users.every(({ isDiscarded }) => isDiscarded) || isRemote(source, users, change.situation)) return [];
+  const isPinned = users.some((user) => isPermanentlyPinned(user, liveServiceOf(user, change)));
+  if (!isPinned && writers.some(({ replicas, isJob }) => replicas > 1 && !isJob)) return [];
+  if (!isBind(source)) return canShareNode(users, change.situation) ? users : [];
+  // The same path on every node may be shared storage.
+  const inStack = users.filter(({ stack }) => stack === change.observed.name);
+  const isLocal = inStack.some(
+    (user) =>
+      isPermanentlyPinned(user, liveServiceOf(user, change)) ||
+      pinnedNodeFromConstraints(user) !== null ||
+      user.database?.location,
+  );
+  return isLocal && inStack.length > 1 && canShareNode(inStack, change.situation) ? inStack : [];
+}
+
+/** The service, and all that are connected to it by shared sources. */
+export function groupOf(user: DataUser, change: Change): Group {
+  const members = new Set([user]);
+  const shared = new Set<string>();
+  for (const { name, sources } of members)
+    for (const source of sources) {
+      const sharers = shared.has(source) ? [] : sharersOf(source, change);
+      if (!sharers.some((sharer) => sharer.name === name)) continue;
+      shared.add(source);
+      for (const sharer of sharers) members.add(sharer);
+    }
+  return { members: [...members], shared: [...shared] };
+}
+
+/**
+ * The node for a group that has no data yet. Until it has, the pin of its first member is the only record of the choice.
+ * Undefined if no node allows all members.
+ */
+export function chooseNode({ members }: Group, change: Change): Member | undefined {
+  const { nodes, swarm, stacks } = change.situation;
+  const live = members.flatMap((user) => liveServiceOf(user, change) ?? []);
+  const declared = [change.desired, ...stacks.flatMap(({ desired }) => (desired?.ok ? desired.value : []))].flatMap(
+    ({ services }) => services,
+  );
+  const others = { ...swarm, tasks: swarm.tasks.filter(({ serviceId }) => !live.some(({ id }) => id === serviceId)) };
+  const fits = (member: Member): boolean => {
+    let [capacity] = capacitiesOf([member], others);
+    for (const { name, replicas } of members) {
+      const service = { ...PLAIN_SERVICE, ...declared.find((one) => one.name === name)?.needs, id: name, name };
+      for (let i = 0; i < replicas; i++)
+        capacity = capacity && canPlace(capacity, service) ? capacityAfterPlacing(capacity, service) : undefined;
+    }
+    return capacity !== undefined;
+  };
+  const ranked = nodes.flatMap((node) => {
+    const { member, machine } = node;
+    if (!member || isJoining(member) || !members.every(({ constraints }) => meetsConstraints(constraints, member)))
+      return [];
+    const isChosen = live.some(
+      ({ labels, constraints }) =>
+        (LABEL.pin in labels || LABEL.home in labels) && meetsConstraints(constraints, member),
+    );
+    const hasMember = live.some((service) => nodesRunning(service, swarm).includes(member.hostname));
+    const tasks = tasksOn(member.id, others).filter(({ desired }) => desired === 'running').length;
+    const preferences = [acceptsTasks(member), isChosen, fits(member), hasMember, !discardsData(node)].map(Number);
+    return { member, rank: [...preferences, -tasks, machine.disk?.free ?? 0] };
+  });
+  const compare = (a: readonly number[], b: readonly number[]): number =>
+    a.map((value, i) => (b[i] ?? 0) - value).find((difference) => difference !== 0) ?? 0;
+  return ranked.sort((a, b) => compare(a.rank, b.rank))[0]?.member;
+}

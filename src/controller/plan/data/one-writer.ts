@@ -1,0 +1,139 @@
+import { type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
+import { describeCopy, isTemplate } from '../../../model/data/volumes.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { hostnameOf } from '../backups/disk-identity.ts';
+import type { Node } from '../nodes.ts';
+import { type Change, type Finding, liveServiceOf, liveUserOf } from './change.ts';
+import { canShareNode } from './groups.ts';
+import { isRemote, itemsOf, liveServicesBySource } from './users.ts';
+
+/** One server writes a directory at a time. PostgreSQL's own lock does not work across containers. */
+
+/** The servers and replicas that a deployment would add to a data directory. */
+export function secondServers(change: Change): readonly Finding[] {
+  return change.declared.flatMap((next): readonly Finding[] => {
+    const { source, path } = next.database?.location ?? {};
+    if (source === undefined || next.isDiscarded || next.replicas === 0 || isTemplate(source)) return [];
+    const live = liveUserOf(next, change);
+    const isShared = isRemote(source, [next], change.situation);
+    const copy = change.known.find((candidate) => candidate.source === source);
+    const data = copy ? describeCopy(copy) : source;
+    const hasSeveral = ({ replicas, isGlobal, isOnePerNode }: DataUser): boolean =>
+      isShared ? isGlobal || replicas > 1 : replicas > 1 && !isOnePerNode;
+    const isRunning = live !== undefined && isServerOn(live, source) && live.replicas > 0;
+    if (hasSeveral(next) && !(isRunning && hasSeveral(live) && live.replicas >= next.replicas))
+      return [
+        {
+          subject: `replicas ${next.name}`,
+          problem: `its files would run several replicas of ${next.name} on one data directory in ${data}, which corrupts it`,
+          advice: `set deploy.replicas to 1${isShared ? '' : ', or deploy.placement.max_replicas_per_node to 1 for separate data on each node'}`,
+          isFinal: true,
+        },
+      ];
+    const other = change.future.find(
+      (user) =>
+        user.name !== next.name &&
+        user.replicas > 0 &&
+        isServerOn(user, source) &&
+        (user.database?.location?.path ?? path) === path &&
+        (isShared || canShareNode([user, next], change.situation)),
+    );
+    if (!other || isRunning) return [];
+    return [
+      {
+        subject: `servers ${[next.name, other.name].sort()}`,
+        problem: `its files would run ${next.name} on the data directory of ${other.name} in ${data}, and two servers corrupt it`,
+        advice: `give ${next.name} its own volume, remove ${other.name}, or add ${LABEL.database}: client to the deploy.labels of the one that is no server`,
+        isFinal: true,
+      },
+    ];
+  });
+}
+
+/** What must happen before services can take over the sources of others. */
+export interface HandOver {
+  /** The stack's services to remove now. */
+  readonly stopFirst: readonly string[];
+  /** What skep waits for, or null. Nothing is removed meanwhile. */
+  readonly wait: string | null;
+  /** True: the wait ends only when another stack has changed, or a node responds. */
+  readonly isBlocked: boolean;
+}
+
+/** An older agent does not report containers. This is six times Docker's default time to stop one. */
+const UNREPORTED_STOP_MS = 60_000;
+/** For this long after its service was removed, a container on a silent node may still write to a network volume. */
+const RECENT_MS = 10 * 60_000;
+
+/**
+ * The swarm forgets a task before its container exits, so the nodes decide when a source is free.
+ * @param wave the services that are about to be submitted
+ * @param nodesOf the host names of the nodes that a service is pinned to. Empty if it may start anywhere.
+ */
+export function handOverOf(
+  change: Change,
+  wave: readonly string[],
+  nodesOf: (name: string) => readonly string[],
+): HandOver {
+  const { situation, declared, future, observed } = change;
+  const stopFirst = new Set<string>();
+  const [blockers, exits]: [string[], string[]] = [[], []];
+  for (const next of declared) {
+    if (!wave.includes(next.name) || next.isJob || next.isDiscarded || (next.isGlobal && !next.database)) continue;
+    for (const source of next.writes) {
+      if (liveUserOf(next, change)?.writes.includes(source) || /\{\{.*\.(Service\.|Task\.(ID|Name))/.test(source))
+        continue;
+      const writers = (liveServicesBySource(situation).get(source) ?? [])
+        .map(userOf)
+        .filter((user) => user.writes.includes(source));
+      const predecessors = writers.filter((user) => {
+        const successor = future.find(({ name }) => name === user.name);
+        if (user.isJob || user.isDiscarded || (user.isGlobal && !user.database)) return false;
+        return isServerOn(user, source)
+          ? !successor || !isServerOn(successor, source)
+          : !successor && !isDeclared(user, change);
+      });
+      for (const { name, stack, replicas } of predecessors) {
+        if (stack === observed.name) stopFirst.add(name);
+        else if (replicas > 0)
+          blockers.push(`${next.name} takes over ${source} once ${name} of stack ${stack} is removed`);
+      }
+      const isShared = isRemote(source, [next], situation);
+      const targets = isShared ? [] : nodesOf(next.name);
+      const nodes = situation.nodes.filter((node) => targets.length === 0 || targets.includes(hostnameOf(node)));
+      const released = change.known.filter((copy) => copy.source === source && copy.releasedAt !== undefined);
+      const idleMs = situation.now - Math.max(...released.map(({ releasedAt = 0 }) => releasedAt));
+      const mayBeInUse = predecessors.length > 0 || (isShared ? idleMs < RECENT_MS : released.length > 0);
+      const isSilent = ({ machine, member }: Node): boolean =>
+        (machine.engine === null || machine.things === null) &&
+        (isShared ? member?.state === 'ready' : targets.length > 0);
+      const silent = nodes.find((node) => mayBeInUse && isSilent(node));
+      if (silent) blockers.push(`${hostnameOf(silent)} has not reported whether a container still writes ${source}`);
+      const isStaying = (name: string) => writers.some((user) => user.name === name && user.replicas > 0);
+      for (const node of nodes) {
+        const items = itemsOf(node, source);
+        const [stopping] = items
+          .flatMap((item) => item.writers ?? [])
+          .filter((name) => !isStaying(name) && !isJobNamed(name, change));
+        const isUnreported = items.some((item) => !item.writers) && idleMs >= 0 && idleMs < UNREPORTED_STOP_MS;
+        if (stopping !== undefined || isUnreported)
+          exits.push(
+            `waiting for the container of ${stopping ?? released[0]?.users[0]} on ${hostnameOf(node)} to exit, because ${next.name} takes over ${source}`,
+          );
+      }
+    }
+  }
+  const wait = blockers[0] ?? (stopFirst.size > 0 ? null : (exits[0] ?? null));
+  return { stopFirst: wait === null ? [...stopFirst] : [], wait, isBlocked: blockers.length > 0 };
+}
+
+/** `future` omits the services without data. */
+const isDeclared = ({ name }: DataUser, { situation, observed, desired }: Change): boolean =>
+  desired.services.some((service) => service.name === name) ||
+  situation.stacks.some(
+    (stack) =>
+      stack !== observed && stack.desired?.ok && stack.desired.value.services.some((service) => service.name === name),
+  );
+
+const isJobNamed = (name: string, change: Change): boolean =>
+  liveServiceOf({ name }, change)?.mode.endsWith('-job') === true;

@@ -1,0 +1,291 @@
+import { SKEP } from '../../../model/commands.ts';
+import type { DataUser } from '../../../model/data/data-users.ts';
+import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
+import { copiesOfSources, copiesUsedBy, isBind, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
+import {
+  isAwaitingRestore,
+  NOWHERE,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+} from '../../../model/policy/pinned-node.ts';
+import { isExcludedFrom, surgeOf } from '../../../model/policy/surge.ts';
+import type { DesiredService } from '../../../model/stack.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import type { Member } from '../../../model/swarm/swarm-view.ts';
+import { acceptsTasks } from '../drains/placement.ts';
+import { type Change, type Finding, liveServiceOf, liveUserOf } from './change.ts';
+import { chooseNode, type Group, groupOf, isPermanentlyPinned } from './groups.ts';
+import { allows, dataNodesFor, type Location, locate, permanentPinOf } from './locate.ts';
+import { isRemote } from './users.ts';
+
+/** All users of a volume run on its disk. A deployment replaces tasks, and Docker may schedule the new ones anywhere. */
+
+export interface Placement {
+  readonly findings: readonly Finding[];
+  /** The host names of the nodes that the service is kept on. Empty if it may start anywhere. */
+  readonly nodes: readonly string[];
+  /** The node to pin it to permanently. */
+  readonly home?: string;
+  /** The constraints that pin it until the deployment is over. See `model/policy/pin.ts`. */
+  readonly pin?: readonly string[];
+}
+
+const ANYWHERE: Placement = { findings: [], nodes: [] };
+
+/** @param keepsTasks the deployment replaces no task of the service, so it cannot move one away from its data */
+export function placementOf(declared: DesiredService, user: DataUser, change: Change, keepsTasks: boolean): Placement {
+  const service = liveServiceOf(user, change);
+  if (service && declared.data && pinnedNodeFromLabels(service.labels) === NOWHERE)
+    return { ...ANYWHERE, home: NOWHERE };
+  const group = groupOf(user, change);
+  const isInGroup = group.members.length > 1;
+  if (!declared.data && !isInGroup) return ANYWHERE;
+  const { situation } = change;
+  const locations = user.isDiscarded
+    ? locate(user, change).filter(({ source }) => group.shared.includes(source))
+    : locate(user, change);
+  const findings = [
+    ...displacement(user, change),
+    ...stranded(user, locations, change),
+    ...apart(user, locations, group, change),
+  ];
+  const groupNodes = [...new Set(group.members.flatMap((member) => nodesOf(member, locate(member, change), change)))];
+  const own = nodesOf(user, locations, change);
+  const isNewGroup = isInGroup && groupNodes.length === 0;
+  const nodes =
+    own.length > 0
+      ? own
+      : isNewGroup
+        ? [chooseNode(group, change)?.hostname ?? []].flat()
+        : groupNodes.filter((node) => allows(user, node, situation));
+  const isPinnedByGroup =
+    groupNodes.length <= 1 &&
+    group.members.some((member) => isPermanentlyPinned(member, liveServiceOf(member, change)));
+  if (isPinnedByGroup || isPermanentlyPinned(user, service)) {
+    const hasNoData = locations.length === 0 && groupNodes.length === 0;
+    const obstacle = homeObstacle(user, nodes, hasNoData, change);
+    if (obstacle) return { findings: [...findings, obstacle], nodes: [] };
+    if (nodes[0] !== undefined) return { findings, nodes, home: nodes[0] };
+  }
+  // A deployment starts no task of a scheduled job, or of a service without replicas.
+  const startsNoTask =
+    (declared.job !== undefined && !isInGroup) || (user.replicas === 0 && !declared.isLive && !declared.job);
+  if (keepsTasks || startsNoTask || (service && isAwaitingRestore(service))) return { findings, nodes: [] };
+  // A path that no task uses may be shared storage.
+  const isUncertain = locations.every(
+    ({ source, isUsed }) => isBind(source) && !isUsed && copiesOfSources(change.copies, [source]).length === 0,
+  );
+  return isUncertain && !isInGroup
+    ? { findings, nodes: [] }
+    : withTemporaryPin(declared, user, nodes, findings, change);
+}
+
+/** The nodes that the files allow, and that have all of the service's data. If none has, those that have some. */
+function nodesOf(user: DataUser, locations: readonly Location[], change: Change): readonly string[] {
+  const service = liveServiceOf(user, change);
+  const isAllowed = (node: string): boolean => allows(user, node, change.situation);
+  const some = [...new Set(locations.flatMap(({ nodes }) => nodes))].filter(isAllowed);
+  const all = some.filter((node) => locations.every(({ nodes }) => nodes.includes(node)));
+  const inUse = some.filter((node) => locations.some(({ nodes, isUsed }) => isUsed && nodes.includes(node)));
+  if (some.length > 0)
+    return user.replicas > 1 && !user.hasHome
+      ? some
+      : all.length > 0
+        ? all
+        : inUse.length > 0
+          ? inUse
+          : some.slice(0, 1);
+  // A displaced service returns to its earlier copy, and a pinned one gets its new volumes where it is.
+  const earlier = service ? nodesOfCopies(copiesUsedBy(service, copiesOfSources(change.copies, user.sources))) : [];
+  const pin = permanentPinOf(user, service);
+  const hasLocalData = user.sources.some((source) => !isRemote(source, [user], change.situation));
+  return (earlier.length > 0 ? earlier : pin !== null && hasLocalData ? [pin] : []).filter(isAllowed);
+}
+
+/** The deployment would keep a service that has left its only volume on the new copy, unless its files choose a node. */
+function displacement(user: DataUser, change: Change): readonly Finding[] {
+  const service = liveServiceOf(user, change);
+  const displaced = service?.displaced;
+  const copies = displaced ? copiesUsedBy(service, copiesOfSources(change.copies, user.sources)) : [];
+  const isAllowed = (hostname: string): boolean =>
+    change.situation.swarm.members.some(
+      (member) => member.hostname === hostname && meetsConstraints(user.constraints, member),
+    );
+  const left = copies.filter(({ source }) => displaced?.volumes.includes(source));
+  if (
+    !displaced ||
+    nodesOfCopies(left).length !== 1 ||
+    !nodesOfCopies(left).every((node) => displaced.from.includes(node))
+  )
+    return [];
+  if (![...displaced.from, ...displaced.to].every(isAllowed)) return [];
+  return [
+    {
+      subject: `keep ${user.name} on ${displaced.to} and leave ${displaced.from}`,
+      problem: describeDisplacement(user.name, displaced),
+      advice: `to return to that data, add node.hostname==${displaced.from[0]} under deploy.placement.constraints`,
+      copies: left,
+      givesUp: true,
+    },
+  ];
+}
+
+/** The files exclude a node that has the service's data. */
+function stranded(user: DataUser, locations: readonly Location[], change: Change): readonly Finding[] {
+  const { situation } = change;
+  const left = locations.flatMap(({ source, nodes, isUsed }) => {
+    const excluded = nodes.filter((node) => !allows(user, node, situation));
+    return isUsed || excluded.length === nodes.length ? excluded.map((node) => ({ source, node })) : [];
+  });
+  if (left.length === 0) return [];
+  const nodes = [...new Set(left.map(({ node }) => node))];
+  const description = nodes
+    .map(
+      (node) =>
+        `${user.name} without ${left.flatMap((one) => (one.node === node ? one.source : [])).join(', ')} of ${node}`,
+    )
+    .join(', and ');
+  const copies = copiesOfSources(change.copies, user.sources).filter(
+    (copy) => isCurrent(copy) && left.some(({ source, node }) => source === copy.source && node === copy.disk?.node),
+  );
+  const finding = { subject: `strand ${description} ${user.constraints}`, copies, givesUp: true } as const;
+  const { displaced } = liveServiceOf(user, change) ?? {};
+  // The volume left behind may be an empty copy, so do not advise staying on that node.
+  if (displaced)
+    return [
+      {
+        ...finding,
+        problem: describeDisplacement(user.name, displaced),
+        advice: `the files would start ${description}`,
+      },
+    ];
+  const goal = pinnedNodeFromConstraints(user);
+  // A move requires a backup repository.
+  const move =
+    goal && situation.desired.spec.spec.backups ? `, or move the data: ${SKEP.move('NAME', user.name, goal)}` : '';
+  const advice = `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${move}`;
+  return [{ ...finding, problem: `its files would start ${description}`, advice }];
+}
+
+/** The files give the service volumes on different disks, or connect it to a service whose data is on another disk. */
+function apart(user: DataUser, locations: readonly Location[], group: Group, change: Change): readonly Finding[] {
+  const live = liveUserOf(user, change);
+  const added = user.sources.filter((source) => !live?.sources.includes(source));
+  if (added.length === 0 || (user.replicas > 1 && !user.hasHome)) return [];
+  const hasCommonNode = (list: readonly Location[]): boolean =>
+    list.length === 0 ||
+    list.some(({ nodes }) => nodes.some((node) => list.every((other) => other.nodes.includes(node))));
+  // A shared volume that does not exist yet would be created on both nodes.
+  const unborn = added.filter(
+    (source) => group.shared.includes(source) && !locations.some((one) => one.source === source),
+  );
+  const sharers = group.members.filter(
+    (other) => other !== user && other.sources.some((source) => unborn.includes(source)),
+  );
+  const all = [...locations, ...sharers.flatMap((other) => locate(other, change))];
+  if (hasCommonNode(all)) return [];
+  const places = [...new Set(all.map(({ source, nodes }) => `${source} on ${nodes.join(' and ')}`))].sort().join(', ');
+  const names = [user, ...sharers].map(({ name }) => name).sort();
+  return [
+    {
+      subject: `apart ${names} ${[...new Set(all.map(({ source }) => source))].sort()}`,
+      problem: `${names.join(' and ')} would need volumes on different nodes (${places}), and would get an empty volume in place of one`,
+      advice: `to keep the data, bring the volumes to one node first${change.situation.desired.spec.spec.backups ? ' with skep move' : ''}, or leave out ${added.join(', ')}`,
+    },
+  ];
+}
+
+function homeObstacle(
+  user: DataUser,
+  nodes: readonly string[],
+  hasNoData: boolean,
+  { situation }: Change,
+): Finding | null {
+  const { name } = user;
+  const final = (problem: string, advice: string): Finding => ({
+    subject: `home ${name}`,
+    problem,
+    advice,
+    isFinal: true,
+  });
+  if (nodes.length > 1)
+    return final(
+      `${nodes.join(' and ')} have data for ${name}, which can be pinned to only one node`,
+      `choose one, e.g. node.hostname==${nodes[0]} under deploy.placement.constraints in the compose file`,
+    );
+  const eligible = dataNodesFor(user, situation).filter(({ member }) => meetsConstraints(user.constraints, member));
+  const silent = eligible.flatMap(({ machine, member }) => (machine.things === null ? member.hostname : []));
+  if (hasNoData && eligible.length > 1 && silent.length > 0)
+    return final(
+      `${name} starts only where its data is, and ${silent.join(', ')} has not reported whether it has the data`,
+      'the deployment continues once every node has responded or the compose files specify a node',
+    );
+  const namesakes = situation.swarm.members.filter(({ hostname, state }) => hostname === nodes[0] && state !== 'down');
+  return namesakes.length > 1
+    ? final(
+        `${name} is pinned to ${nodes[0]}, but ${namesakes.length} nodes have that hostname`,
+        'rename or remove one of them',
+      )
+    : null;
+}
+
+function withTemporaryPin(
+  declared: DesiredService,
+  user: DataUser,
+  hostnames: readonly string[],
+  findings: readonly Finding[],
+  change: Change,
+): Placement {
+  const eligible = change.situation.swarm.members.filter((member) => meetsConstraints(user.constraints, member));
+  const nodes = eligible.filter(({ hostname }) => hostnames.includes(hostname));
+  // With exactly one node for each replica, the new replicas start, and no node with data stays unused.
+  const spare = eligible.filter((member) => !nodes.includes(member) && acceptsTasks(member));
+  const added = user.isOnePerNode ? spare.slice(0, Math.max(0, user.replicas - nodes.length)) : [];
+  const others = eligible.filter((member) => !nodes.includes(member) && !added.includes(member));
+  const [first, ...more] = nodes.length > 0 ? [...nodes, ...added] : [];
+  if (first === undefined) return { findings, nodes: [] };
+  if (others.length === 0 && (more.length === 0 || user.replicas > 1)) return { findings, nodes: hostnames };
+  const obstacle = pinObstacle(declared, user, nodes, change);
+  if (obstacle) return { findings: [...findings, obstacle], nodes: [] };
+  // Moves and restores treat `node.hostname==` as permanent. A scheduled job keeps its pin, also when its node rejoins.
+  const single = declared.job ? `node.hostname==${first.hostname}` : `node.id==${first.id}`;
+  const pin = more.length === 0 ? [single] : [...new Set(others.map(({ hostname }) => `node.hostname!=${hostname}`))];
+  return { findings, nodes: hostnames, pin };
+}
+
+/** Why a pin would stop the service or could choose the wrong copy. Null if the pin is safe. */
+function pinObstacle(
+  { data }: DesiredService,
+  user: DataUser,
+  nodes: readonly Member[],
+  change: Change,
+): Finding | null {
+  const { name } = user;
+  const service = liveServiceOf(user, change);
+  const list = (members: readonly Member[]): string => [...new Set(members.map(({ hostname }) => hostname))].join(', ');
+  const unpinned = (problem: string, advice: string): Finding => ({
+    subject: `unpin ${problem}`,
+    problem: `${problem}, and would start on any node, possibly with an empty volume`,
+    advice,
+  });
+  const running = service ? nodesRunning(service, change.situation.swarm) : [];
+  const unschedulable = nodes.filter(
+    (node) => !acceptsTasks(node) || (service && isExcludedFrom(surgeOf(service), node.id)),
+  );
+  if (unschedulable.length === nodes.length || unschedulable.some(({ hostname }) => running.includes(hostname)))
+    return unpinned(
+      `${name} has its data on ${list(unschedulable)}, which accepts no tasks`,
+      'make the node active and ready',
+    );
+  if (running.length === 0 && new Set(nodes.map(({ hostname }) => hostname)).size > 1 && user.replicas === 1)
+    return unpinned(
+      `${name} has copies of its volumes on ${list(nodes)}`,
+      'choose one with node.hostname==NODE under deploy.placement.constraints',
+    );
+  if (running.length > 0 && data?.needsSpareNode && !user.database?.location)
+    return unpinned(
+      `${name} has its data on ${list(nodes)}, where a second task cannot start`,
+      'set deploy.update_config.order to stop-first',
+    );
+  return null;
+}

@@ -1,0 +1,119 @@
+import { type DataUser, isServerOn } from '../../../model/data/data-users.ts';
+import { nameAndTagOf } from '../../../model/data/database-image.ts';
+import {
+  type Copy,
+  copiesOfSources,
+  describeCopy,
+  isBind,
+  isGuarded,
+  isTemplate,
+} from '../../../model/data/volumes.ts';
+import { type Change, type Finding, liveUserOf } from './change.ts';
+import { hasLocally, holdsData } from './users.ts';
+
+/** A service never starts on empty, older or another service's data in place of guarded data. */
+
+export function replacedData(change: Change): readonly Finding[] {
+  if (change.situation.desired.spec.spec.backups?.restoreBeforeStart === false) return [];
+  const guarded = change.known.filter(isGuarded);
+  return change.declared.flatMap((next) => {
+    if (next.isJob || next.isDiscarded) return [];
+    const live = liveUserOf(next, change);
+    const own = guarded.filter(({ users }) => users.includes(next.name));
+    const added = next.writes.filter(
+      (source) => !live?.sources.includes(source) && !own.some((copy) => copy.source === source),
+    );
+    const replaced =
+      live || own.length > 0 ? droppedBy(next, live, own, added, change) : predecessorsOf(next, added, guarded, change);
+    return replaced.length > 0 ? findingOf(next, added, replaced, change) : olderData(next, added, change);
+  });
+}
+
+/** The copies that the service writes, or last wrote, and that it gets something else for. */
+function droppedBy(
+  next: DataUser,
+  live: DataUser | undefined,
+  own: readonly Copy[],
+  added: readonly string[],
+  { future }: Change,
+): readonly Copy[] {
+  const inUse = own.filter(({ source }) => live?.writes.includes(source));
+  const former = inUse.length > 0 ? inUse : own.filter(({ users }) => users[0] === next.name);
+  return former.filter(({ source, users, database }) => {
+    if (next.sources.includes(source)) return false;
+    const wasServer = database !== undefined && users[0] === next.name;
+    if (wasServer && next.database && (!live || isServerOn(live, source))) return true;
+    const isStillUsed = future.some(({ name, writes }) => users.includes(name) && writes.includes(source));
+    return added.length > 0 && holdsData(next) && !isTemplate(source) && (wasServer || !isStillUsed);
+  });
+}
+
+/** For a new service that starts empty: the copies that are losing their last user, and that seem to be its data. */
+function predecessorsOf(
+  next: DataUser,
+  added: readonly string[],
+  guarded: readonly Copy[],
+  change: Change,
+): readonly Copy[] {
+  const empty = added.filter((source) => isEmpty(source, change));
+  const { location, product } = next.database ?? {};
+  const isEmptyServer =
+    product !== undefined && (location ? empty.includes(location.source) : next.writes.length === 0);
+  if (empty.length === 0 && !isEmptyServer) return [];
+  const keyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
+  return guarded.filter(({ source, users: [writer = ''], stack, image = '', database }) => {
+    if (change.future.some((user) => holdsData(user) && user.writes.includes(source))) return false;
+    // A service that keeps its name is compared with its own data.
+    if (change.future.some(({ name }) => name === writer)) return false;
+    if (stack !== next.stack)
+      return (
+        keyOf(writer, stack) === keyOf(next.name, next.stack) &&
+        empty.some((volume) => keyOf(volume, next.stack) === keyOf(source, stack))
+      );
+    if (database) return isEmptyServer && database.product === product;
+    return empty.length > 0 && nameAndTagOf(image).name === nameAndTagOf(next.image).name;
+  });
+}
+
+function isEmpty(source: string, { known, copies, situation }: Change): boolean {
+  const emptied = copiesOfSources(copies, [source]).flatMap(({ mark, disk }) => (mark === 'emptied' ? disk?.node : []));
+  return (
+    !known.some((copy) => copy.source === source) &&
+    !situation.nodes.some((node) => hasLocally(node, source) && !emptied.includes(node.member?.hostname))
+  );
+}
+
+function findingOf(next: DataUser, added: readonly string[], replaced: readonly Copy[], change: Change): Finding {
+  const sources = [...new Set(replaced.map(({ source }) => source))];
+  const [old = ''] = sources;
+  const volume = next.database?.location?.source ?? added[0];
+  const isRenamed =
+    volume !== undefined && added.includes(volume) && isEmpty(volume, change) && ![volume, old].some(isBind);
+  const data = replaced.map(describeCopy).join(', ');
+  const [writer = next.name] = replaced[0]?.users ?? [];
+  const origin = writer === next.name ? '' : `, which ${writer} wrote`;
+  return {
+    subject: `replace ${next.name} ${added} ${sources}`,
+    problem:
+      added.length === 0
+        ? `its files would start ${next.name} without ${data}${origin}`
+        : `its files would start ${next.name} on ${added.join(', ')} instead of ${data}${origin}, and Docker does not copy the data`,
+    advice: isRenamed
+      ? `to keep the data, set "name: ${old}" on the volume ${volume.replace(`${next.stack}_`, '')}`
+      : `to keep the data, mount ${sources.join(', ')} again`,
+    copies: replaced,
+    givesUp: true,
+  };
+}
+
+/** The node with the newer data has left, and only a copy from before a restore or another decision remains. */
+function olderData(next: DataUser, added: readonly string[], { known, copies }: Change): readonly Finding[] {
+  const unknown = added.filter((source) => !known.some((copy) => copy.source === source));
+  return copiesOfSources(copies, unknown)
+    .filter(({ mark }) => mark === 'superseded')
+    .map((copy) => ({
+      subject: `older ${next.name} ${describeCopy(copy)}`,
+      problem: `its files would start ${next.name} on ${describeCopy(copy)}, which is older than a copy that no node has any more`,
+      advice: 'to start without it, remove that volume',
+    }));
+}

@@ -1,0 +1,71 @@
+import { type DataUser, declaredUserOf, normalizeSource, userOf } from '../../../model/data/data-users.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { hostnameOf } from '../backups/disk-identity.ts';
+import { matchesMountName } from '../drains/local-data.ts';
+import type { Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/** Which services use a source, and what the nodes list about it. */
+
+/** Computes a value once for each situation. Situations are immutable. */
+export function oncePerSituation<T>(compute: (situation: LiveSituation) => T): (situation: LiveSituation) => T {
+  const cache = new WeakMap<LiveSituation, T>();
+  return (situation) => {
+    if (!cache.has(situation)) cache.set(situation, compute(situation));
+    return cache.get(situation) as T;
+  };
+}
+
+export function servicesBySource(swarm: SwarmView): ReadonlyMap<string, readonly ServiceView[]> {
+  const bySource = new Map<string, readonly ServiceView[]>();
+  for (const service of swarm.services)
+    for (const source of userOf(service).sources) bySource.set(source, [...(bySource.get(source) ?? []), service]);
+  return bySource;
+}
+
+export const liveServicesBySource = oncePerSituation(({ swarm }) => servicesBySource(swarm));
+
+/**
+ * The services as they will be once every stack is deployed or removed. Those outside skep's stacks, and those of a stack
+ * whose files are unreadable, stay as they are.
+ */
+export const futureUsers = oncePerSituation(({ stacks, swarm, desired }): readonly DataUser[] => {
+  const isRetained = desired.spec.spec.deletionPolicy === 'Retain';
+  const changing = stacks.filter((stack) => (stack.desired === null ? !isRetained : stack.desired.ok));
+  return [
+    ...changing.flatMap(({ name, desired: files }) =>
+      files?.ok ? files.value.services.map((service) => declaredUserOf(name, service)) : [],
+    ),
+    ...swarm.services.map(userOf).filter(({ stack }) => !changing.some(({ name }) => name === stack)),
+  ].filter(({ sources, database }) => sources.length > 0 || database);
+});
+
+/** Whether a copy of the service's data is worth recording. Global services have data on every node. */
+export const holdsData = ({ isJob, isGlobal, isDiscarded: isDisposable }: DataUser): boolean =>
+  !isJob && !isGlobal && !isDisposable;
+
+/** What the node lists under this name. Empty too if its engine did not respond. */
+export const itemsOf = ({ machine }: Pick<Node, 'machine'>, source: string) =>
+  (machine.things ?? []).filter(
+    ({ kind, name }) => kind !== 'container' && matchesMountName(normalizeSource(name), source),
+  );
+
+export const hasLocally = (node: Pick<Node, 'machine'>, source: string): boolean =>
+  itemsOf(node, source).some(({ kind }) => kind !== 'free');
+
+/** Whether the data is on remote storage. Only the engines know that of a plugin's volume and of an external one. */
+export const isRemote = (
+  source: string,
+  users: readonly DataUser[],
+  { nodes }: { readonly nodes: readonly Pick<Node, 'machine'>[] },
+): boolean =>
+  !nodes.some((node) => hasLocally(node, source)) &&
+  (users.some(({ remote }) => remote.includes(source)) || nodes.some((node) => itemsOf(node, source).length > 0));
+
+export const discardsData = ({ member, pool }: Node): boolean =>
+  isDiscarded(member?.labels) || pool?.localData === 'Discard';
+
+export const nodeNamed = (hostname: string | undefined, { nodes }: LiveSituation): Node | undefined =>
+  nodes.find((node) => node.member?.state !== 'down' && hostnameOf(node) === hostname) ??
+  nodes.find((node) => hostnameOf(node) === hostname);

@@ -1,0 +1,38 @@
+import type { Copy } from '../../../model/data/volumes.ts';
+import type { InfrastructureView } from '../../../model/observed.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+
+/**
+ * The machines as planners see them. A volume that a move has emptied counts as free while all its services are pinned to
+ * other nodes, so it does not block the removal of its node.
+ */
+export function withoutEmptiedVolumes(
+  infrastructure: InfrastructureView,
+  swarm: SwarmView | null,
+  copies: readonly Copy[],
+): InfrastructureView {
+  const emptied = copies.filter(({ mark }) => mark === 'emptied');
+  if (swarm === null || emptied.length === 0) return infrastructure;
+  const machines = infrastructure.machines.map((machine) => {
+    const hostname = swarm.members.find(({ id }) => id === machine.engine?.nodeId)?.hostname ?? '';
+    const emptiedVolumes = emptied
+      .flatMap(({ source, disk }) => (disk?.node === hostname ? source : []))
+      .filter((name) => {
+        const pinnedNodes = swarm.services
+          .filter(({ localData }) => localData.includes(name))
+          .map(pinnedNodeFromConstraints);
+        return (
+          pinnedNodes.length > 0 && pinnedNodes.every((pinnedNode) => pinnedNode !== null && pinnedNode !== hostname)
+        );
+      });
+    if (emptiedVolumes.length === 0 || !machine.things) return machine;
+    const dataSources = machine.things.map((dataSource) =>
+      dataSource.kind === 'volume' && emptiedVolumes.includes(dataSource.name)
+        ? { ...dataSource, kind: 'free' as const }
+        : dataSource,
+    );
+    return { ...machine, things: dataSources };
+  });
+  return { ...infrastructure, machines };
+}

@@ -1,0 +1,81 @@
+import { type DataUser, isServerOn, userOf } from '../../model/data/data-users.ts';
+import { nodesRunning } from '../../model/data/volume-locations.ts';
+import { isBind, isTemplate } from '../../model/data/volumes.ts';
+import type { Machine } from '../../model/observed.ts';
+import { serviceSubject } from '../../model/problems/subject.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { canShareNode } from '../plan/data/groups.ts';
+import { isRemote, servicesBySource } from '../plan/data/users.ts';
+
+type Notice = NonNullable<ClusterStatus['notices']>[number];
+
+/** The gate holds only what a deployment makes worse. A split or a second server that exists already is reported. */
+export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine[]): Notice[] {
+  const nodes = machines.map((machine) => ({ machine }));
+  return [...servicesBySource(swarm)].flatMap(([source, services]) => {
+    if (isTemplate(source)) return [];
+    const isShared = isRemote(source, services.map(userOf), { nodes });
+    return [
+      ...twoWriters(source, services, isShared, swarm),
+      ...(isShared || isBind(source) ? [] : split(source, services, swarm)),
+    ];
+  });
+}
+
+function twoWriters(source: string, services: readonly ServiceView[], isShared: boolean, swarm: SwarmView): Notice[] {
+  const servers = services.filter((service) => isServerOn(userOf(service), source) && !userOf(service).isDiscarded);
+  const tasks = servers.flatMap((service) =>
+    swarm.tasks
+      .filter(
+        ({ serviceId, desired, state }) => serviceId === service.id && desired === 'running' && state === 'running',
+      )
+      .map(({ nodeId }) => ({
+        name: service.name,
+        nodeId,
+        key: `${isShared || nodeId} ${userOf(service).database?.location?.path}`,
+      })),
+  );
+  const rivals = tasks.filter((task) => tasks.some((other) => other !== task && other.key === task.key));
+  const names = [...new Set(rivals.map(({ name }) => name))].sort();
+  const [first] = names;
+  if (first === undefined) return [];
+  const node = swarm.members.find(({ id }) => id === rivals[0]?.nodeId)?.hostname;
+  return [
+    {
+      kind: 'TwoWriters',
+      subject: serviceSubject(first),
+      what: `${names.length > 1 ? names.join(' and ') : `several tasks of ${first}`} run on one data directory in ${source}${isShared ? '' : ` on ${node}`}, which corrupts it`,
+      cure:
+        names.length > 1
+          ? `remove all but one of these services, and check the database; if one is no server, add ${LABEL.database}: client to its deploy.labels`
+          : `set the replicas of ${first} to 1, and check the database`,
+    },
+  ];
+}
+
+function split(source: string, services: readonly ServiceView[], swarm: SwarmView): Notice[] {
+  const sharers = services.filter((service) => !userOf(service).isJob && !userOf(service).isGlobal);
+  const users = sharers.map(userOf);
+  const writers = services.map(userOf).filter(({ writes, isJob }) => writes.includes(source) && !isJob);
+  const isPerNode = ({ isGlobal, isOnePerNode, replicas }: DataUser): boolean =>
+    isGlobal || (isOnePerNode && replicas > 1);
+  // A displaced service has a notice of its own.
+  if (writers.length === 0 || writers.some(isPerNode) || sharers.some(({ displaced }) => displaced)) return [];
+  if (users.every(({ isDiscarded }) => isDiscarded) || sharers.some(({ updating }) => updating)) return [];
+  const placed = sharers.map((service) => ({ name: service.name, nodes: nodesRunning(service, swarm) }));
+  const nodes = [...new Set(placed.flatMap((service) => service.nodes))].sort();
+  if (nodes.length < 2 || !canShareNode(users, { swarm })) return [];
+  const copies = nodes.map(
+    (node) => `${node} (${placed.flatMap((one) => (one.nodes.includes(node) ? one.name : [])).join(', ')})`,
+  );
+  return [
+    {
+      kind: 'VolumeSplit',
+      subject: serviceSubject(writers.map(({ name }) => name).sort()[0] ?? ''),
+      what: `the volume ${source} has separate data on ${copies.join(' and ')}, because a local volume is not shared between nodes`,
+      cure: `to share it, merge the copies on one node, and constrain its services to that node with node.hostname==NODE; for a copy on each node, set deploy.placement.max_replicas_per_node to 1, or ${LABEL.data}: discard for a cache`,
+    },
+  ];
+}

@@ -1,0 +1,71 @@
+import { lastGoodOf } from '../../model/data/backups.ts';
+import { backsUp, describeDatabase, userOf } from '../../model/data/data-users.ts';
+import { recordedCopies } from '../../model/data/legacy-volumes.ts';
+import { servicesInMove } from '../../model/data/move.ts';
+import { nodesRunning } from '../../model/data/volume-locations.ts';
+import { type Copy, isCurrent } from '../../model/data/volumes.ts';
+import { isoTime } from '../../model/iso-time.ts';
+import type { ClusterRecord } from '../../model/record.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import type { VolumeStatus } from '../../model/status/volume-status.ts';
+import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { isMoveInProgress } from '../plan/moves/moves.ts';
+import type { StatusInput } from './status-input.ts';
+
+/** The copies of volumes in the record. While the swarm is unreachable, the previous list stays. */
+export function volumesStatusOf({ observed, record, before }: StatusInput): Pick<ClusterStatus, 'volumes'> {
+  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  if (!swarm || !record) return record && before?.status.volumes ? { volumes: before.status.volumes } : {};
+  const volumes = recordedCopies(record, swarm.services)
+    .map((copy) => statusOf(copy, record, swarm))
+    .sort((a, b) => (`${a.name} ${a.node}` < `${b.name} ${b.node}` ? -1 : 1));
+  return volumes.length > 0 ? { volumes } : {};
+}
+
+function statusOf(copy: Copy, record: ClusterRecord, swarm: SwarmView): VolumeStatus {
+  const { source, disk, database, mark, users: recorded } = copy;
+  const mounting = isCurrent(copy) ? swarm.services.filter((service) => userOf(service).sources.includes(source)) : [];
+  const holders = mounting.filter(({ name }) => recorded.includes(name));
+  // The record does not name jobs.
+  const users = [...holders, ...mounting.filter((service) => userOf(service).isJob)].map(({ name }) => name);
+  const { services = {}, released = {} } = record.backups ?? {};
+  const backups = [
+    ...mounting
+      .flatMap((service) => (backsUp(userOf(service), source) && services[service.name]) || [])
+      .map(lastGoodOf),
+    ...(isCurrent(copy) && copy.backup ? recorded.map((name) => released[name]?.good) : []),
+  ];
+  const times = backups.flatMap((backup) => backup?.at ?? []);
+  const [lastUser] = recorded;
+  return {
+    name: source,
+    node: disk?.node ?? null,
+    state: stateOf(copy, holders, record, swarm),
+    users,
+    ...(users.length === 0 && lastUser !== undefined && { lastUser }),
+    contents: mark === 'emptied' ? 'empty' : database ? describeDatabase(database) : 'files',
+    lastBackupAt: times.length > 0 ? isoTime(Math.max(...times)) : null,
+  };
+}
+
+function stateOf(
+  copy: Copy,
+  holders: readonly ServiceView[],
+  { backups }: ClusterRecord,
+  swarm: SwarmView,
+): VolumeStatus['state'] {
+  const { move, operation } = backups ?? {};
+  const moving = [
+    ...(move && isMoveInProgress(move) ? servicesInMove(move) : []),
+    ...(operation?.kind === 'restore' && operation.sources.includes(copy.source) ? [operation.service] : []),
+  ];
+  if (!isCurrent(copy)) return 'Superseded';
+  if (holders.some(({ name }) => moving.includes(name))) return 'Moving';
+  if (copy.mark === 'lost') return 'Lost';
+  if (holders.length === 0) return 'Released';
+  const { disk } = copy;
+  if (!disk) return 'Bound';
+  if (!swarm.members.some(({ hostname, state }) => hostname === disk.node && state !== 'down')) return 'Unreachable';
+  const running = holders.map((service) => nodesRunning(service, swarm));
+  return running.some((nodes) => nodes.length > 0 && !nodes.includes(disk.node)) ? 'Displaced' : 'Bound';
+}

@@ -1,0 +1,141 @@
+import { posix } from 'node:path';
+import { withoutPinnedNode } from '../policy/pinned-node.ts';
+import { type DesiredService, STACK_LABEL } from '../stack.ts';
+import { LABEL } from '../swarm/labels.ts';
+import { isDiscarded } from '../swarm/local-data-item.ts';
+import { isSystemPath } from './admission.ts';
+import { declaredMethod } from './backup-method.ts';
+import { type DataDirectory, dataDirectoryOf } from './database-directory.ts';
+import { type DatabaseProduct, databaseImageOf, nameAndTagOf } from './database-image.ts';
+import { databaseVersionOf } from './database-version.ts';
+import type { BackupMethodName } from './snapshot.ts';
+import type { StorageFacts } from './storage.ts';
+import { type DatabaseContents, isBind } from './volumes.ts';
+
+/** A service as the rules for data see it. Live and declared services have the same form, so that they can be compared. */
+export interface DataUser {
+  readonly name: string;
+  readonly stack: string | undefined;
+  /** Without a digest. */
+  readonly image: string;
+  /** Its named volumes and writable host directories, except those whose data may be discarded. */
+  readonly sources: readonly string[];
+  readonly writes: readonly string[];
+  /** The sources that are, or whose driver may be, remote storage. */
+  readonly remote: readonly string[];
+  readonly isJob: boolean;
+  readonly isGlobal: boolean;
+  /** Its label allows all its data to be lost. */
+  readonly isDiscarded: boolean;
+  readonly hasHome: boolean;
+  readonly replicas: number;
+  /** No node can run two of its tasks. */
+  readonly isOnePerNode: boolean;
+  /** Without those that skep has added. */
+  readonly constraints: readonly string[];
+  /** `none`: its label turns backups off. */
+  readonly backup: BackupMethodName | 'none' | null;
+  /** Set if its image or mounts are those of a database server. It is one only if `location` is set. */
+  readonly database: (DataDirectory & { readonly product: DatabaseProduct }) | null;
+}
+
+const users = new WeakMap<object, DataUser>();
+
+/** Views are immutable, and one plan asks for each service many times, so the result is cached. */
+export function userOf(service: StorageFacts & { readonly name: string; readonly image?: string }): DataUser {
+  const cached = users.get(service);
+  if (cached) return cached;
+  const { name, labels, mode, localData, pluginData = [], networkData = [], readOnlyData = [] } = service;
+  const { anonymousData = [], discardedData = [] } = service;
+  const sources = [...new Set([...localData, ...pluginData, ...networkData])].filter(
+    (source) => !anonymousData.includes(source) && !discardedData.includes(source) && !isSystemPath(source),
+  );
+  const isJob = mode.endsWith('-job');
+  const isGlobal = mode.startsWith('global');
+  const image = service.image?.split('@')[0] ?? '';
+  const database = isJob || labels[LABEL.database] === 'client' ? null : databaseOf(service, image);
+  const user: DataUser = {
+    ...{ name, image, isJob, isGlobal, stack: labels[STACK_LABEL] },
+    sources: sources.map(normalizeSource),
+    writes: sources.filter((source) => !readOnlyData.includes(source)).map(normalizeSource),
+    remote: [...pluginData, ...networkData],
+    isDiscarded: isDiscarded(labels),
+    hasHome: labels[LABEL.data] === 'home',
+    replicas: service.replicas ?? 1,
+    isOnePerNode: isGlobal || service.maxReplicasPerNode === 1 || service.hostPorts.length > 0,
+    constraints: withoutPinnedNode(service).constraints,
+    backup: labels[LABEL.backup] === 'none' ? 'none' : (declaredMethod(labels, image)?.way ?? null),
+    database: discardedData.includes(database?.location?.source ?? '') ? null : database,
+  };
+  users.set(service, user);
+  return user;
+}
+
+/** @param stack the name of the service's stack */
+export function declaredUserOf(stack: string, service: DesiredService): DataUser {
+  const { name, image = '', data, storage } = service;
+  const facts: StorageFacts = storage ?? {
+    ...{
+      mode: service.job || service.isOneShot ? 'replicated-job' : 'replicated',
+      maxReplicasPerNode: 0,
+      hostPorts: [],
+    },
+    ...{ localData: data?.sources ?? [], constraints: data?.constraints ?? [], replicas: data?.replicas ?? 1 },
+    labels: data?.hasHome ? { [LABEL.data]: 'home' } : {},
+  };
+  const user = users.get(service) ?? { ...userOf({ ...facts, name, image }), stack };
+  users.set(service, user);
+  return user;
+}
+
+/** `/srv/data/` and `/srv/data` are the same directory. */
+export const normalizeSource = (source: string): string => (isBind(source) ? posix.resolve(source) : source);
+
+function databaseOf({ labels, database: setup, databaseData = [] }: StorageFacts, image: string): DataUser['database'] {
+  const [dataSource] = databaseData;
+  const isMysql = labels[LABEL.backup] === 'mysql' || setup?.targets[dataSource ?? '']?.includes('mysql');
+  const isPostgres = labels[LABEL.backup] === 'postgres' || dataSource !== undefined;
+  const product = databaseImageOf(image)?.product ?? (isMysql ? 'MySQL' : isPostgres ? 'PostgreSQL' : null);
+  if (product === null) return null;
+  // Older agents report only which volume has the data directory.
+  if (!setup) return { product, directory: '', location: dataSource ? { source: normalizeSource(dataSource) } : null };
+  const { directory, location } = dataDirectoryOf(product, databaseVersionOf(image), setup);
+  return { product, directory, location: location && { ...location, source: normalizeSource(location.source) } };
+}
+
+/** Whether the service runs a database server whose data directory is on this source. */
+export const isServerOn = ({ database }: DataUser, source: string): boolean => database?.location?.source === source;
+
+/** Whether the service's backups contain the source. A dump has only the database. */
+export const backsUp = ({ backup, database, sources }: DataUser, source: string): boolean =>
+  backup !== null &&
+  backup !== 'none' &&
+  sources.includes(source) &&
+  (backup === 'files' || (database?.location?.source ?? source) === source);
+
+/**
+ * What the server writes to its data directory. Null if it is no server.
+ * @param env the variables of its image, if a node has reported them
+ */
+export function contentsWrittenBy(
+  { image, database }: DataUser,
+  env: Readonly<Record<string, string>> = {},
+): DatabaseContents | null {
+  if (!database?.location) return null;
+  const { product = database.product, major } = databaseVersionOf(image, env) ?? {};
+  const { path } = database.location;
+  const { tag } = nameAndTagOf(image);
+  // A Debian image has `pgdg` in its version. Its absence proves nothing, and neither does a tag such as `prod`.
+  const byName = /^(\d|pg\d|latest|$)/.test(tag) ? databaseImageOf(image)?.libc : undefined;
+  const libc = env.PG_VERSION?.includes('pgdg') ? 'glibc' : tag.includes('alpine') ? 'musl' : byName;
+  return {
+    product,
+    ...(major && { major }),
+    ...(product === 'PostgreSQL' && libc && { libc }),
+    ...(path !== undefined && { path }),
+  };
+}
+
+/** `PostgreSQL 17`. */
+export const describeDatabase = ({ product, major }: DatabaseContents): string =>
+  major ? `${product} ${major.join('.')}` : product;

@@ -1,0 +1,129 @@
+import { z } from 'zod';
+import { flag, optional, type Stored } from '../stored.ts';
+import { DATABASE_PRODUCTS } from './database-image.ts';
+import { BACKUP_METHODS } from './snapshot.ts';
+
+/**
+ * What skep cannot observe later about a volume: which disk has its data, and what wrote it. Docker creates an empty volume
+ * wherever a task starts, so the nodes alone cannot tell. `controller/plan/data/advance.ts` is the only writer.
+ */
+
+/** A host name does not identify a disk, because a reinstalled or replaced server keeps its name. */
+const diskSchema = z.object({
+  /** The host name. */
+  node: z.string(),
+  /** The swarm node ID. It proves that the disk is the same, but a rejoin changes it. Omitted if not seen yet. */
+  nodeId: optional(z.string()),
+  /** The engine ID, which Docker stores in its data directory. Omitted if the engine did not report one. */
+  engine: optional(z.string()),
+  /** The engine ID does not tell the node's new disk from this one, so volumes that appear there prove nothing. */
+  hasSameEngine: flag,
+  /** skep cannot log in to see the disk, because the server's SSH host key has changed. */
+  hasNewHostKey: flag,
+});
+export type Disk = Stored<typeof diskSchema>;
+
+const databaseSchema = z.object({
+  product: z.enum(DATABASE_PRODUCTS),
+  /** This and the next two are omitted while they are unknown. */
+  major: optional(z.array(z.int())),
+  libc: optional(z.enum(['glibc', 'musl'])),
+  /** The data directory, relative to the volume. */
+  path: optional(z.string()),
+});
+export type DatabaseContents = Stored<typeof databaseSchema>;
+
+const copySchema = z.object({
+  /** The index in `disks`. Omitted for a volume that all nodes can mount. */
+  disk: optional(z.int()),
+  /** The services that use this copy, or that used it last. The main writer is first. */
+  users: z.array(z.string()),
+  /** The stack of the main writer. */
+  stack: optional(z.string()),
+  /** Only for a guarded copy: the image of the main writer. Only that of a database has its tag. */
+  image: optional(z.string()),
+  isPinned: flag,
+  backup: optional(z.enum(BACKUP_METHODS)),
+  database: optional(databaseSchema),
+  /**
+   * `lost`: the disk is missing, and the users must not start. `superseded`: another copy has newer data. `emptied`: a move
+   * took the data, and left an empty volume. `abandoned`: an operator gave the copy up.
+   */
+  mark: optional(z.enum(['lost', 'superseded', 'emptied', 'abandoned'])),
+  /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
+  allowed: optional(z.array(z.string())),
+  /** An operator has agreed that its users continue without it. */
+  isGivenUp: flag,
+  /** When skep first saw it without a service, in ms since the epoch. */
+  releasedAt: optional(z.number()),
+});
+
+export const dataRecordSchema = z.object({
+  disks: z.array(diskSchema),
+  /** By source: the Docker name of a volume, or the path of a bind mount. */
+  volumes: z.record(z.string(), z.array(copySchema)),
+});
+export type DataRecord = Stored<typeof dataRecordSchema>;
+
+/** A source on one disk. */
+export interface Copy extends Omit<Stored<typeof copySchema>, 'disk'> {
+  readonly source: string;
+  readonly disk?: Disk;
+}
+
+export const isBind = (source: string): boolean => source.startsWith('/');
+
+export const isTemplate = (source: string): boolean => source.includes('{{');
+
+/** Whether the copy has the data that its users should get, even if its disk is missing. */
+export const isCurrent = ({ mark }: Copy): boolean => mark === undefined || mark === 'lost';
+
+/** Whether skep holds a deployment that would start its users on other data. */
+export const isGuarded = ({ isPinned, backup, database }: Copy): boolean => Boolean(isPinned ?? backup ?? database);
+
+export const nodesOfCopies = (copies: readonly Copy[]): readonly string[] =>
+  [...new Set(copies.flatMap(({ disk }) => disk?.node ?? []))].sort();
+
+/** `shop_data on w1`. */
+export const describeCopy = ({ source, disk }: Copy): string => (disk ? `${source} on ${disk.node}` : source);
+
+export const unpackCopies = ({ disks, volumes }: DataRecord): readonly Copy[] =>
+  Object.entries(volumes).flatMap(([source, copies]) =>
+    copies.map(({ disk: index = -1, ...copy }) => ({ ...copy, source, ...(disks[index] && { disk: disks[index] }) })),
+  );
+
+/** The result does not depend on the order of the copies, so an idle cluster writes nothing. */
+export function packCopies(copies: readonly Copy[]): DataRecord {
+  const keyOf = ({ node, nodeId, engine, hasSameEngine, hasNewHostKey }: Disk): string =>
+    [node, nodeId, engine, hasSameEngine, hasNewHostKey].join(' ');
+  const disks = new Map(copies.flatMap(({ disk }) => (disk ? [[keyOf(disk), disk] as const] : [])));
+  const keys = [...disks.keys()].sort();
+  const volumes = new Map<string, Stored<typeof copySchema>[]>();
+  for (const { source, disk, ...copy } of copies)
+    volumes.set(source, [
+      ...(volumes.get(source) ?? []),
+      { ...copy, ...(disk && { disk: keys.indexOf(keyOf(disk)) }) },
+    ]);
+  for (const list of volumes.values()) list.sort((a, b) => (a.disk ?? -1) - (b.disk ?? -1));
+  return { disks: keys.flatMap((key) => disks.get(key) ?? []), volumes: Object.fromEntries(volumes) };
+}
+
+const bySourceCache = new WeakMap<readonly Copy[], ReadonlyMap<string, readonly Copy[]>>();
+
+/** The copies of these sources. One plan asks this for every service, so the index is cached. */
+export function copiesOfSources(copies: readonly Copy[], sources: readonly string[]): readonly Copy[] {
+  if (copies.length === 0) return copies;
+  const cached = bySourceCache.get(copies);
+  if (cached) return sources.flatMap((source) => cached.get(source) ?? []);
+  const index = new Map<string, readonly Copy[]>();
+  for (const copy of copies) index.set(copy.source, [...(index.get(copy.source) ?? []), copy]);
+  bySourceCache.set(copies, index);
+  return copiesOfSources(copies, sources);
+}
+
+/** The current copies that a live service has used, of the local sources that it mounts now. */
+export const copiesUsedBy = (
+  { name, localData }: { readonly name: string; readonly localData: readonly string[] },
+  copies: readonly Copy[],
+): readonly Copy[] =>
+  copiesOfSources(copies, localData).filter((copy) => isCurrent(copy) && copy.disk && copy.users.includes(name));

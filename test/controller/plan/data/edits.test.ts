@@ -1,0 +1,266 @@
+import { describe, expect, it } from 'vitest';
+import { rollbackRequestOf } from '../../../../src/model/stack.ts';
+import { aDataCluster, type Files, HOME, mount, PGDATA, postgres } from './data-cluster.ts';
+
+const HEALTHY = { state: 'Healthy' };
+const held = (text: string) => ({ state: 'Held', because: expect.stringContaining(text) });
+const shop = (services: object, more: Partial<Files> = {}) => ({ shop: { services, ...more } });
+const labelled = (labels: object, deploy: object = {}) => ({ deploy: { labels, ...deploy } });
+const app = (volume: string, more: object = {}) => ({ image: 'app:1', volumes: [mount(volume)], ...more });
+const BACKUPS = { backups: { to: 'rest:http://store/', env: 'backup.env' } };
+const KEPT = { volumes: { data: { name: 'shop_data' } } };
+
+describe('a service that takes over a volume', () => {
+  it.each(['Parallel', 'DependsOn'])(
+    'starts on its node after the old container has exited, in the order %s',
+    async (order) => {
+      const cluster = await aDataCluster(shop({ db: postgres() }, { stack: { order } }));
+      const node = cluster.nodeOf('shop_db');
+      expect(await cluster.commit(shop({ pg: postgres() }, { stack: { order } }))).toMatchObject(HEALTHY);
+      expect(cluster.containers()).toMatchObject([{ service: 'shop_pg', node }]);
+      await cluster.ask('rollback', rollbackRequestOf({ name: 'shop', hash: cluster.stack()?.hash ?? '' }));
+      expect(cluster.containers()).toMatchObject([{ service: 'shop_db', node }]);
+      expect(cluster.mostWriters).toEqual({ shop_data: 1 });
+      expect(cluster.status().volumes).toMatchObject([
+        { state: 'Bound', users: ['shop_db'], contents: 'PostgreSQL 17' },
+      ]);
+    },
+  );
+
+  it('stops nothing if its image fails the check', async () => {
+    const cluster = await aDataCluster(shop({ web: app('uploads') }));
+    expect(await cluster.commit(shop({ site: app('uploads', { image: 'app:no-image' }) }))).toMatchObject({
+      state: 'Failed',
+    });
+    expect(cluster.containers()).toMatchObject([{ service: 'shop_web' }]);
+  });
+
+  it('waits until the service of another stack is removed, and skep removes nothing early', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }), { deletionPolicy: 'Confirm' });
+    const node = cluster.nodeOf('shop_db');
+    expect(await cluster.commit({ store: { services: { db: postgres() }, ...KEPT } })).toMatchObject({
+      state: 'Waiting',
+    });
+    expect(cluster.containers()).toMatchObject([{ service: 'shop_db' }]);
+    await cluster.confirm('shop');
+    expect(cluster.stack('store')).toMatchObject(HEALTHY);
+    expect(cluster.containers()).toMatchObject([{ service: 'store_db', node }]);
+    expect(cluster.mostWriters).toEqual({ shop_data: 1 });
+  });
+
+  it('continues the backups of its predecessor', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }), BACKUPS);
+    await cluster.reconcile(80);
+    const [before] = cluster.status().backups ?? [];
+    expect(before).toMatchObject({ service: 'shop_db', state: 'Good' });
+    await cluster.commit(shop({ pg: postgres() }), 10);
+    expect(cluster.status().backups).toMatchObject([
+      { service: 'shop_pg', lastGoodAt: before?.lastGoodAt, renamedFrom: 'shop_db' },
+    ]);
+  });
+});
+
+describe('a second server on a data directory', () => {
+  it.each<[string, object, string]>([
+    ['another service', { db: postgres(), copy: postgres() }, 'skep.database: client'],
+    ['a replica', { db: postgres('data', { deploy: { replicas: 2 } }) }, 'deploy.replicas'],
+  ])('is held without a confirmation if it is %s', async (_, services, advice) => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    const stack = await cluster.commit(shop(services), 6);
+    expect(stack).toMatchObject(held(advice));
+    expect(stack).not.toHaveProperty('change');
+  });
+
+  it('is not started by an update with start-first, which keeps that setting afterwards', async () => {
+    const first = { deploy: { update_config: { order: 'start-first' } } };
+    const cluster = await aDataCluster(shop({ db: postgres('data', first) }));
+    expect(await cluster.commit(shop({ db: postgres('data', { ...first, image: 'postgres:17.2' }) }))).toMatchObject(
+      HEALTHY,
+    );
+    expect(cluster.mostWriters).toEqual({ shop_data: 1 });
+    expect((await cluster.sim.world()).swarm?.services).toMatchObject([{ updateOrder: 'start-first' }]);
+  });
+
+  it('is reported if it was started by hand, and does not hold other changes', async () => {
+    const pinned = postgres('data', labelled(HOME));
+    const cluster = await aDataCluster(shop({ db: pinned }));
+    const { constraints = [] } = (await cluster.sim.world()).swarm?.services[0] ?? {};
+    const container = {
+      Image: 'postgres:17',
+      Env: [],
+      Mounts: [{ Type: 'volume', Source: 'shop_data', Target: PGDATA }],
+    };
+    await cluster.sim.acts.deployService(cluster.sim.cluster, {
+      name: 'stray',
+      replicas: 1,
+      localData: ['shop_data'],
+      constraints: [...constraints],
+      container,
+    });
+    expect(await cluster.commit(shop({ db: pinned, web: { image: 'web:1' } }))).toMatchObject(HEALTHY);
+    expect(cluster.status().notices).toContainEqual(expect.objectContaining({ kind: 'TwoWriters' }));
+  });
+});
+
+describe('services that share a volume', () => {
+  const nightly = labelled({ 'skep.schedule': '@daily' });
+
+  it.each([[HOME], [{}]])('start on one node, with the labels %j on one of them', async (labels) => {
+    const reader = {
+      image: 'nginx',
+      volumes: [mount('uploads', '/srv', { read_only: true })],
+      deploy: { replicas: 2 },
+    };
+    const services = { web: app('uploads', labelled(labels)), worker: app('uploads'), proxy: reader };
+    const cluster = await aDataCluster(shop(services));
+    expect(cluster.stack()).toMatchObject(HEALTHY);
+    expect(new Set(cluster.containers().map(({ node }) => node)).size).toBe(1);
+    const live = (await cluster.sim.world()).swarm?.services ?? [];
+    expect(live.map(({ constraints }) => constraints.length)).toEqual(live.map(() => Object.keys(labels).length));
+  });
+
+  it.each([[HOME], [{}]])('include a scheduled job that is added later, with the labels %j', async (labels) => {
+    const web = app('uploads', labelled(labels));
+    const cluster = await aDataCluster(shop({ web }));
+    expect(await cluster.commit(shop({ web, cleanup: app('uploads', nightly) }))).toMatchObject(HEALTHY);
+    const job = (await cluster.sim.world()).swarm?.services.find(({ name }) => name === 'shop_cleanup');
+    expect(job?.constraints).toEqual([`node.hostname==${cluster.nodeOf('shop_web')}`]);
+  });
+
+  it('are held if their other volumes are on different nodes', async () => {
+    const cluster = await aDataCluster(shop({ a: app('a'), b: app('b') }));
+    const both = (own: string) => app(own, { volumes: [mount(own), mount('shared', '/shared')] });
+    expect(await cluster.commit(shop({ a: both('a'), b: both('b') }), 6)).toMatchObject(held('different nodes'));
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect(cluster.status().notices).toContainEqual(expect.objectContaining({ kind: 'VolumeSplit' }));
+  });
+});
+
+describe('an edit that would start a service on other data', () => {
+  const DB = postgres('data', labelled(HOME));
+  const OTHER = postgres('pg', labelled(HOME));
+
+  it.each<[string, Readonly<Record<string, Files>>, string]>([
+    ['renames the volume', shop({ db: OTHER }), 'set "name: shop_data" on the volume pg'],
+    ['renames the service and its volume', shop({ pg: OTHER }), 'set "name: shop_data" on the volume pg'],
+    ['renames the stack', { store: { services: { db: DB } } }, 'set "name: shop_data" on the volume data'],
+    ['turns the volume into a bind mount', shop({ db: postgres('/srv/pg') }), 'mount shop_data again'],
+    ['removes the volume', shop({ db: { image: 'postgres:17' } }), 'mount shop_data again'],
+    [
+      'moves the mount',
+      shop({ db: { ...DB, volumes: [mount('data', '/var/lib/postgresql')] } }),
+      'empty data directory',
+    ],
+    ['sets PGDATA', shop({ db: { ...DB, environment: { PGDATA: `${PGDATA}/pg` } } }), 'empty data directory'],
+    ['changes the C library', shop({ db: { ...DB, image: 'postgres:17-alpine' } }), 'musl'],
+    ['renames the service and changes the version', shop({ pg: { ...DB, image: 'postgres:16' } }), 'PostgreSQL 16'],
+    ['changes to an unknown image', shop({ db: { ...DB, image: 'acme/db:5' } }), 'unknown'],
+  ])('is held until it is confirmed if it %s', async (_, files, advice) => {
+    const cluster = await aDataCluster(shop({ db: DB }));
+    const [name] = Object.keys(files);
+    const stack = await cluster.commit(files, 8);
+    expect(stack).toMatchObject(held(advice));
+    expect(stack?.because).toContain(`shop_data on ${cluster.status().volumes?.[0]?.node}`);
+    expect((await cluster.confirm(name))?.state).not.toMatch(/Held|Waiting/);
+  });
+
+  it('keeps the data with the advised name', async () => {
+    const cluster = await aDataCluster(shop({ db: DB }));
+    const node = cluster.nodeOf('shop_db');
+    await cluster.commit(shop({ pg: OTHER }), 6);
+    expect(await cluster.commit(shop({ pg: OTHER }, { volumes: { pg: { name: 'shop_data' } } }))).toMatchObject(
+      HEALTHY,
+    );
+    expect(cluster.containers()).toMatchObject([{ service: 'shop_pg', node, writes: ['shop_data'] }]);
+  });
+
+  it('is held when a removed database returns with another version', async () => {
+    const web = { image: 'web:1' };
+    const cluster = await aDataCluster(shop({ db: DB, web }));
+    await cluster.commit(shop({ web }));
+    expect(cluster.status().volumes).toMatchObject([{ state: 'Released', users: [], lastUser: 'shop_db' }]);
+    expect(await cluster.commit(shop({ db: { ...DB, image: 'postgres:16' }, web }), 8)).toMatchObject(
+      held('PostgreSQL 17 wrote'),
+    );
+  });
+
+  it('is held when two databases exchange their volumes, and then gives each the data that it names', async () => {
+    const cluster = await aDataCluster(shop({ a: DB, b: OTHER }));
+    const [nodeA, nodeB] = [cluster.nodeOf('shop_a'), cluster.nodeOf('shop_b')];
+    expect(await cluster.commit(shop({ a: OTHER, b: DB }), 6)).toMatchObject(held('instead of'));
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect([cluster.nodeOf('shop_a'), cluster.nodeOf('shop_b')]).toEqual([nodeB, nodeA]);
+    expect(cluster.mostWriters).toEqual({ shop_data: 1, shop_pg: 1 });
+  });
+
+  it('keeps its digest through an unrelated commit, and abandons the old copy', async () => {
+    const cluster = await aDataCluster(shop({ db: DB }));
+    const { change } = (await cluster.commit(shop({ pg: OTHER }), 6)) ?? {};
+    expect(await cluster.commit(shop({ pg: OTHER, web: { image: 'web:1' } }), 6)).toMatchObject({ change });
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect(cluster.status().volumes).toMatchObject([
+      { name: 'shop_data', state: 'Superseded' },
+      { name: 'shop_pg', state: 'Bound' },
+    ]);
+    expect(await cluster.commit(shop({ pg: OTHER, extra: postgres('extra') }))).toMatchObject(HEALTHY);
+  });
+
+  it('does not hold the return to the version that wrote the data', async () => {
+    const cluster = await aDataCluster(shop({ db: DB }));
+    const crashing = { ...DB, image: 'postgres:16', ...labelled({ ...HOME, 'skep.simulated': 'fails' }) };
+    await cluster.ask('confirm-change', (await cluster.commit(shop({ db: crashing }), 6))?.alternativeChange);
+    expect(await cluster.commit(shop({ db: DB }))).toMatchObject(HEALTHY);
+  });
+});
+
+describe('an edit that would end the backups', () => {
+  const VECTOR = postgres('data', { image: 'pgvector/pgvector:pg17' });
+
+  it.each(['postgres', 'none'])('is held until the service has skep.backup: %s', async (method) => {
+    const cluster = await aDataCluster(shop({ db: postgres() }), BACKUPS);
+    expect(await cluster.commit(shop({ db: VECTOR }), 8)).toMatchObject(held('end the backups of shop_data'));
+    expect(await cluster.commit(shop({ db: { ...VECTOR, ...labelled({ 'skep.backup': method }) } }))).toMatchObject(
+      HEALTHY,
+    );
+  });
+
+  it('is held if it only removes the service that backs up the volume', async () => {
+    const web = app('uploads');
+    const cluster = await aDataCluster(
+      shop({ web, saver: app('uploads', labelled({ 'skep.backup': 'files' })) }),
+      BACKUPS,
+    );
+    expect(await cluster.commit(shop({ web }), 10)).toMatchObject(held('end the backups'));
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect(cluster.containers()).toMatchObject([{ service: 'shop_web' }]);
+  });
+});
+
+describe('a harmless edit', () => {
+  const cache = (volume: string) => app(volume, labelled({ 'skep.data': 'discard' }));
+  const agent = (volume: string) => app(volume, { deploy: { mode: 'global' } });
+  const perNode = (replicas: number) =>
+    postgres('data', { deploy: { replicas, placement: { max_replicas_per_node: 1 } } });
+  const NFS = { volumes: { files: { driver_opts: { type: 'nfs' } } } };
+  const sidecar = postgres('data', labelled({ 'skep.database': 'client' }));
+
+  it.each<[string, object, object, Partial<Files>?]>([
+    ['a minor version', { db: postgres() }, { db: postgres('data', { image: 'postgres:17.6-trixie' }) }],
+    ['a second database', { db: postgres() }, { db: postgres(), other: postgres('other') }],
+    ['a sidecar with the label', { db: postgres() }, { db: postgres(), dump: sidecar }],
+    ['another volume for a cache', { cache: cache('a') }, { cache: cache('b') }],
+    ['another volume for a global service', { agent: agent('a') }, { agent: agent('b') }],
+    ['more replicas with a volume each', { db: perNode(2) }, { db: perNode(3) }],
+    [
+      'more users of network storage',
+      { a: app('files') },
+      { b: app('files', { deploy: { replicas: 3 } }), c: app('files') },
+      NFS,
+    ],
+  ])('deploys without a hold or a warning: %s', async (_, before, after, more) => {
+    const cluster = await aDataCluster(shop(before, more));
+    expect(await cluster.commit(shop(after, more), 30)).toMatchObject(HEALTHY);
+    const kinds = cluster.status().notices?.map(({ kind }) => kind) ?? [];
+    expect(kinds.filter((kind) => !['NoHome', 'NotBackedUp'].includes(kind))).toEqual([]);
+  });
+});
