@@ -12,7 +12,8 @@ export interface CommandSetup {
 export type AddCommand = (setup: CommandSetup) => void;
 
 /** Writes one line to stderr. Use for progress, warnings and errors. */
-export const printStderr = ({ stderr }: CliContext, line: string): void => stderr.write(`${line}\n`);
+export const printStderr = ({ stderr }: CliContext, lines: readonly string[] | string): void =>
+  stderr.write(`${[lines].flat().join('\n')}\n`);
 
 /** Writes lines to stdout. Use for results. */
 export function print({ stdout }: CliContext, lines: readonly string[] | string): void {

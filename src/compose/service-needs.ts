@@ -38,12 +38,18 @@ export const dependenciesOf = ({ depends_on: dependencies }: Service): readonly 
 export function startConditionsOf(
   stack: string,
   service: Service,
-): Pick<DesiredService, 'needs' | 'dependsOn' | 'isIdle'> {
+): Pick<DesiredService, 'needs' | 'dependsOn' | 'isIdle' | 'backupFirst'> {
   const needs = needsOf(service);
   const { constraints, hostPorts, reservations } = needs;
   const hasNeeds = constraints.length + hostPorts.length + reservations.nanoCpus + reservations.memoryBytes > 0;
   const dependsOn = dependenciesOf(service).map((key) => `${stack}_${key}`);
   const { replicas = 1, labels = {} } = service.deploy ?? {};
   const isIdle = Number(replicas) === 0 && labels[LABEL.replicas] !== 'live' && !isScheduled(labels);
-  return { ...(hasNeeds && { needs }), ...(dependsOn.length > 0 && { dependsOn }), ...(isIdle && { isIdle }) };
+  const backupFirst = labels[LABEL.backupFirst] && { backupFirst: `${stack}_${labels[LABEL.backupFirst]}` };
+  return {
+    ...backupFirst,
+    ...(hasNeeds && { needs }),
+    ...(dependsOn.length > 0 && { dependsOn }),
+    ...(isIdle && { isIdle }),
+  };
 }

@@ -31,6 +31,12 @@ export interface RecoverOptions {
   readonly startOver?: boolean | undefined;
 }
 
+interface RollbackOptions {
+  readonly to?: string | undefined;
+  readonly services?: readonly string[] | undefined;
+  readonly cancel?: boolean;
+}
+
 const option = (name: string, value: string | null | undefined): string =>
   value == null ? '' : `${name} ${quoteShellWord(value)}`;
 
@@ -50,7 +56,8 @@ export const SKEP = {
   adoptShow: (server: string) => `skep adopt ${server} --show`,
   backUp: (cluster: string, service: string) => `skep backup ${cluster} ${service}`,
   /** Without a service: all services that await a restore. */
-  restore: (cluster: string, service?: string) => `skep restore ${cluster}${service ? ` ${service}` : ''}`,
+  restore: (cluster: string, service?: string, at?: string) =>
+    line('skep restore', cluster, service, option('--at', at)),
   restoreFrom: (cluster: string, service: string, source: string) =>
     `skep restore ${cluster} ${service} --from-service ${source}`,
   restoreLostNode: (cluster: string, node: string) => `skep restore ${cluster} --lost-node ${node}`,
@@ -110,7 +117,15 @@ export const SKEP = {
   rmInRegion: (cluster: string, region: string) => `skep rm ${cluster} --region ${region}`,
   /** Also deletes the stack and the table that the clusters of a region share. */
   rmAccountStack: (cluster: string, region: string) => `skep rm ${cluster} --region ${region} --delete-account-stack`,
-  rollback: (cluster: string, stack?: string) => line('skep rollback', cluster, stack),
+  rollback: (cluster: string, stack?: string, { to, services = [], cancel }: RollbackOptions = {}) =>
+    line(
+      'skep rollback',
+      cluster,
+      stack,
+      option('--to', to),
+      ...services.map((name) => option('--service', name)),
+      cancel && '--cancel',
+    ),
   rolloutNow: (cluster: string) => `skep rollout ${cluster} --now`,
   run: () => 'skep run',
   /** Creates a demo cluster if no other is declared. */

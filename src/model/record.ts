@@ -191,6 +191,13 @@ export const intentSchema = z.object({
   takeovers: optional(z.array(z.string()).readonly()),
   /** With `retry`: a `RetrySubject`. If omitted, the request applies to everything. */
   subject: optional(z.string()),
+  /** With `rollback`: the hash of the release. If omitted, the last healthy one. */
+  release: optional(z.string()),
+  /** With `rollback`: see the same fields of `Rollback`. */
+  services: optional(z.array(z.string()).readonly()),
+  agreed: optional(z.array(z.string()).readonly()),
+  /** With `rollback`: end the rollback instead. */
+  cancel: flag,
   /** With `scale`. */
   size: optional(z.object({ pool: z.string(), count: z.int() })),
 });

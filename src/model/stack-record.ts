@@ -15,6 +15,20 @@ const verifiedServiceSchema = z.object({
 });
 export type VerifiedService = Stored<typeof verifiedServiceSchema>;
 
+const snapshotRefSchema = z.object({ id: z.string(), at: z.number() });
+
+/** A backup that a job with `skep.backup-first` needs. It is a request to the backup planner until it has ended. */
+const jobBackupSchema = z.object({
+  id: z.string(),
+  /** The hash of the desired deployment. */
+  hash: z.string(),
+  at: z.number(),
+  endedAt: optional(z.number()),
+  snapshot: optional(snapshotRefSchema),
+  problem: optional(z.string()),
+});
+export type JobBackup = Stored<typeof jobBackupSchema>;
+
 /** A deployment that became healthy. The swarm has its rendered files, which may contain secrets. */
 const releaseSchema = z.object({
   /** The hash of the desired deployment. */
@@ -30,6 +44,12 @@ const releaseSchema = z.object({
   verified: z.record(z.string(), verifiedServiceSchema),
   /** The services that ran to completion, whether or not they are declared as jobs. */
   jobs: z.array(z.string()),
+  /** Service → its image. Only for services that have changed since. */
+  images: optional(z.record(z.string(), z.string())),
+  /** The jobs that have run since, without declaring their changes backward compatible. */
+  jobsSince: optional(z.array(z.string())),
+  /** Service → its first backup since then that preceded a job. */
+  backups: optional(z.record(z.string(), snapshotRefSchema)),
   /** How it failed afterwards. skep never rolls back to such a release. */
   failure: optional(z.string()),
 });
@@ -46,6 +66,12 @@ const rollbackSchema = z.object({
   by: z.string().nullable(),
   /** The failure that caused an automatic rollback. */
   why: optional(z.string()),
+  /** The services that it is limited to. If omitted, all. */
+  services: optional(z.array(z.string())),
+  /** The services with data whose change of image the operator has accepted. */
+  agreed: optional(z.array(z.string())),
+  /** The rollback that was in effect before, to which the stack returns if this one cannot start. */
+  replaces: optional(z.object({ to: z.string(), services: optional(z.array(z.string())) })),
   /** True: it needs no more confirmation. */
   isStarted: flag,
 });
@@ -121,6 +147,14 @@ export const stackRecordSchema = z.object({
   attempt: optional(deploymentAttemptSchema),
   /** The last deployments that became healthy, newest first. */
   releases: optional(z.array(releaseSchema)),
+  /** The releases before those, with only their differences. `without`: the services that only the next newer one has. */
+  olderReleases: optional(z.array(releaseSchema.extend({ without: z.array(z.string()) }))),
   rollback: optional(rollbackSchema),
+  /** The last rollback intent that skep has handled, and why it refused it, if it did. */
+  rollbackRequest: optional(z.object({ id: z.string(), refusal: optional(z.string()) })),
+  /** Service → the hash of a version that failed and was rolled back. */
+  failedVersions: optional(z.record(z.string(), z.string())),
+  /** Service → its last backup before a job. */
+  jobBackups: optional(z.record(z.string(), jobBackupSchema)),
 });
 export type StackRecord = Stored<typeof stackRecordSchema>;

@@ -4,6 +4,7 @@ import type { DatabaseSetup } from './data/version-change.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
 import type { DeploymentStatus } from './status/deployment-status.ts';
+import type { RollbackStatus, RollbackTarget } from './status/rollback-status.ts';
 import type { ServiceView } from './swarm/swarm-view.ts';
 
 /** Compose stacks that skep deploys. Elsewhere in this code, "stack" alone means a CloudFormation stack. */
@@ -59,6 +60,8 @@ export interface DesiredService {
   readonly job?: Pick<Schedule, 'text' | 'isCronjobs'>;
   /** True: it runs to completion once per version. */
   readonly isOneShot?: true;
+  /** For such a job: the Docker name of the service that is backed up before it runs. */
+  readonly backupFirst?: string;
   /** True: it has no replicas and no schedule, so a deployment starts no task. */
   readonly isIdle?: true;
   /** The Docker names of the services under `depends_on`. Omitted if there are none. */
@@ -162,9 +165,9 @@ export interface ObservedStack {
   readonly pulled?: PulledImages & { readonly hash: string };
   /**
    * Set while the stack is rolled back from its current files. `desired` and `specs` are then those of the saved release,
-   * unless there is a problem reading it. `isGone`: the swarm no longer has it.
+   * unless there is a problem reading it. `isGone`: the swarm no longer has it. `files`: what `desired` replaces.
    */
-  readonly rollback?: { readonly problem?: string; readonly isGone?: true };
+  readonly rollback?: { readonly problem?: string; readonly isGone?: true; readonly files?: DeclaredStack };
 }
 
 /** An image that nodes pull before a service is updated to it. */
@@ -242,7 +245,7 @@ export interface StackState {
   readonly isUnseen?: true;
   readonly deployment?: DeploymentStatus;
   readonly isRetryable?: true;
-  /** See the status schema for these three. */
+  /** See the status schema for the following fields. */
   readonly lastHealthy?: {
     at: string;
     commit: string | null;
@@ -250,6 +253,8 @@ export interface StackState {
     changedJobs?: string[];
     isRunning?: true;
   };
-  readonly rollback?: { at: string; by: string | null; isComplete: boolean };
+  readonly rollback?: RollbackStatus;
+  readonly rollbackTargets?: RollbackTarget[];
+  readonly rollbackRequest?: { id: string; refusal?: string };
   readonly lateFailure?: string;
 }

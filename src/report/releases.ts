@@ -1,4 +1,6 @@
 import { ON_CONTROLLER_HOST } from '../model/commands.ts';
+import { risksOf } from '../model/rollback-risks.ts';
+import type { RollbackTarget } from '../model/status/rollback-status.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 
 /** What commands and the web UI say about rolling a stack back. */
@@ -14,8 +16,21 @@ export const needsRollback = (stack: StackStatus): boolean => isFailing(stack) &
 
 export const canRollBack = ({ lastHealthy, rollback }: StackStatus): boolean => lastHealthy !== undefined && !rollback;
 
-export const describeLastHealthy = ({ lastHealthy }: StackStatus): string =>
-  `its last healthy deployment${lastHealthy?.commit ? ` (commit ${lastHealthy.commit.slice(0, 8)})` : ''}`;
+const describeHealthy = (commit: string | null | undefined, isLatest: boolean): string =>
+  `${isLatest ? 'its last' : 'an earlier'} healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;
+
+export const describeTarget = ({ rollbackTargets }: StackStatus, { id, commit }: RollbackTarget): string =>
+  describeHealthy(commit, rollbackTargets?.[0]?.id === id);
+
+/** The deployment to which the stack is rolled back, or to which a plain rollback would return. */
+export const describeLastHealthy = ({ lastHealthy, rollback, rollbackTargets }: StackStatus): string =>
+  describeHealthy(lastHealthy?.commit, rollback?.to === undefined || rollback.to === rollbackTargets?.[0]?.id);
+
+/** Completes "To return STACK to its last healthy deployment". Empty if that has no known risk. */
+export function riskClauseOf({ rollbackTargets: [target] = [] }: StackStatus): string {
+  const risks = target ? risksOf(target) : [];
+  return risks.length > 0 ? `, although ${risks.join(', and ')}` : '';
+}
 
 /** The warning that reverting the files would run an old version of a job, if it would. */
 function revertWarnings({ lastHealthy }: StackStatus): readonly string[] {

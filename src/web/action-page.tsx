@@ -1,6 +1,7 @@
 import type { StatusFile } from '../model/status/status.ts';
 import {
   type ActionKind,
+  cautionsOf,
   isActionApplicable,
   releasedBy,
   retrySubjectOf,
@@ -44,6 +45,7 @@ export const ActionPage = (props: ActionPageProps) => {
   const subject = kind === 'retry' && retrySubjectOf(file.status);
   const argument = stack ? ` ${stack.name}` : subject ? ` --${subject}` : change ? ` --change ${change}` : '';
   const command = `skep ${action.command.replace(/^\w+/, (word) => `${word} ${name}`)}${argument}`;
+  const cautions = cautionsOf(kind, file, change);
   return (
     <Frame title={`${action.label}: ${name}`} depth={3}>
       <nav class="path">
@@ -61,8 +63,13 @@ export const ActionPage = (props: ActionPageProps) => {
           {refusal}
         </p>
       )}
-      {isActionApplicable(kind, file.status, change) ? (
+      {cautions.refusal ? (
+        <p class="banner warn">{cautions.refusal}</p>
+      ) : isActionApplicable(kind, file.status, change) ? (
         <>
+          {cautions.risks.map((risk) => (
+            <p class="banner warn">{risk}</p>
+          ))}
           {releasedBy(kind, file.status, change).map(({ what, why }) => (
             <p>
               <b>Held: {what}.</b> <Timed text={asFullSentence(why)} />
@@ -80,6 +87,13 @@ export const ActionPage = (props: ActionPageProps) => {
               <input type="hidden" name="seen" value={seen} />
               {change !== undefined && <input type="hidden" name="change" value={change} />}
               {kind === 'pause' && <PauseFields reason={reason} />}
+              {cautions.risks.length > 0 && (
+                <label>
+                  <span>
+                    <input type="checkbox" name="accepted" required /> I accept these risks
+                  </span>
+                </label>
+              )}
               {action.isFinal && (
                 <label>
                   <span>

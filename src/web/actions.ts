@@ -3,11 +3,13 @@ import { HOLD_RELEASE_INTENTS, type HoldReleaseIntent, isSwarmWideHold } from '.
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { Intent } from '../model/record.ts';
 import { CLUSTER_RETRIES, RETRY_EFFECTS } from '../model/retry.ts';
+import { refusalOf } from '../model/rollback-risks.ts';
 import { rollbackRequestOf } from '../model/stack.ts';
 import { acceptsScopedRequests } from '../model/status/scoped-requests.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { describeDeletionImpact } from '../report/deletion-impact.ts';
 import { canRollBack, describeLastHealthy, revertAdvice, type StackStatus } from '../report/releases.ts';
+import { describeJobsSince, describeRisks, describeStep } from '../report/rollback-preview.ts';
 
 /**
  * The actions available in the web UI. Recovery, backups, reboots and scaling need more than a click, so they are
@@ -105,11 +107,14 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
   rollback: {
     label: 'Roll back',
     command: 'rollback',
-    effects({ status }, change, commits = null) {
+    effects({ metadata, status }, change, commits = null) {
       const stack = stackToRollBack(status, change);
       if (!stack) return [];
+      const [target] = stack.rollbackTargets ?? [];
       return [
         `skep returns ${stack.name} to ${describeLastHealthy(stack)}, and removes the services that were added since.`,
+        ...(target?.steps ?? []).map((step) => `Step: ${describeStep(step)}`),
+        ...(target ? describeJobsSince(metadata.name, target) : []),
         'Jobs do not run again, and no data is restored. Changing the image of a service with data needs another confirmation.',
         'The stack stays there until its files change.',
         ...revertAdvice(status, stack, commits),
@@ -128,6 +133,17 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
 /** Undefined if the stack's files have changed since the request was offered, or it is rolled back already. */
 export const stackToRollBack = ({ stacks }: ClusterStatus, change?: string): StackStatus | undefined =>
   stacks?.find((stack) => canRollBack(stack) && rollbackRequestOf(stack) === change);
+
+/** The risks that the operator must accept before this action, and the reason if skep would refuse it. */
+export function cautionsOf(kind: ActionKind, { metadata, status }: StatusFile, change?: string) {
+  const stack = kind === 'rollback' ? stackToRollBack(status, change) : undefined;
+  const [target] = stack?.rollbackTargets ?? [];
+  const refused = target && refusalOf(target);
+  if (!stack || !refused) return { risks: target ? describeRisks(target) : [], refusal: null };
+  const command = SKEP.rollback(metadata.name, stack.name, { services: refused.others });
+  const others = refused.others.length > 0 ? `; to review a rollback of the other services, run ${command}` : '';
+  return { risks: [], refusal: `The stack cannot be rolled back: ${refused.why}${others}` };
+}
 
 /** The holds that offer a retry are all about nodes, and their button retries nothing else. */
 export const retrySubjectOf = (status: ClusterStatus): 'nodes' | undefined =>

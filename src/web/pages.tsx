@@ -7,7 +7,14 @@ import { printable, printableDeep } from '../report/printable.ts';
 import { isAlive, readController, readStatus } from '../report/status-files.ts';
 import { constantTimeEquals } from './access.ts';
 import { ActionPage } from './action-page.tsx';
-import { type ActionKind, isActionApplicable, isActionKind, retrySubjectOf, stackToRollBack } from './actions.ts';
+import {
+  type ActionKind,
+  cautionsOf,
+  isActionApplicable,
+  isActionKind,
+  retrySubjectOf,
+  stackToRollBack,
+} from './actions.ts';
 import { CLUSTER_NAME } from './api-schema.ts';
 import { ClusterPage, type ClusterProps } from './cluster/cluster-page.tsx';
 import { STATES } from './counts.tsx';
@@ -125,6 +132,9 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     if (kind === 'confirm' && text('typed') !== name) {
       return refuse(`Nothing was done: the name you entered does not match ${name}.`, 400);
     }
+    const cautions = cautionsOf(kind, file, change);
+    if (cautions.refusal) return refuse('Nothing was done.', 409);
+    if (cautions.risks.length > 0 && !text('accepted')) return refuse('Nothing was done: accept the risks first.', 400);
     const id = text('id');
     if (!REQUEST_ID.test(id)) return refuse('This form was incomplete, so nothing was done. Try again.', 400);
     const until = PAUSES.includes(text('for')) ? clock.now() + durationMs(text('for')) : null;

@@ -1,7 +1,7 @@
 import { sha256 } from '../model/hash.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { StatusFile } from '../model/status/status.ts';
-import { type ActionKind, releasedBy } from './actions.ts';
+import { type ActionKind, cautionsOf, releasedBy } from './actions.ts';
 import type { WebDependencies } from './dependencies.ts';
 
 /** An operator's request. */
@@ -38,11 +38,14 @@ export async function submitRequest(
 }
 
 /**
- * A digest of the state that the form showed. It changes with the spec or the holds, which forces the operator to
+ * A digest of the state that the form showed. It changes with the spec, the holds or the risks, which forces the operator to
  * review again. For a pause, only other pauses count, because a cluster whose spec is gone must be paused quickly.
  */
-export function formStateDigest({ status }: StatusFile, kind: ActionKind, change?: string): string {
+export function formStateDigest(file: StatusFile, kind: ActionKind, change?: string): string {
+  const { status } = file;
   const released = releasedBy(kind === 'pause' ? 'resume' : kind, status, change);
   const holds = released.map(({ reason, what, why }) => [reason, what, why]);
-  return sha256(JSON.stringify(kind === 'pause' ? holds : [status.specHash, holds])).slice(0, 16);
+  return sha256(
+    JSON.stringify(kind === 'pause' ? holds : [status.specHash, holds, ...cautionsOf(kind, file, change).risks]),
+  ).slice(0, 16);
 }

@@ -1,9 +1,12 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import { refusalOf, risksOf } from '../../model/rollback-risks.ts';
+import type { RollbackTarget } from '../../model/status/rollback-status.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
-import { describeLastHealthy, isFailing } from '../../report/releases.ts';
+import { describeLastHealthy, isFailing, riskClauseOf } from '../../report/releases.ts';
+import { shortIdOf } from '../../report/rollback-preview.ts';
 import { ago } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -49,7 +52,22 @@ export async function listDeployments(
     if (each.rollback) printStderr(context, printable(`${each.name} is rolled back to ${target}.`));
     else if (each.lastHealthy?.isRunning) printStderr(context, printable(`${each.name} still runs ${target}.`));
     else if (isFailing(each) || stack !== undefined)
-      printStderr(context, printable(`To return ${each.name} to ${target}: ${SKEP.rollback(cluster, each.name)}`));
+      printStderr(
+        context,
+        printable(`To return ${each.name} to ${target}${riskClauseOf(each)}: ${SKEP.rollback(cluster, each.name)}`),
+      );
   }
+  const targets = stack === undefined ? [] : (selected[0]?.rollbackTargets ?? []);
+  if (targets.length > 1) printStderr(context, ['', ...targetsTable(targets, context)]);
   return EXIT.success;
+}
+
+function targetsTable(targets: readonly RollbackTarget[], { clock, stdout, env }: CliContext): readonly string[] {
+  const rows = printableDeep(targets).map((target) => [
+    shortIdOf(target),
+    ago(Date.parse(target.at), clock.now()),
+    target.commit?.slice(0, 8) ?? '-',
+    refusalOf(target) ? 'refused: another major version of a database' : risksOf(target).join('; ') || '-',
+  ]);
+  return drawTable(['TARGET (--to)', 'HEALTHY', 'COMMIT', 'RISKS OF A ROLLBACK'], rows, tableWidthOf(stdout, env));
 }

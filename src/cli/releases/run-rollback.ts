@@ -2,89 +2,171 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
-import { unpassedCheckOf } from '../../model/sites/http-check.ts';
+import { limitedTo, risksOf } from '../../model/rollback-risks.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
+import { acceptsScopedRequests, describeOlderController } from '../../model/status/scoped-requests.ts';
+import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
-import { describeLastHealthy, isFailing, revertAdvice, type StackStatus } from '../../report/releases.ts';
+import { describeLastHealthy, describeTarget, revertAdvice, type StackStatus } from '../../report/releases.ts';
+import { describeJobsSince, describeRisks, describeStep } from '../../report/rollback-preview.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { commitsToRevert } from '../../spec-files/stack-commits.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { submitIntent } from '../intents/submit-intent.ts';
+import { type IntentRequest, submitIntent } from '../intents/submit-intent.ts';
 import { expectStatus } from '../swarm/open-cluster.ts';
+import { assertNotRefused, chooseServices, chooseStack, chooseTarget } from './choose-rollback.ts';
 
 /** Status files change at most a few times a second. */
 const POLL_MS = 250;
 
-interface RollbackRequest {
+export interface RollbackRequest {
   readonly cluster: string;
   readonly stack: string | undefined;
+  readonly to: string | undefined;
+  readonly services: readonly string[] | undefined;
+  readonly isCancel: boolean;
+  /** The value of `--yes-i-know`. */
+  readonly confirmation: string | undefined;
   readonly timeoutMs: number;
 }
 
-/** Requests a rollback unless the stack has one, and succeeds once the status shows that it is complete. */
-export async function runRollback(
-  { cluster, stack: name, timeoutMs }: RollbackRequest,
-  paths: Paths,
-  context: CliContext,
-): Promise<number> {
-  const { clock, signal } = context;
-  const { status: before } = await expectStatus(cluster, paths);
-  const chosen = chooseStack(cluster, before.stacks ?? [], name);
-  if (!chosen.lastHealthy)
-    throw new CliError(
-      printable(
-        `${chosen.name} has no earlier healthy deployment to return to. It is ${chosen.state}: ${chosen.because}`,
-      ),
-    );
-  if (before.phase === 'Paused')
+/** The fields of the intent that skep 0.7 does not know. */
+type Scope = Pick<IntentRequest, 'release' | 'services' | 'agreed' | 'cancel'>;
+
+/** Requests a rollback or its cancellation, and succeeds once the status shows that it is complete. */
+export async function runRollback(request: RollbackRequest, paths: Paths, context: CliContext): Promise<number> {
+  const { cluster, to, services, isCancel, confirmation } = request;
+  if (confirmation !== undefined && confirmation !== cluster)
+    throw badInput(`--yes-i-know ${confirmation} does not match ${cluster}. Nothing was done.`);
+  const { status } = await expectStatus(cluster, paths);
+  const option = isCancel ? '--cancel' : to !== undefined ? '--to' : services && '--service';
+  if (option && !acceptsScopedRequests(status)) throw new CliError(describeOlderController(cluster, option));
+  const isRolledBack = ({ rollback }: StackStatus): boolean => rollback !== undefined;
+  const stack = chooseStack(cluster, status.stacks ?? [], request.stack, isCancel ? isRolledBack : undefined);
+  if (isCancel ? !stack.rollback : !stack.lastHealthy) {
+    const problem = isCancel ? 'is not rolled back' : 'has no earlier healthy deployment to return to';
+    throw new CliError(printable(`${stack.name} ${problem}. It is ${stack.state}: ${stack.because}`));
+  }
+  if (status.phase === 'Paused')
     throw new CliError(`${cluster} is paused, so skep cannot roll back. First run: ${SKEP.resume(cluster)}`);
-  if (!chosen.rollback) {
-    const change = rollbackRequestOf(chosen);
-    await submitIntent(cluster, { kind: 'rollback', reason: null, until: null, change }, paths, context);
+  const scope = await (isCancel ? reviewCancel(request, stack, context) : review(request, stack, status, context));
+  const intent = { kind: 'rollback', reason: null, until: null, change: rollbackRequestOf(stack), ...scope } as const;
+  const id = scope && (await submitIntent(cluster, intent, paths, context));
+  const { file, stack: result } = await follow(
+    request,
+    stack,
+    acceptsScopedRequests(status) ? id : null,
+    paths,
+    context,
+  );
+  if (isCancel) {
+    print(context, printable(`${cluster}: ${stack.name} runs its files again.`));
+    return EXIT.success;
   }
-  const deadline = clock.monotonic() + timeoutMs;
-  let lastProgress = '';
-  while (!signal.aborted && clock.monotonic() < deadline) {
-    const file = await expectStatus(cluster, paths);
-    const { status } = file;
-    const stack = status.stacks?.find((other) => other.name === chosen.name);
-    if (stack?.hash !== chosen.hash)
-      throw new CliError(`The files of ${chosen.name} changed, which cancels the rollback.`);
-    const check = stack.rollback?.isComplete ? unpassedCheckOf(status.httpChecks, [stack]) : undefined;
-    if (check?.hasFailed) throw new CliError(printable(`${stack.name} was rolled back, but ${check.message}`));
-    if (stack.rollback?.isComplete && !status.staleSince && !check) {
-      const summary = `${cluster}: ${stack.name} runs ${describeLastHealthy(stack)}, and stays there until its files change.`;
-      const commits = await commitsToRevert(paths.specs, file, stack, context);
-      print(context, [summary, ...revertAdvice(status, stack, commits)].map(printable));
-      return EXIT.success;
-    }
-    const isAbandoned = !stack.rollback && (lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy.at);
-    if (isAbandoned)
-      throw new CliError(printable(`${stack.name} was not rolled back: ${stack.notices?.at(-1) ?? stack.because}`));
-    if (stack.rollback && (stack.state === 'Held' || stack.state === 'Failed'))
-      throw new CliError(printable(`${stack.name} is ${stack.state}: ${stack.because}`));
-    if (stack.rollback && (check?.message ?? stack.because) !== lastProgress) {
-      lastProgress = check?.message ?? stack.because;
-      printStderr(context, `${timeOfDay(clock.now())} ${printable(`${stack.name}  ${lastProgress}`)}`);
-    }
-    await clock.sleep(POLL_MS, signal).catch(() => {});
-  }
-  const waited = signal.aborted ? 'yet' : `after ${describeDuration(timeoutMs)}`;
-  throw new CliError(`The rollback of ${chosen.name} is not complete ${waited}. To follow it: ${SKEP.status(cluster)}`);
+  const limit = result.rollback?.services;
+  const summary = `${cluster}: ${limit?.join(', ') ?? stack.name} runs ${describeLastHealthy(result)}, and stays there until its files change.`;
+  const advice = limit
+    ? [`To make this permanent, undo the change to ${limit.join(', ')} in the files.`]
+    : revertAdvice(file.status, result, await commitsToRevert(paths.specs, file, result, context));
+  const undo = `To undo the rollback: ${SKEP.rollback(cluster, stack.name, { cancel: true })}`;
+  print(context, [summary, ...(acceptsScopedRequests(status) ? [undo] : []), ...advice].map(printable));
+  return EXIT.success;
 }
 
-function chooseStack(cluster: string, stacks: readonly StackStatus[], name: string | undefined): StackStatus {
-  const named = stacks.filter((stack) =>
-    name === undefined ? stacks.length === 1 || isFailing(stack) : stack.name === name,
-  );
-  const [stack, ...others] = named;
-  if (stack && others.length === 0) return stack;
-  const known = printable(stacks.map((each) => each.name).join(', '));
-  if (known === '') throw badInput(`${cluster} has no stacks`);
-  throw badInput(
-    name === undefined
-      ? `specify one of the stacks of ${cluster}: ${known}`
-      : `${cluster} has no stack ${name} (stacks: ${known})`,
-  );
+/** Shows the rollback, and asks about its risks. Returns null if the stack has this rollback already. */
+async function review(
+  request: RollbackRequest,
+  stack: StackStatus,
+  status: ClusterStatus,
+  context: CliContext,
+): Promise<Scope | null> {
+  const { rollback } = stack;
+  const whole = chooseTarget(stack, request.to);
+  if (!whole) {
+    if (rollback) return null;
+    const jobs = (stack.lastHealthy?.changedJobs ?? []).map((name) => ({ name }));
+    printStderr(context, 'The controller is too old to report what the rollback changes.');
+    await askAboutRisks(describeRisks({ steps: [], jobs }), request, context);
+    return {};
+  }
+  const services = request.services && chooseServices(stack, whole, request.services);
+  const isCovered = !rollback?.services || services?.every((name) => rollback.services?.includes(name));
+  // A rollback that is held may be repeated with a confirmation, or for fewer services.
+  if (rollback?.to === whole.id && isCovered && (stack.state !== 'Held' || !acceptsScopedRequests(status))) return null;
+  const target = limitedTo(whole, services);
+  assertNotRefused(request.cluster, stack, target);
+  const steps = target.steps.map((step) => `  ${describeStep(step)}`);
+  const heading = `Rolling ${stack.name} back to ${describeTarget(stack, target)}${steps.length > 0 ? ':' : ' changes no service.'}`;
+  printStderr(context, [heading, ...steps, ...describeJobsSince(request.cluster, target)].map(printable));
+  const hasAgreed = await askAboutRisks(describeRisks(target), request, context);
+  if (!acceptsScopedRequests(status)) return {};
+  // Only the risk that was shown counts as accepted.
+  const reimaged = target.steps.filter(({ hasData, from, to }) => hasData && to !== undefined && to !== from);
+  const agreed = hasAgreed ? reimaged.map(({ service }) => service) : [];
+  return { release: target.id, ...(services && { services }), ...(agreed.length > 0 && { agreed }) };
+}
+
+async function reviewCancel(
+  request: RollbackRequest,
+  { name, rollback }: StackStatus,
+  context: CliContext,
+): Promise<Scope> {
+  const steps = rollback?.cancelSteps ?? [];
+  const heading = `Returning ${name} to its files${steps.length > 0 ? ':' : ' changes no service.'}`;
+  printStderr(context, [heading, ...steps.map((step) => `  ${describeStep(step)}`)].map(printable));
+  if (risksOf({ steps }).length > 0) await askAboutRisks(describeRisks({ steps }), request, context);
+  return { cancel: true };
+}
+
+/** Returns whether the operator has accepted the risks. A script that did not say so is warned, and continues. */
+async function askAboutRisks(
+  risks: readonly string[],
+  { confirmation }: RollbackRequest,
+  context: CliContext,
+): Promise<boolean> {
+  if (risks.length === 0) return false;
+  printStderr(context, risks.map(printable));
+  if (confirmation !== undefined || !context.isStdinTTY) return confirmation !== undefined;
+  if ((await context.ask('Type yes to continue: '))?.trim() === 'yes') return true;
+  throw new CliError('You did not answer yes. Nothing was done.');
+}
+
+/** @param id the request, if the status reports its outcome */
+async function follow(
+  { cluster, isCancel, timeoutMs }: RollbackRequest,
+  chosen: StackStatus,
+  id: string | null,
+  paths: Paths,
+  context: CliContext,
+): Promise<{ readonly file: StatusFile; readonly stack: StackStatus }> {
+  const { clock, signal } = context;
+  const deadline = clock.monotonic() + timeoutMs;
+  let lastProgress = '';
+  for (; !signal.aborted && clock.monotonic() < deadline; await clock.sleep(POLL_MS, signal).catch(() => {})) {
+    const file = await expectStatus(cluster, paths);
+    const stack = file.status.stacks?.find((other) => other.name === chosen.name);
+    if (stack?.hash !== chosen.hash)
+      throw new CliError(`The files of ${chosen.name} changed, which ends the rollback.`);
+    const { name, state, because, rollback, rollbackRequest: handled } = stack;
+    if (id !== null && handled?.id !== id) {
+      if (lastProgress !== '') throw new CliError(`A later request for ${name} has replaced this one.`);
+      continue;
+    }
+    if (id !== null && handled?.refusal) throw new CliError(printable(`${name} was not changed: ${handled.refusal}`));
+    const isComplete = isCancel ? !rollback && state === 'Healthy' : rollback?.isComplete;
+    if (isComplete && !file.status.staleSince) return { file, stack };
+    // While the stack waits for the swarm or for a backup, its status says nothing about the rollback.
+    const hasStarted = lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy?.at;
+    if (!isCancel && !rollback && hasStarted && state !== 'Waiting')
+      throw new CliError(printable(`${name} was not rolled back: ${stack.notices?.at(-1) ?? because}`));
+    if (!isCancel && !rollback) continue;
+    if (state === 'Held' || state === 'Failed' || (isCancel && (state === 'RolledBack' || rollback)))
+      throw new CliError(printable(`${name} is ${state}: ${because}`));
+    if (because !== lastProgress) printStderr(context, `${timeOfDay(clock.now())} ${printable(`${name}  ${because}`)}`);
+    lastProgress = because;
+  }
+  const waited = signal.aborted ? 'yet' : `after ${describeDuration(timeoutMs)}`;
+  const subject = `The ${isCancel ? 'deployment' : 'rollback'} of ${chosen.name}`;
+  throw new CliError(`${subject} is not complete ${waited}. To follow it: ${SKEP.status(cluster)}`);
 }

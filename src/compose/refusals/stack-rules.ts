@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import type { ComposeFile, StackFile } from '../stack-file.ts';
+import { migrationErrors } from './migration-rules.ts';
 import type { StackFileError } from './refusal.ts';
 import { oneShotErrors, scheduleErrors } from './schedule-rules.ts';
 import { serviceErrors } from './service-rules.ts';
@@ -18,6 +19,7 @@ export function* stackErrors(
     yield* scheduleErrors(key, service);
     yield* oneShotErrors(key, service);
   }
+  yield* migrationErrors(file);
   yield* portErrors(file);
   yield* networkErrors(file);
   yield* contentErrors('config', file.configs, sizes);

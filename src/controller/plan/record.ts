@@ -52,8 +52,12 @@ const DAY_MS = 86_400_000;
 /** A rollback is urgent or not wanted: one that was requested during a pause must not start days later. */
 const ROLLBACK_REQUEST_MS = 3_600_000;
 
-const isRollbackPending = ({ at, change = '' }: Intent, { deployments }: ClusterRecord, now: number): boolean =>
-  now - at < ROLLBACK_REQUEST_MS && !deployments?.[change.split('.')[0] ?? '']?.rollback;
+function isRollbackPending(intent: Intent, { deployments, intents }: ClusterRecord, now: number): boolean {
+  const handled = deployments?.[intent.change?.split('.')[0] ?? '']?.rollbackRequest?.id;
+  return (
+    now - intent.at < ROLLBACK_REQUEST_MS && intents.indexOf(intent) > intents.findIndex(({ id }) => id === handled)
+  );
+}
 
 /** Maximum number of retained intents. The oldest are dropped first. */
 const MAX_INTENTS = 20;

@@ -5,6 +5,7 @@ import { createHints } from '../../base/hints.ts';
 import { fail, ok } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
 import { tagsIn, withDigestsOf } from '../../compose/images.ts';
+import { missingBackupsError } from '../../compose/refusals/migration-rules.ts';
 import { createRenderer, describeStackError, type RenderedStack, type Renderer } from '../../compose/render.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
@@ -106,6 +107,8 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
     if (!declared) return null;
     const key = keyOf(cluster, name);
     const rendered = await rendererOf(spec).render(key, declared, resolve(specs, path), signal);
+    const backupsError = rendered.ok && !spec.spec.backups ? missingBackupsError(rendered.value.desired) : null;
+    if (backupsError !== null) return fail(backupsError);
     if (!rendered.ok || declared.images === 'Keep') {
       followed?.forget(key);
       return rendered;
@@ -176,7 +179,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
     if (!('rendered' in release)) return { rollback: release };
     const { desired, specs: declared = {} } = release.rendered;
     const followed = { filesHash: filesHashOf(files.desired), images: desired.followed?.images ?? {} };
-    return { desired: ok({ ...desired, followed }), specs: declared, rollback: {} };
+    return { desired: ok({ ...desired, followed }), specs: declared, rollback: { files: files.desired } };
   }
 
   async function observeStack(

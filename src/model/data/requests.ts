@@ -16,9 +16,10 @@ const DAY_MS = 86_400_000;
 export function pendingRequests({
   intents,
   backups,
-}: Pick<ClusterRecord, 'intents' | 'backups'>): readonly DataRequest[] {
+  deployments,
+}: Pick<ClusterRecord, 'intents' | 'backups' | 'deployments'>): readonly DataRequest[] {
   const { operation, results = [], services = {} } = backups ?? {};
-  return intents.flatMap((intent) => {
+  return [...intents, ...requestsOfJobs(deployments)].flatMap((intent) => {
     const { id, at, until, service = '' } = intent;
     if (intent.kind !== 'save' && intent.kind !== 'restore') return [];
     if (operation?.request?.id === id || results.some((result) => result.id === id)) return [];
@@ -27,6 +28,14 @@ export function pendingRequests({
     return [{ ref: { id, kind: kindOf(intent), at }, service, expiresAt: until ?? at + DAY_MS, intent }];
   });
 }
+
+/** The backups that deployments wait for before they submit a job. */
+const requestsOfJobs = (deployments: ClusterRecord['deployments'] = {}): readonly Intent[] =>
+  Object.values(deployments).flatMap(({ jobBackups = {} }) =>
+    Object.entries(jobBackups).flatMap(([service, { id, at, endedAt }]): Intent[] =>
+      endedAt === undefined ? [{ id, kind: 'save', by: 'skep', at, reason: null, until: null, service }] : [],
+    ),
+  );
 
 function kindOf({ kind, snapshot, from, empty }: Intent): RequestRef['kind'] {
   if (kind === 'save') return 'Backup';

@@ -11,6 +11,7 @@ import { deploymentStatusSchema } from './deployment-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
+import { rollbackRequestSchema, rollbackStatusSchema, rollbackTargetSchema } from './rollback-status.ts';
 import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts';
 import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';
@@ -137,18 +138,18 @@ const stack = z.strictObject({
       isRunning: z
         .literal(true)
         .optional()
-        .describe('The current files failed before any service was changed; if absent: they did not'),
+        .describe('The current files failed before any service other than a job was changed; if absent: they did not'),
     })
     .optional()
     .describe('The deployment to which `skep rollback` returns, or has returned; if absent: there is none'),
-  rollback: z
-    .strictObject({
-      at: time('When it was requested'),
-      by: z.string().nullable().describe('Who requested it; if null: it was automatic'),
-      isComplete: z.boolean().describe('Whether the services run the last healthy deployment, and are healthy'),
-    })
+  rollback: rollbackStatusSchema.optional().describe('The rollback that lasts until the files change; if absent: none'),
+  rollbackTargets: z
+    .array(rollbackTargetSchema)
     .optional()
-    .describe('The rollback that lasts until the files change; if absent: none'),
+    .describe('The healthy deployments to which the stack can return, newest first; if absent: none'),
+  rollbackRequest: rollbackRequestSchema
+    .optional()
+    .describe('The last rollback request that was handled; if absent: none'),
   lateFailure: z
     .string()
     .optional()

@@ -75,6 +75,14 @@ export const LABEL_TABLE: Readonly<
   [LABEL.probe]: user({ service: ['off'] }, "Disables the probes of the service's published ports"),
   [LABEL.replicas]: user({ service: ['live'] }, 'Leaves the replica count to an autoscaler or another tool'),
   [LABEL.oneShot]: user({ service: ['true'] }, 'Treats the service as a job that must complete, such as a migration'),
+  [LABEL.backwardCompatible]: user(
+    { service: ['true'] },
+    'On a job: older versions of the stack work with its changes, so it does not prevent an automatic rollback',
+  ),
+  [LABEL.backupFirst]: user(
+    { service: { description: 'a service of the stack, such as db' } },
+    'On a job: it runs only after a successful backup of that service',
+  ),
   [LABEL.schedule]: user({ service: SCHEDULE }, 'Runs the service as a scheduled job'),
   [LABEL.overlap]: user(
     { service: ['skip', 'replace'] },

@@ -83,6 +83,10 @@ export const LABEL = {
   replicas: 'skep.replicas',
   /** `true` on a service: it runs to completion once per version, like a Docker job. */
   oneShot: 'skep.one-shot',
+  /** `true` on a one-shot job: older versions of the stack work with its changes. */
+  backwardCompatible: 'skep.backward-compatible',
+  /** On a one-shot job: the service of its stack that is backed up before it runs. */
+  backupFirst: 'skep.backup-first',
   /** On a service: when it runs, as a cron expression. */
   schedule: 'skep.schedule',
   /** `skip` or `replace`: what happens when a run is due while the previous one is still running. */

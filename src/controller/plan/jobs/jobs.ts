@@ -102,11 +102,15 @@ export function planJobs(
  * The scheduled services of stacks that skep deployed, except those removed from the compose files. While the files are
  * invalid, all jobs keep running.
  */
-const jobsIn = ({ swarm, stacks }: LiveSituation): readonly ServiceView[] =>
+const jobsIn = ({ swarm, stacks, record }: LiveSituation): readonly ServiceView[] =>
   swarm.services.filter(({ name, labels }) => {
-    const { desired = null } = stacks.find((stack) => stack.name === labels[STACK_LABEL]) ?? {};
+    const { desired = null, rollback } = stacks.find((stack) => stack.name === labels[STACK_LABEL]) ?? {};
+    // A rollback of some services leaves the others as the files declare them.
+    const isPartial = record.deployments?.[labels[STACK_LABEL] ?? '']?.rollback?.services !== undefined;
+    const others = (isPartial && rollback?.files?.services) || [];
     const isDeclared =
-      desired !== null && (!desired.ok || desired.value.services.some((service) => service.name === name));
+      desired !== null &&
+      (!desired.ok || [...desired.value.services, ...others].some((service) => service.name === name));
     return isDeclared && isScheduled(labels) && labels[LABEL.deployed] !== undefined;
   });
 

@@ -11,7 +11,8 @@ import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, ta
 import { firstFailedJob, firstRunningJob } from './one-shot.ts';
 import { servicesAwaitingPin } from './pinned-nodes.ts';
 import { withUnpinning } from './pins.ts';
-import { releasesAfter } from './releases.ts';
+import { releasesOf } from './release-list.ts';
+import { withCurrentRelease } from './releases.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from './stopped-updates.ts';
 import {
   isRetryRequested,
@@ -105,25 +106,27 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
       : ({ state: 'Degraded', because: jobProblem } as const);
   if (stackRecord.isClean) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
   const { last, doing } = observed;
-  const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash ? last : null;
+  const services = liveServices.filter((service) => !declaredServices.includes(service)).map(({ name }) => name);
+  // A rollback that is extended to more services has the same hash as before.
+  const isCovered = services.every((name) => last?.services?.includes(name) ?? true);
+  const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash && isCovered ? last : null;
   if (lastCleanup?.problem === null) {
     const notices = [...(stackRecord.notices ?? []), ...(lastCleanup.notices ?? [])];
     return { ...healthy, note: { ...stackRecord, ...(notices.length > 0 && { notices }), isClean: true } };
   }
   const dueMs = lastCleanup ? remainingBackoffMs(observed.name, desired.hash, situation) : 0;
-  const services = liveServices.filter((service) => !declaredServices.includes(service)).map(({ name }) => name);
   const state = services.length > 0 ? awaitingRemoval(services, lastCleanup?.problem) : healthy;
   if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? STACK_RECHECK_MS : dueMs };
   const reason =
     services.length > 0 ? `the compose files no longer declare ${services.join(', ')}` : 'the stack is healthy';
   // The step saves the release. It is recorded first, because the next deployment may start before the result is seen.
-  const releases = releasesAfter(stack, stackRecord);
+  const note = withCurrentRelease(stack, stackRecord);
   const step = {
     kind: 'clean-deployment',
     stack: observed.name,
     hash: desired.hash,
     services,
-    keep: releases.map(({ hash }) => hash),
+    keep: releasesOf(note).map(({ hash }) => hash),
     why: reason,
   } as const;
   return {
@@ -131,7 +134,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
     isAgain: lastCleanup !== null,
-    note: { ...stackRecord, releases },
+    note,
   };
 }
 
@@ -143,9 +146,9 @@ function saveInheritedDeployment(stack: StackSituation, stackRecord: StackRecord
   const attempt = last?.kind === 'save-release' && last.hash === desired.hash ? last : null;
   if (attempt?.problem === null) {
     // Its watch period started with the deployment, not now.
-    const releases = releasesAfter(stack, stackRecord).map((release) => ({ ...release, at: stackRecord.at }));
+    const saved = withCurrentRelease(stack, stackRecord, stackRecord.at);
     const notices = [...(stackRecord.notices ?? []), ...(attempt.notices ?? [])];
-    return { note: { ...stackRecord, ...(notices.length > 0 && { notices }), releases } };
+    return { note: { ...saved, ...(notices.length > 0 && { notices }) } };
   }
   const dueMs = attempt ? remainingBackoffMs(name, desired.hash, situation) : 0;
   if (dueMs > 0) return { recheckMs: dueMs };

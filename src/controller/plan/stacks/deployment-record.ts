@@ -5,7 +5,8 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { isSameImage } from './comparison.ts';
 import { attemptOf } from './order.ts';
 import { watchOf } from './outages.ts';
-import { currentRelease, releasesOf } from './releases.ts';
+import { releasesOf } from './release-list.ts';
+import { currentRelease } from './releases.ts';
 import type { StackPlan, StackSituation } from './verdict.ts';
 
 /** What the record says about a deployment: its phase, its changes and its result. */

@@ -8,6 +8,7 @@ import { unverifiedServiceNotices } from './comparison.ts';
 import { evaluateDeployedStack, renewLogin } from './deployed.ts';
 import { deploymentOf, phaseOf, withJobResults, withResult } from './deployment-record.ts';
 import { changedServices } from './differences.ts';
+import { failedVersionHold, withoutSettledVersions } from './failed-versions.ts';
 import { withCheckVerdict, withPassingChecks } from './http-checks.ts';
 import { withOutages } from './outages.ts';
 import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
@@ -43,7 +44,7 @@ export function advanceDeployment(
   const notices = unverifiedServiceNotices(stack);
   if (!plan.note) return { ...plan, notices };
   const next = withResult(stack, plan, { ...deployment, phase: phaseOf(stack, plan.note, deployment) }, current.phase);
-  return { ...plan, notices, note: { ...plan.note, deployment: next } };
+  return { ...plan, notices, note: withoutSettledVersions(stack, { ...plan.note, deployment: next }) };
 }
 
 function planPhase(
@@ -59,7 +60,7 @@ function planPhase(
   if (!record) return gated(evaluatePendingDeployment(stack, record, earlierStacks));
   switch (deployment.phase) {
     case 'check':
-      return gated(evaluatePendingDeployment(stack, record, earlierStacks));
+      return gated(failedVersionHold(stack, record) ?? evaluatePendingDeployment(stack, record, earlierStacks));
     case 'submit':
       return withEarlyFailure(stack, gated(evaluatePendingDeployment(stack, record, earlierStacks)));
     case 'settle':
@@ -72,9 +73,10 @@ function planPhase(
 }
 
 /** The fields that outlast a deployment. The phases that write a new record need not know them. */
-const historyOf = ({ releases }: Partial<StackRecord> = {}): Partial<StackRecord> => ({
-  ...(releases && { releases }),
-});
+function historyOf(record: Partial<StackRecord> = {}): Partial<StackRecord> {
+  const fields = ['releases', 'olderReleases', 'rollbackRequest', 'failedVersions', 'jobBackups'] as const;
+  return Object.fromEntries(fields.flatMap((field) => (record[field] ? [[field, record[field]]] : [])));
+}
 
 function withoutStaleCheck({ check, ...rest }: StackRecord, hash: string): StackRecord {
   return check?.hash === hash ? { ...rest, check } : rest;

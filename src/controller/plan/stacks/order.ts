@@ -7,6 +7,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { recheckAfter } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
+import { withBackupFirst } from './backup-first.ts';
 import { deploy } from './deploying.ts';
 import { firstHealthProblem } from './health.ts';
 import { firstFailedJob, firstRunningJob, isJobInProgress } from './one-shot.ts';
@@ -75,12 +76,20 @@ export function withRetryQueued(stack: StackSituation, record: StackRecord, name
  * Deploys these services: all at once, or the next wave of an ordered stack.
  * @param extras unhealthy services whose files did not change, which are redeployed with the first wave
  */
-export function deployNextWave(
+export const deployNextWave = (
   stack: StackSituation,
   names: readonly string[],
   reason: string,
   previous: StackRecord | undefined,
   extras: readonly string[] = [],
+): StackPlan => withBackupFirst(stack, previous, nextWave(stack, names, reason, previous, extras));
+
+function nextWave(
+  stack: StackSituation,
+  names: readonly string[],
+  reason: string,
+  previous: StackRecord | undefined,
+  extras: readonly string[],
 ): StackPlan {
   if (!isOrdered(stack)) return deploy(stack, [...names, ...extras], reason, previous);
   const { desired, liveServices, situation } = stack;

@@ -1,37 +1,45 @@
-import { isoTime } from '../../../model/iso-time.ts';
 import { isOneShot } from '../../../model/jobs/one-shot.ts';
-import type { StackState } from '../../../model/stack.ts';
-import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
+import { isSameJson } from '../../../model/same-json.ts';
+import type { Release, StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { releasesOf, withReleases } from './release-list.ts';
 import type { StackSituation } from './verdict.ts';
 
-/** The healthy deployments to which a stack can return: the latest, and one before it in case the latest fails later. */
+/** The healthy deployments to which a stack can return, and what has happened since each of them. */
 
-export const releasesOf = (record: StackRecord | undefined): readonly Release[] => record?.releases ?? [];
+const MAX_TARGETS = 5;
 
 /** The release of the current files, if they have become healthy. */
 export const currentRelease = ({ desired }: StackSituation, { releases: [latest] = [] }: StackRecord) =>
   latest?.hash === desired.hash ? latest : undefined;
 
-/** The release to which a rollback of the current files returns. */
-export const lastHealthyRelease = ({ desired }: StackSituation, { releases = [] }: StackRecord): Release | undefined =>
-  releases.find(({ hash, failure }) => hash !== desired.hash && failure === undefined);
+/** The releases to which the files with this hash can be rolled back, newest first. */
+export const targetsOf = (record: StackRecord, filesHash: string): readonly Release[] =>
+  releasesOf(record)
+    .filter(({ hash, failure }) => hash !== filesHash && failure === undefined)
+    .slice(0, MAX_TARGETS);
 
-/** The releases once the current files are healthy. A repair of the same files changes nothing. */
-export function releasesAfter(stack: StackSituation, record: StackRecord): readonly Release[] {
-  const { desired, liveServices, situation } = stack;
-  if (currentRelease(stack, record)) return record.releases ?? [];
+/** The record once the current files are healthy. A repair of the same files changes nothing. */
+export function withCurrentRelease(stack: StackSituation, record: StackRecord, at = stack.situation.now): StackRecord {
+  const { desired, liveServices } = stack;
+  if (currentRelease(stack, record)) return record;
   const release: Release = {
     hash: desired.hash,
-    at: situation.now,
+    at,
     commit: record.commit,
     services: Object.fromEntries(desired.services.map(({ name, hash }) => [name, hash])),
     verified: record.verified ?? {},
     jobs: liveServices.filter(hasRunOnce).map(({ name }) => name),
   };
-  return [release, ...[lastHealthyRelease(stack, record) ?? []].flat()];
+  return withReleases(record, [release, ...targetsOf(record, desired.hash)]);
+}
+
+function mapReleases(record: StackRecord, change: (release: Release) => Release): StackRecord {
+  const releases = releasesOf(record);
+  const changed = releases.map(change);
+  return changed.every((release, i) => release === releases[i]) ? record : withReleases(record, changed);
 }
 
 /** Files may be deployed before they are committed. The commit that then adds them must not be reverted after a rollback. */
@@ -39,7 +47,39 @@ export function withLastCommit(stack: StackSituation, record: StackRecord): Stac
   const current = currentRelease(stack, record);
   const { commit } = stack.situation.desired.source;
   if (!current || commit === null || commit === (current.lastCommit ?? current.commit)) return record;
-  return { ...record, releases: [{ ...current, lastCommit: commit }, ...(record.releases ?? []).slice(1)] };
+  return mapReleases(record, (release) => (release === current ? { ...release, lastCommit: commit } : release));
+}
+
+/**
+ * Adds to each release what the swarm will not show later: the images of services that are about to change, the jobs that
+ * have run, and the backups before them.
+ */
+export function withEventsSince({ desired, liveServices }: StackSituation, record: StackRecord): StackRecord {
+  const hashes = new Map(desired.services.map(({ name, hash }) => [name, hash]));
+  const changing = liveServices.filter(({ name, labels }) => labels[LABEL.deployed] !== hashes.get(name));
+  return mapReleases(record, (release) => {
+    const { images: knownImages, jobsSince: knownJobs = [], backups: knownBackups, ...rest } = release;
+    const running = changing.filter(({ name, labels }) => labels[LABEL.deployed] === release.services[name]);
+    const images = {
+      ...Object.fromEntries(running.flatMap(({ name, image }) => (image ? [[name, image]] : []))),
+      ...knownImages,
+    };
+    const undeclared = jobsRunSince(release, liveServices).filter((job) => !isDeclaredCompatible(job));
+    const jobsSince = [...new Set([...knownJobs, ...undeclared.map(({ name }) => name)])];
+    const taken = Object.entries(record.jobBackups ?? {}).flatMap(([service, { snapshot }]) =>
+      snapshot && snapshot.at > release.at ? [[service, snapshot] as const] : [],
+    );
+    const backups = { ...Object.fromEntries(taken), ...knownBackups };
+    // A release that runs again has nothing behind it.
+    const isRunning = release.hash === desired.hash && record.hash === desired.hash;
+    const next = {
+      ...rest,
+      ...((knownImages || running.length > 0) && { images }),
+      ...(!isRunning && jobsSince.length > 0 && { jobsSince }),
+      ...(!isRunning && Object.keys(backups).length > 0 && { backups }),
+    };
+    return isSameJson(next, release) ? release : next;
+  });
 }
 
 /** Includes migrations that are not declared as jobs. Erring here only keeps a rollback from touching a service. */
@@ -48,36 +88,24 @@ const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (ser
 export const isMigration = (service: ServiceView, { jobs }: Release): boolean =>
   hasRunOnce(service) || jobs.includes(service.name);
 
+export const isDeclaredCompatible = ({ labels }: ServiceView): boolean => labels[LABEL.backwardCompatible] === 'true';
+
+/** Excludes a job that the release no longer declared, and that was removed only after the release became healthy. */
+export const jobsRunSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>
+  changedSince(release, services).filter(
+    (service) =>
+      isMigration(service, release) && (service.name in release.services || !release.jobs.includes(service.name)),
+  );
+
 export const hasData = ({ localData, pluginData = [], networkData = [], labels }: ServiceView): boolean =>
   localData.length + pluginData.length + networkData.length > 0 && !isDiscarded(labels);
 
 /** The services that have another version than in the release, or are not part of it. */
-export const changedSince = (release: Release | undefined, services: readonly ServiceView[]): readonly ServiceView[] =>
-  services.filter(({ name, labels }) => labels[LABEL.deployed] !== release?.services[name]);
+export const changedSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>
+  services.filter(({ name, labels }) => labels[LABEL.deployed] !== release.services[name]);
 
-export const withFailure = (record: StackRecord, hash: string, failure: string): StackRecord => ({
-  ...record,
-  releases: (record.releases ?? []).map((release) => (release.hash === hash ? { failure, ...release } : release)),
-});
+export const withFailure = (record: StackRecord, hash: string, failure: string): StackRecord =>
+  mapReleases(record, (release) => (release.hash === hash ? { failure, ...release } : release));
 
-export function lastHealthyStatus(
-  release: Release,
-  services: readonly ServiceView[],
-): NonNullable<StackState['lastHealthy']> {
-  const changedJobs = changedSince(release, services).flatMap(({ name }) => (release.jobs.includes(name) ? name : []));
-  const { at, commit, lastCommit } = release;
-  return { at: isoTime(at), commit, ...(lastCommit && { lastCommit }), ...(changedJobs.length > 0 && { changedJobs }) };
-}
-
-export const rollbackStatus = (
-  { at, by }: Rollback,
-  release: Release,
-  services: readonly ServiceView[],
-  isComplete = false,
-) => ({
-  lastHealthy: lastHealthyStatus(release, services),
-  rollback: { at: isoTime(at), by, isComplete },
-});
-
-export const describeRelease = ({ commit }: Release): string =>
-  `the last healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;
+export const describeRelease = ({ commit }: Release, isLatest = true): string =>
+  `${isLatest ? 'the last' : 'an earlier'} healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;

@@ -2,7 +2,10 @@ import { SKEP } from '../../../model/commands.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import { confirmation } from '../confirmation.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
-import { changedSince, describeRelease, hasData, isMigration, rollbackStatus, withFailure } from './releases.ts';
+import { releasesOf, withReleases } from './release-list.ts';
+import { changedSince, hasData, isMigration, withFailure } from './releases.ts';
+import { describeTarget, withoutRollback } from './rollback-requests.ts';
+import { majorVersionRefusal, wayBackStatusOf } from './rollback-targets.ts';
 import { REQUEUE_MS, retryRequestedAt, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /**
@@ -12,77 +15,108 @@ import { REQUEUE_MS, retryRequestedAt, STACK_RECHECK_MS, type StackPlan, type St
 
 /**
  * @param stack its `desired` is the saved release, unless that could not be read
- * @param evaluate plans the deployment of `desired`
+ * @param advance plans the deployment of `desired`
  */
 export function evaluateRollback(
   stack: StackSituation,
-  { rollback, ...record }: StackRecord & { readonly rollback: Rollback },
-  evaluate: (stack: StackSituation, record: StackRecord) => StackPlan,
+  record: StackRecord,
+  rollback: Rollback,
+  advance: (stack: StackSituation, record: StackRecord) => StackPlan,
 ): StackPlan {
   const { problem, isGone } = stack.observed.rollback ?? { problem: 'it has not been read yet' };
-  const release = record.releases?.find(({ hash }) => hash === rollback.to);
+  const releases = releasesOf(record);
+  const release = releases.find(({ hash }) => hash === rollback.to);
   if (!release || isGone) {
-    const releases = (record.releases ?? []).filter((other) => other !== release);
-    const because = `could not return to the last healthy deployment: ${problem}`;
-    return { state: 'Failed', because, recheckMs: STACK_RECHECK_MS, note: { ...record, releases, notices: [because] } };
+    const others = releases.filter((other) => other !== release);
+    return abandon(
+      withReleases(record, others),
+      rollback,
+      `could not return to the last healthy deployment: ${problem}`,
+    );
   }
-  const statusOf = (isComplete: boolean) => rollbackStatus(rollback, release, stack.liveServices, isComplete);
+  const target = describeTarget(record, rollback, release);
   if (problem !== undefined) {
-    const because = `cannot read ${describeRelease(release)}, to which the stack is rolled back: ${problem}`;
-    return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, ...statusOf(false) };
+    const because = `cannot read ${target}, to which the stack is rolled back: ${problem}`;
+    const status = wayBackStatusOf(stack, record, rollback);
+    return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, note: record, ...status };
   }
-  const saved = withoutJobs(stack, release);
-  if (!rollback.isStarted) return { ...start(saved, record, rollback, release), ...statusOf(false) };
+  const saved = withinRollback(stack, rollback, release);
+  if (!rollback.isStarted) {
+    const plan = start(saved, record, rollback, release);
+    return { ...plan, ...wayBackStatusOf(stack, record, plan.note?.rollback) };
+  }
 
-  const plan = evaluate(saved, record);
-  const { images, releases = [] } = record;
+  const plan = advance(saved, record);
   const keep = releases.map(({ hash }) => hash);
   const steps = (plan.steps ?? []).map((step) => {
     if (step.kind === 'clean-deployment') return { ...step, release: release.hash, keep };
     return step.kind === 'deploy' ? { ...step, release: release.hash, why: `rollback; ${step.why}` } : step;
   });
   const { images: _, ...note } = plan.note ?? record;
+  // The services that the rollback leaves alone retain their digests.
+  const untouched = Object.entries(record.verified ?? {}).filter(
+    ([name]) => stack.liveServices.some(isNamed(name)) && !saved.liveServices.some(isNamed(name)),
+  );
+  const { images, failedVersions } = record;
+  const retained = {
+    ...(untouched.length > 0 && { verified: { ...Object.fromEntries(untouched), ...note.verified } }),
+    ...(images && { images }),
+    ...(failedVersions && { failedVersions }),
+  };
   return {
     ...plan,
-    ...describe(plan, rollback, release),
-    ...statusOf(plan.state === 'Healthy'),
+    ...describe(plan, rollback, target, stack.observed.name),
+    ...wayBackStatusOf(stack, record, rollback, plan.state === 'Healthy'),
     steps,
-    note: { ...note, ...(images && { images }), releases, rollback },
+    note: withReleases({ ...note, ...retained, rollback }, releases),
   };
 }
 
-function withoutJobs(stack: StackSituation, release: Release): StackSituation {
+const isNamed = (name: string) => (service: { readonly name: string }) => service.name === name;
+
+/** The stack without its jobs, and without the services to which the rollback does not apply. */
+function withinRollback(stack: StackSituation, { services }: Rollback, release: Release): StackSituation {
   const { declared, desired, liveServices } = stack;
   const jobs = [
     ...release.jobs,
     ...liveServices.filter((service) => isMigration(service, release)).map(({ name }) => name),
   ];
+  const isIncluded = ({ name }: { readonly name: string }) =>
+    !jobs.includes(name) && (services?.includes(name) ?? true);
   return {
     ...stack,
     declared: { ...declared, after: [], order: 'Parallel' },
-    desired: { ...desired, services: desired.services.filter(({ name }) => !jobs.includes(name)) },
-    liveServices: liveServices.filter(({ name }) => !jobs.includes(name)),
+    desired: { ...desired, services: desired.services.filter(isIncluded) },
+    liveServices: liveServices.filter(isIncluded),
   };
+}
+
+function abandon(record: StackRecord, rollback: Rollback, because: string): StackPlan {
+  const { rollbackRequest: request } = record;
+  const refused = request && rollback.by !== null && { rollbackRequest: { id: request.id, refusal: because } };
+  const note = { ...withoutRollback(record, rollback), ...refused, notices: [because] };
+  return { state: 'Failed', because, recheckMs: REQUEUE_MS, note };
 }
 
 /** An older image may not understand, or may damage, the data that a newer one has written. */
 function start(stack: StackSituation, record: StackRecord, rollback: Rollback, release: Release): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
-  const downgraded = servicePairsOf(stack).flatMap(([declared, service]) =>
+  const pairs = servicePairsOf(stack);
+  // The record may lack the images of a release that skep 0.7 saved, so the request could not be checked.
+  const [refusal] = pairs.flatMap(([{ image }, service]) => majorVersionRefusal(service, image, stack) ?? []);
+  if (refusal) return abandon(record, rollback, refusal);
+  const downgraded = pairs.flatMap(([declared, service]) =>
     hasData(service) && imageDifference(declared, service, stack, release.verified[service.name]) ? service.name : [],
   );
   const { change, isConfirmed } = confirmation(situation, `roll back ${observed.name} ${rollback.from} ${downgraded}`);
-  if (downgraded.length > 0 && !isConfirmed) {
+  if (!isConfirmed && downgraded.some((name) => !rollback.agreed?.includes(name))) {
     const askedAt = retryRequestedAt(stack);
-    if (askedAt > rollback.at)
-      return {
-        state: 'Deploying',
-        because: 'the rollback was cancelled',
-        recheckMs: REQUEUE_MS,
-        note: { ...record, askedAt },
-      };
-    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; to cancel, run ${SKEP.retry('NAME', `stack/${observed.name}`)}`;
-    return { state: 'Held', because, change };
+    if (askedAt > rollback.at) {
+      const note = { ...withoutRollback(record, rollback), askedAt };
+      return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, note };
+    }
+    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; ${cancelHint(observed.name)}`;
+    return { state: 'Held', because, change, note: record };
   }
   // The tags of the release may have moved, so its services return to the digests that they had.
   const digests = changedSince(release, liveServices).flatMap(({ name }) => {
@@ -101,18 +135,26 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
     attempt: { hash: desired.hash },
     rollback: { ...rollback, isStarted: true },
   };
-  return { state: 'Deploying', because: `rolling back to ${describeRelease(release)}`, recheckMs: REQUEUE_MS, note };
+  const because = `rolling back to ${describeTarget(record, rollback, release)}`;
+  return { state: 'Deploying', because, recheckMs: REQUEUE_MS, note };
 }
+
+const cancelHint = (stack: string): string =>
+  `to return to the files instead, run ${SKEP.rollback('NAME', stack, { cancel: true })}`;
 
 /** A stack that is rolled back is never Healthy, so no pipeline and no other stack takes its files for deployed. */
 function describe(
   { state, because }: StackPlan,
-  { by, why }: Rollback,
-  release: Release,
+  { by, why, services }: Rollback,
+  target: string,
+  stack: string,
 ): Pick<StackPlan, 'state' | 'because'> {
-  if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted')
-    return { state, because: `rolling back to ${describeRelease(release)}: ${because}` };
+  const subject = services ? `${services.join(', ')} ` : '';
+  if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
+    const exit = state === 'Held' || state === 'Failed' ? `; ${cancelHint(stack)}` : '';
+    return { state, because: `rolling ${subject}back to ${target}: ${because}${exit}` };
+  }
   const cause = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
-  const summary = `returned to ${describeRelease(release)} ${cause}; ${because}`;
+  const summary = `returned ${subject}to ${target} ${cause}; ${because}`;
   return { state: 'RolledBack', because: `${summary}; the stack stays there until its files change` };
 }

@@ -8,13 +8,16 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { describePhase } from '../backups/outcome.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import { isLive, type Situation } from '../situation.ts';
+import { withBackupResults } from './backup-first.ts';
 import { advanceDeployment } from './deployment.ts';
 import { deploymentStatusOf } from './deployment-record.ts';
 import { servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
 import { withRecordedResult } from './one-shot.ts';
+import { withEventsSince } from './releases.ts';
 import { evaluateRemovedStack } from './removed.ts';
 import { evaluateRollback } from './rollback.ts';
+import { afterRollback, applyRollbackRequest } from './rollback-requests.ts';
 import { backoffKeyOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { withWayBack } from './way-back.ts';
 
@@ -69,6 +72,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ? rolledBackIn(servicesOf(observed.name, situation.swarm), records[observed.name])
       : [];
     const deployment = deploymentIn(plan);
+    const { rollbackRequest } = records[observed.name] ?? {};
     const optionalFields = {
       ...(deployment && { deployment }),
       ...((plan.isRetryable || plan.failure) && ({ isRetryable: true } as const)),
@@ -79,6 +83,8 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(isUnseen && { isUnseen }),
       ...(lastHealthy && { lastHealthy }),
       ...(rollback && { rollback }),
+      ...(plan.rollbackTargets && { rollbackTargets: plan.rollbackTargets }),
+      ...(rollbackRequest && { rollbackRequest }),
       ...(lateFailure && { lateFailure }),
       ...(notices.length > 0 && { notices }),
     };
@@ -148,13 +154,16 @@ function evaluateStack(
     const reason = `${stoppedService.name} ${blocker.what}`;
     return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS };
   }
-  const evaluate = (current: StackSituation, record?: StackRecord) => advanceDeployment(current, record, earlierStacks);
+  const advance = (current: StackSituation, record?: StackRecord) => advanceDeployment(current, record, earlierStacks);
   const recorded = situation.record.deployments?.[observed.name];
-  if (!recorded) return evaluate(stack);
-  const { rollback, ...record } = recorded;
-  if (rollback && (observed.rollback || rollback.from === stack.desired.hash))
-    return evaluateRollback(stack, { ...record, rollback }, evaluate);
-  return withWayBack(stack, record, evaluate(stack, record));
+  if (!recorded) return advance(stack);
+  const isRolledBack = observed.rollback !== undefined || recorded.rollback?.from === stack.desired.hash;
+  const updated = withEventsSince(stack, withBackupResults(stack, isRolledBack ? recorded : afterRollback(recorded)));
+  const requested = applyRollbackRequest(stack, updated);
+  if ('plan' in requested) return requested.plan;
+  const { record } = requested;
+  if (record.rollback) return evaluateRollback(stack, record, record.rollback, advance);
+  return withWayBack(stack, record, advance(stack, record));
 }
 
 /** The services that skep has stopped for a data operation, or null. */

@@ -12,7 +12,8 @@ import type { LiveSituation, Situation } from '../situation.ts';
 /** Types and helpers shared by the stack planners. */
 
 /** The plan for one stack. A null `note` is removed from the record, and an omitted one is left unchanged. */
-export interface StackPlan extends Pick<StackState, 'lastHealthy' | 'rollback' | 'lateFailure' | 'isRetryable'> {
+export interface StackPlan
+  extends Pick<StackState, 'lastHealthy' | 'rollback' | 'rollbackTargets' | 'lateFailure' | 'isRetryable'> {
   /** The deployment waits for a listing of the backup repository. */
   readonly needsListing?: true;
   readonly state: StackState['state'] | null;

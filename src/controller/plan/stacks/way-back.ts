@@ -1,62 +1,78 @@
 import { SKEP } from '../../../model/commands.ts';
-import { filesHashOf, rollbackRequestOf } from '../../../model/stack.ts';
-import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
-import {
-  changedSince,
-  currentRelease,
-  describeRelease,
-  hasData,
-  isMigration,
-  lastHealthyRelease,
-  lastHealthyStatus,
-  rollbackStatus,
-  withLastCommit,
-} from './releases.ts';
-import { REQUEUE_MS, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { formatUtcTime, fromIsoTime } from '../../../model/iso-time.ts';
+import { limitedTo, refusalOf, risksOf } from '../../../model/rollback-risks.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
+import type { RollbackTarget } from '../../../model/status/rollback-status.ts';
+import { releasesOf, withReleases } from './release-list.ts';
+import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
+import { startRollback } from './rollback-requests.ts';
+import { wayBackStatusOf } from './rollback-targets.ts';
+import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
-/** Names the way back to the last healthy release, and takes it on request or if the deployment has failed. */
+/** Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk. */
 
 /** @param plan the plan for the stack's current files */
 export function withWayBack(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
   if (!plan.note) return plan;
   const note = withLastCommit(stack, plan.note);
+  const { deployment } = note;
   const current = currentRelease(stack, note);
-  const watched = {
+  const status = wayBackStatusOf(stack, note);
+  const described = {
     ...withRecentCrashes(stack, note, plan),
     note,
     ...(current?.failure && { lateFailure: current.failure }),
+    ...status,
   };
-  const target = lastHealthyRelease(stack, note);
-  if (!target) return watched;
-  const { declared, desired, liveServices, observed, situation } = stack;
-  const described = { ...watched, lastHealthy: lastHealthyStatus(target, liveServices) };
-  const requested = rollbackRequestOf({ name: observed.name, hash: filesHashOf(desired) });
-  const request = situation.record.intents.find(({ kind, change }) => kind === 'rollback' && change === requested);
-  if (request) return startRollback(stack, previous, target, { by: request.by });
+  const [release] = targetsOf(note, stack.desired.hash);
+  const { lastHealthy, rollbackTargets: [target] = [] } = status;
+  if (!release || !target || !lastHealthy) return described;
 
-  const isAutomatic = declared.onFailure === 'Rollback';
+  const isAutomatic = stack.declared.onFailure === 'Rollback';
   const hasFailed = current ? current.failure !== undefined : plan.state === 'Failed' || plan.state === 'RolledBack';
-  if (!hasFailed || plan.outage || plan.isUndecided) {
-    const isWatched = isAutomatic && note.deployment?.phase === 'watch';
-    return isWatched ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
+  if (!hasFailed || plan.outage || plan.isUndecided)
+    return isAutomatic && deployment?.phase === 'watch' ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
+  const withClauses = (...clauses: readonly string[]) => [described.because, ...clauses].join('; ');
+  if (target.steps.length === 0) {
+    const subject = target.jobs.length > 0 ? 'apart from its jobs, the stack' : 'the stack';
+    const unchanged =
+      release.commit || target.jobs.length > 0 ? [`${subject} still has ${describeRelease(release)}`] : [];
+    const because = withClauses(...unchanged, ...backupsOf(target));
+    return { ...described, lastHealthy: { ...lastHealthy, isRunning: true }, because };
   }
-  const changed = changedSince(target, liveServices);
-  if (changed.length === 0) {
-    const isRunning = Object.keys(target.services).length === liveServices.length;
-    const suffix = target.commit ? `; the stack still has ${describeRelease(target)}` : '';
-    const lastHealthy = { ...described.lastHealthy, ...(isRunning && { isRunning }) };
-    return { ...described, lastHealthy, because: watched.because + suffix };
+  const why = current?.failure ?? deployment?.failure;
+  const isDue = isAutomatic && why !== undefined;
+  if (isDue && risksOf(target).length === 0) {
+    // The plan's steps are not executed, so the record must not have what it wrote for them.
+    const record = plan.steps?.length
+      ? withReleases({ ...previous, ...(deployment && { deployment }) }, releasesOf(note))
+      : note;
+    return startRollback(stack, record, release, { by: null, why });
   }
-  const [migration, stateful] = [changed.find((service) => isMigration(service, target)), changed.find(hasData)];
-  const risk = migration ? `job ${migration.name} has run` : stateful && `${stateful.name} has data and was changed`;
-  const why = current?.failure ?? note.deployment?.failure;
-  if (isAutomatic && why !== undefined && !risk)
-    return startRollback(stack, plan.steps?.length ? previous : note, target, { by: null, why });
-  if (watched.state === 'Healthy') return described;
-  const refusal = isAutomatic && risk && why !== undefined ? `; not rolled back automatically, because ${risk}` : '';
-  const advice = `to return to ${describeRelease(target)}, run ${SKEP.rollback('NAME', observed.name)}`;
-  return { ...described, because: `${watched.because}${refusal}; ${advice}` };
+  if (described.state === 'Healthy') return described;
+  const advice = adviceOf(target, describeRelease(release), stack.observed.name, isDue);
+  return { ...described, because: withClauses(...advice, ...backupsOf(target)) };
 }
+
+/** @param isDue skep would have rolled back by itself, if there were no risk */
+function adviceOf(target: RollbackTarget, release: string, stack: string, isDue: boolean): readonly string[] {
+  const refusal = refusalOf(target);
+  const refused = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
+  if (refusal?.others.length === 0) return refused;
+  const risks = risksOf(limitedTo(target, refusal?.others)).join(', and ');
+  const command = SKEP.rollback('NAME', stack, { services: refusal?.others });
+  const goal = `to return ${refusal ? 'the other services ' : ''}to ${release}`;
+  if (risks === '') return [...refused, `${goal}, run ${command}`];
+  return isDue && !refusal
+    ? [`not rolled back automatically, because ${risks}: ${goal} despite that, run ${command}`]
+    : [...refused, `${goal}, although ${risks}, run ${command}`];
+}
+
+const backupsOf = ({ backups }: RollbackTarget): readonly string[] =>
+  backups.map(
+    ({ service, id, at }) =>
+      `${service} was backed up before the job: snapshot ${id.slice(0, 8)} of ${formatUtcTime(fromIsoTime(at))}`,
+  );
 
 /** Between two crashes all tasks run. A failed release is not Healthy until its tasks have stopped crashing. */
 function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: StackPlan): StackPlan {
@@ -64,22 +80,4 @@ function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: Sta
   if (failure === undefined || plan.state !== 'Healthy') return plan;
   const isCrashing = stack.liveServices.some(({ deployment }) => deployment?.crashedAt?.some((at) => at > healthyAt));
   return isCrashing ? { ...plan, state: 'Degraded', because: failure, recheckMs: STACK_RECHECK_MS } : plan;
-}
-
-/** Only records the rollback. The next observation reads the release from the swarm. */
-function startRollback(
-  { desired, liveServices, situation }: StackSituation,
-  record: StackRecord,
-  target: Release,
-  cause: Pick<Rollback, 'by' | 'why'>,
-): StackPlan {
-  const rollback: Rollback = { from: desired.hash, to: target.hash, at: situation.now, ...cause };
-  return {
-    state: 'Deploying',
-    because: `rolling back to ${describeRelease(target)}`,
-    recheckMs: REQUEUE_MS,
-    ...rollbackStatus(rollback, target, liveServices),
-    // With these digests, the files have the same hash after a restart, before any registry has responded.
-    note: { ...record, rollback, ...(desired.followed && { images: desired.followed.images }) },
-  };
 }

@@ -1,0 +1,118 @@
+import { SKEP } from '../../../model/commands.ts';
+import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../model/data/database-version.ts';
+import { isoTime } from '../../../model/iso-time.ts';
+import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
+import type { RollbackTarget, ServiceStep } from '../../../model/status/rollback-status.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { isSameImage } from './comparison.ts';
+import { changedSince, hasData, isDeclaredCompatible, isMigration, jobsRunSince, targetsOf } from './releases.ts';
+import type { StackPlan, StackSituation } from './verdict.ts';
+
+/** What a rollback, or its cancellation, would do. */
+
+/** Why the service must not return to this image, with the ways back that exist. Undefined if it may. */
+export function majorVersionRefusal(
+  service: ServiceView,
+  image: string | undefined,
+  { situation }: StackSituation,
+): string | undefined {
+  // A service without a data directory only uses the client tools of its image.
+  const isServer = service.databaseData || ['postgres', 'mysql'].includes(service.labels[LABEL.backup] ?? '');
+  const written = isServer && hasData(service) ? databaseVersionOf(service.image ?? '') : null;
+  const wanted = databaseVersionOf(image ?? '');
+  if (!written || !wanted || majorChangeOf(written, wanted) === null) return undefined;
+  const canUndo = situation.record.backups?.services[service.name]?.aside?.setup !== undefined;
+  const wayBack = canUndo
+    ? `to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore(situation.record.cluster, service.name)}`
+    : `skep has no way back to that version that retains the data`;
+  return `${formatVersion(written)} wrote the data of ${service.name}, which ${formatVersion(wanted)} cannot use; ${wayBack}`;
+}
+
+function stepOf(service: ServiceView, action: ServiceStep['action'], image: string | undefined): ServiceStep {
+  const { name, image: from } = service;
+  const to = image && !image.includes('@') && isSameImage(image, from) ? (from ?? image) : image;
+  return {
+    service: name,
+    action,
+    ...(from && { from }),
+    ...(to && { to }),
+    ...(hasData(service) && { hasData: true }),
+  };
+}
+
+export function targetOf(release: Release, stack: StackSituation): RollbackTarget {
+  const { liveServices } = stack;
+  const { hash, at, commit, services, images = {}, jobsSince = [], backups = {} } = release;
+  const changed = changedSince(release, liveServices)
+    .filter((service) => !isMigration(service, release))
+    .map((service) => {
+      if (!(service.name in services)) return stepOf(service, 'remove', undefined);
+      const refusal = majorVersionRefusal(service, images[service.name], stack);
+      return { ...stepOf(service, 'update', images[service.name]), ...(refusal && { refusal }) };
+    });
+  const existing = new Set([...liveServices.map(({ name }) => name), ...release.jobs]);
+  const missing = Object.keys(services)
+    .filter((name) => !existing.has(name))
+    .map((name): ServiceStep => ({ service: name, action: 'create', ...(images[name] && { to: images[name] }) }));
+  const otherJobs = jobsRunSince(release, liveServices)
+    .filter(({ name }) => !jobsSince.includes(name))
+    .map((job) => {
+      const isCompatible = isDeclaredCompatible(job) && job.deployment?.job?.state === 'complete';
+      return { name: job.name, ...(isCompatible && { isCompatible }) };
+    });
+  return {
+    id: hash,
+    at: isoTime(at),
+    commit,
+    steps: [...changed, ...missing],
+    jobs: [...jobsSince.map((name) => ({ name })), ...otherJobs],
+    backups: Object.entries(backups).map(([service, backup]) => ({ service, id: backup.id, at: isoTime(backup.at) })),
+  };
+}
+
+/** What a deployment of the stack's files would change now. */
+function cancelStepsOf(stack: StackSituation, { failedVersions = {} }: StackRecord): ServiceStep[] {
+  const { observed, desired, liveServices } = stack;
+  const declared = (observed.rollback?.files ?? desired).services;
+  const live = new Map(liveServices.map((service) => [service.name, service]));
+  const changed = declared.flatMap(({ name, hash, image, isOneShot }): ServiceStep[] => {
+    const service = live.get(name);
+    if (service?.labels[LABEL.deployed] === hash) return [];
+    const step = service
+      ? stepOf(service, 'update', image)
+      : ({ service: name, action: 'create', ...(image && { to: image }) } as const);
+    return [
+      { ...step, ...(isOneShot && { action: 'run' }), ...(failedVersions[name] === hash && { hasFailed: true }) },
+    ];
+  });
+  const removed = liveServices.filter(({ name }) => !declared.some((service) => service.name === name));
+  return [...changed, ...removed.map((service) => stepOf(service, 'remove', undefined))];
+}
+
+type WayBackStatus = Pick<StackPlan, 'lastHealthy' | 'rollback' | 'rollbackTargets'>;
+
+/** @param rollback the rollback that is in effect, if any */
+export function wayBackStatusOf(
+  stack: StackSituation,
+  record: StackRecord,
+  rollback?: Rollback,
+  isComplete = false,
+): WayBackStatus {
+  const releases = targetsOf(record, rollback?.from ?? stack.desired.hash);
+  const release = rollback ? releases.find(({ hash }) => hash === rollback.to) : releases[0];
+  if (!release) return {};
+  const { commit, lastCommit, jobs } = release;
+  const changedJobs = changedSince(release, stack.liveServices).flatMap(({ name }) =>
+    jobs.includes(name) ? name : [],
+  );
+  const at = isoTime(release.at);
+  const status = {
+    lastHealthy: { at, commit, ...(lastCommit && { lastCommit }), ...(changedJobs.length > 0 && { changedJobs }) },
+    rollbackTargets: releases.map((target) => targetOf(target, stack)),
+  };
+  if (!rollback) return status;
+  const { by, to, services } = rollback;
+  const details = { to, ...(services && { services: [...services] }), cancelSteps: cancelStepsOf(stack, record) };
+  return { ...status, rollback: { at: isoTime(rollback.at), by, isComplete, ...details } };
+}

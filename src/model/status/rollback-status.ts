@@ -1,0 +1,57 @@
+import { z } from 'zod';
+import { time } from './time.ts';
+
+const flag = (description: string) => z.literal(true).optional().describe(description);
+
+export const serviceStepsSchema = z.array(
+  z.strictObject({
+    service: z.string().describe('The Docker service name'),
+    action: z.enum(['update', 'create', 'remove', 'run']).describe('What would happen to it; `run` is for a job'),
+    from: z.string().optional().describe('Its current image; if absent: it does not exist'),
+    to: z.string().optional().describe('Its image afterwards; if absent: it is removed, or the image is unknown'),
+    hasData: flag('It has a volume or a writable bind mount; if absent: it does not'),
+    hasFailed: flag('The version that it would get has failed; if absent: it has not'),
+    refusal: z.string().optional().describe('Why skep refuses this step; if absent: it does not'),
+  }),
+);
+export type ServiceStep = z.output<typeof serviceStepsSchema>[number];
+
+export const rollbackTargetSchema = z.strictObject({
+  id: z.string().describe('The value for skep rollback --to, of which a prefix is enough'),
+  at: time('When it became healthy'),
+  commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
+  steps: serviceStepsSchema.describe('What a rollback to it would change'),
+  jobs: z
+    .array(
+      z.strictObject({
+        name: z.string().describe('The Docker service name'),
+        isCompatible: flag('Its changes are declared backward compatible, and it has completed; if absent: not so'),
+      }),
+    )
+    .describe('The one-shot jobs that have run since'),
+  backups: z
+    .array(
+      z.strictObject({
+        service: z.string().describe('The service that was backed up'),
+        id: z.string().describe('The snapshot ID'),
+        at: time('When the backup started'),
+      }),
+    )
+    .describe('For each service, the first backup that preceded one of these jobs'),
+});
+export type RollbackTarget = z.output<typeof rollbackTargetSchema>;
+
+export const rollbackStatusSchema = z.strictObject({
+  at: time('When it was requested'),
+  by: z.string().nullable().describe('Who requested it; if null: it was automatic'),
+  isComplete: z.boolean().describe('Whether the services run the last healthy deployment, and are healthy'),
+  to: z.string().optional().describe('The `id` of its entry in `rollbackTargets`; if absent: unknown'),
+  services: z.array(z.string()).optional().describe('The services that it is limited to; if absent: all'),
+  cancelSteps: serviceStepsSchema.optional().describe('What a return to the files would change; if absent: unknown'),
+});
+export type RollbackStatus = z.output<typeof rollbackStatusSchema>;
+
+export const rollbackRequestSchema = z.strictObject({
+  id: z.string().describe('The ID of the intent'),
+  refusal: z.string().optional().describe('Why skep did not execute it; if absent: it did'),
+});

@@ -1,0 +1,27 @@
+import { SKEP } from '../model/commands.ts';
+import { risksOf } from '../model/rollback-risks.ts';
+import type { RollbackTarget, ServiceStep } from '../model/status/rollback-status.ts';
+
+/** What commands and the web UI show before a rollback. */
+
+export function describeStep({ service, action, from, to }: ServiceStep): string {
+  const image = to === undefined || to === from ? '' : `: image ${from === undefined ? '' : `${from} → `}${to}`;
+  return `${action} ${action === 'run' ? 'job ' : ''}${service}${image}`;
+}
+
+/** Whole sentences. */
+export const describeRisks = (target: Parameters<typeof risksOf>[0]): readonly string[] =>
+  risksOf(target).map((risk) => `Risk: ${risk}.`);
+
+/** Sentences on the jobs that are no risk, and on the backups that were taken before jobs. */
+export const describeJobsSince = (cluster: string, { jobs, backups }: RollbackTarget): readonly string[] => [
+  ...jobs.flatMap(({ name, isCompatible }) =>
+    isCompatible ? `Job ${name} has run since. Its label declares its changes backward compatible.` : [],
+  ),
+  ...backups.map(
+    ({ service, id, at }) =>
+      `${service} was backed up before the job (snapshot ${id.slice(0, 8)}). A rollback restores no data. To restore it, and lose the writes since then: ${SKEP.restore(cluster, service, at)}`,
+  ),
+];
+
+export const shortIdOf = ({ id }: RollbackTarget): string => id.slice(0, 8);
