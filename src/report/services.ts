@@ -10,6 +10,8 @@ export interface ServiceRow {
   readonly name: string;
   readonly stack: string | null;
   readonly health: ServiceHealth;
+  /** True: it is a one-shot job that has completed. */
+  readonly isCompleted?: true;
   readonly running: number;
   /** Null for one task per node, and for a missing service. */
   readonly desired: number | null;
@@ -32,7 +34,8 @@ export function serviceRowsOf(status: ClusterStatus): readonly ServiceRow[] {
     const image = service.runningImages?.join(', ') ?? service.image ?? null;
     const { image: declaredImage = null, change = null } = declared.get(name) ?? {};
     const health = serviceHealthOf(service, status);
-    return { name, stack, health, running, desired: service.declared, image, declaredImage, change, cause };
+    const result = health === 'Job' && service.isCompleted && { isCompleted: service.isCompleted };
+    return { name, stack, health, ...result, running, desired: service.declared, image, declaredImage, change, cause };
   });
   const names = new Set(services.map(({ name }) => name));
   const missing = [...declared.values()]
@@ -48,6 +51,13 @@ export function serviceRowsOf(status: ClusterStatus): readonly ServiceRow[] {
   return [...live, ...missing].sort(
     (a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }),
   );
+}
+
+/** The status and the task count of a row. */
+export function serviceCellsOf({ health, isCompleted, running, desired }: ServiceRow) {
+  if (isCompleted) return { ...SERVICE_STYLE.Healthy, label: 'Completed', tasks: '-' };
+  const tasks = desired === null || health === 'Job' ? String(running) : `${running}/${desired}`;
+  return { ...SERVICE_STYLE[health], label: health, tasks };
 }
 
 export const SERVICE_STYLE: Readonly<Record<ServiceHealth, { readonly sign: string; readonly tone: Tone }>> = {

@@ -33,7 +33,8 @@ function planOf(first: Version, second: Version, labels?: Readonly<Record<string
   );
   const { services } = JSON.parse(deployed.replaceAll('$$', '$')) as StackFile;
   const own = { ...(labels ?? services.web?.deploy?.labels), 'com.docker.stack.namespace': 'shop' };
-  const swarm = { services: [aService('shop_web', { labels: own })] } as unknown as SwarmView;
+  const { image } = first.service ?? {};
+  const swarm = { services: [aService('shop_web', { labels: own, ...(image && { image }) })] } as unknown as SwarmView;
   const desired = ok(desiredFrom('shop', fileOf(second), writtenOf(second)));
   return serviceDifferences([{ name: 'shop', desired, doing: null, last: null }], swarm)[0]?.change;
 }
@@ -58,11 +59,13 @@ describe('a plan for a service', () => {
     expect(planOf({ written: first, service: { a: 1 } }, { written: second, service: { a: 2 } })).toBe(change);
   });
 
-  it('never shows a value that came from outside the compose files', () => {
+  it('shows the image, and no other value that came from outside the compose files', () => {
     const written = 'image: "web:$TAG", command: "run $KEY"';
-    const [first, second] = ['hunter1', 'hunter2'].map((key) => ({ image: `web:${key}`, command: `run ${key}` }));
-    expect(planOf({ written, ...(first && { service: first }) }, { written, ...(second && { service: second }) })).toBe(
-      'values from env or env_file',
+    const [first, second] = ['hunter1', 'hunter2'].map((key) => ({ image: `web:${key.at(-1)}`, command: `run ${key}` }));
+    const deployed = { written, ...(first && { service: first }) };
+    expect(planOf(deployed, { written, service: { ...second, image: 'web:1' } })).toBe('values from env or env_file');
+    expect(planOf(deployed, { written: `${written}, user: app`, ...(second && { service: second }) })).toBe(
+      'image web:1 → web:2, user',
     );
     const [one, other] = [first, second].map(
       (service) =>
@@ -91,13 +94,13 @@ describe('a plan for a service', () => {
   });
 });
 
-describe('a value from the env file', () => {
+describe('a tag from the env file', () => {
   const [old, next] = ['a', 'b'].map((digit) => `sha256:${digit.repeat(64)}`) as [string, string];
   const deployedAs = (image: string) =>
     aService('shop_web', {
       labels: {
         'com.docker.stack.namespace': 'shop',
-        'com.docker.stack.image': `web:hunter1@${old}`,
+        'com.docker.stack.image': `web:2@${old}`,
         'skep.deployed': 'w1',
         'skep.fields': JSON.stringify({ image }),
       },
@@ -111,16 +114,16 @@ describe('a value from the env file', () => {
       services,
     } as unknown as SwarmView)[0]?.change;
 
-  it('is not shown when a tag points to a new image', () => {
-    const desired = following('web:hunter1', 'web:$TAG');
+  it('is shown when it points to a new image', () => {
+    const desired = following('web:2', 'web:$TAG');
     const different = [{ name: 'shop_web', exists: true }];
     const why = describeChangedServices(different, desired, [deployedAs('web:$TAG')], {
-      images: { 'web:hunter1': old },
+      images: { 'web:2': old },
     });
-    expect(why).toBe('shop_web: its tag is now sha256:bbbbbbbbbbbb');
+    expect(why).toBe('shop_web: 2 is now sha256:bbbbbbbbbbbb');
   });
 
-  it('is not shown in the previous image', () => {
-    expect(changeOf(following('web:3', 'web:3'), [deployedAs('web:$TAG')])).toBe('image web:$TAG → web:3');
+  it('is shown in the previous image', () => {
+    expect(changeOf(following('web:3', 'web:3'), [deployedAs('web:$TAG')])).toBe('image web:2 → web:3');
   });
 });

@@ -1,20 +1,18 @@
 import { formatMemory } from '../../model/service/diagnosis.ts';
 import type { TaskDetail, TaskUsage } from '../../model/service/inspection.ts';
 import { printableDeep } from '../../report/printable.ts';
-import { describeTaskError, type ServiceRow } from '../../report/services.ts';
+import { describeTaskError, type ServiceRow, serviceCellsOf } from '../../report/services.ts';
 import { ago } from '../../report/time.ts';
 import { drawTable } from '../render/table.ts';
 
 export function servicesTable(rows: readonly ServiceRow[], now: number, width: number): readonly string[] {
   const hasCause = rows.some(({ cause }) => cause);
-  const cells = printableDeep(rows).map(({ name, health, running, desired, image, declaredImage, change, cause }) => [
-    name,
-    health,
-    desired === null ? String(running) : `${running}/${desired}`,
-    image ?? declaredImage ?? '-',
-    change ? ago(Date.parse(change.at), now) : '-',
-    cause?.message ?? '',
-  ]);
+  const cells = printableDeep(rows).map((row) => {
+    const { name, image, declaredImage, change, cause } = row;
+    const { label, tasks } = serviceCellsOf(row);
+    const changed = change ? ago(Date.parse(change.at), now) : '-';
+    return [name, label, tasks, image ?? declaredImage ?? '-', changed, cause?.message ?? ''];
+  });
   return drawTable(['SERVICE', 'STATUS', 'TASKS', 'IMAGE', 'CHANGED', hasCause ? 'CAUSE' : ''], cells, width);
 }
 

@@ -4,8 +4,7 @@ import type { DeclaredService, ServiceChange } from '../../model/status/service-
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
-import { changedFields, hasOtherImage, ONLY_VALUES_CHANGED } from '../plan/stacks/changed-fields.ts';
-import { isSameImage } from '../plan/stacks/comparison.ts';
+import { changedFields, ONLY_VALUES_CHANGED } from '../plan/stacks/changed-fields.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** The services that a stack's files declare, each with its last change. The previous list if the files are unreadable. */
@@ -46,11 +45,7 @@ function changeOf(
 function summarize(declared: DesiredService, live: ServiceView | undefined): string {
   if (!live) return 'created';
   if (live.labels[LABEL.deployed] === undefined) return 'taken over';
-  const fields = changedFields(live, declared) ?? 'changed';
-  const [image = ''] = (declared.image ?? '').split('@');
-  // The fields are compared as written, so they miss a new image that comes from a variable.
-  const isFromVariable = declared.fields?.image !== declared.image && !hasOtherImage(live, declared);
-  return isFromVariable && !isSameImage(image, live.image) ? `image ${live.image} → ${image}, ${fields}` : fields;
+  return changedFields(live, declared) ?? 'changed';
 }
 
 type Services = Pick<ClusterStatus, 'services'>;

@@ -72,6 +72,7 @@ function stateOf(service: ServiceView, members: SwarmView['members']): Partial<S
   return {
     ...(stack && { stack }),
     ...(job && { job }),
+    ...(service.deployment?.job?.state === 'complete' && { isCompleted: true }),
     ...(update && !job && { update }),
     ...(cause && { cause }),
   };

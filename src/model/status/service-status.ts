@@ -19,6 +19,7 @@ export const serviceStatusSchema = z.strictObject({
   declared: z.int().nullable().describe('Desired tasks; if null: one per node'),
   stack: z.string().optional().describe('Its stack; if absent: none'),
   job: z.literal(true).optional().describe('Present only for jobs'),
+  isCompleted: z.literal(true).optional().describe('Present only for a one-shot job that has completed'),
   update: z
     .enum(['updating', 'paused', 'rolled-back'])
     .optional()

@@ -1,7 +1,7 @@
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { canRollBack } from '../../report/releases.ts';
-import { isSameImage, SERVICE_STYLE, type ServiceRow } from '../../report/services.ts';
+import { isSameImage, type ServiceRow, serviceCellsOf } from '../../report/services.ts';
 import { shownStacksOf } from '../../report/stacks.ts';
 import { bySeverity } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
@@ -53,10 +53,10 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
             {
               title: 'Status',
               kind: 'status',
-              cell: ({ health }) => <State {...SERVICE_STYLE[health]} label={health} />,
+              cell: (row) => <State {...serviceCellsOf(row)} />,
             },
             { title: 'Service', kind: 'name', cell: ({ name }) => <ServiceLink cluster={cluster} name={name} /> },
-            { title: 'Tasks', kind: 'number', cell: taskCountOf },
+            { title: 'Tasks', kind: 'number', cell: (row) => serviceCellsOf(row).tasks },
             {
               title: 'Restarts',
               kind: 'wide number',
@@ -85,9 +85,6 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
     </Panel>
   );
 };
-
-const taskCountOf = ({ running, desired, health }: ServiceRow): string =>
-  desired === null || health === 'Job' ? String(running) : `${running}/${desired}`;
 
 /** As in Docker, the first path component is a registry if it contains a dot or a port. */
 const withoutRegistry = (image: string): string => image.replace(/^[^/]*[.:][^/]*\//, '');

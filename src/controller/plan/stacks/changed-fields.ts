@@ -1,4 +1,6 @@
-import type { DesiredService, WrittenFields } from '../../../model/stack.ts';
+import { isSameJson } from '../../../model/same-json.ts';
+import { parseImageReference } from './comparison.ts';
+import { type DesiredService, STACK_IMAGE_LABEL, type WrittenFields } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 
@@ -17,9 +19,13 @@ export const ONLY_VALUES_CHANGED = 'values from env or env_file';
  * Describes what changed in a service's files since its deployment: `image web:2 → web:3, replicas 2 → 5, variable
  * LEVEL`. Null if it was deployed without the fields label, by an older skep or another tool.
  */
-export function changedFields({ labels }: ServiceView, { fields }: DesiredService): string | null {
-  const deployedFields = parseFieldsLabel(labels[LABEL.fields]);
-  if (deployedFields === null || fields === undefined) return null;
+export function changedFields(service: ServiceView, declared: DesiredService): string | null {
+  const written = parseFieldsLabel(service.labels[LABEL.fields]);
+  if (written === null || declared.fields === undefined) return null;
+  // The fields are compared as written, which would miss or obscure an image that a variable sets.
+  const [from, to] = imageChangeOf(service, declared) ?? [];
+  const deployedFields = from ? { ...written, image: from } : written;
+  const fields = to ? { ...declared.fields, image: to } : declared.fields;
   const changed = [
     ...new Set([...Object.keys(FIELDS_WITH_VALUES), ...Object.keys(deployedFields), ...Object.keys(fields)]),
   ].filter((name) => deployedFields[name] !== fields[name]);
@@ -42,9 +48,18 @@ export function changedFields({ labels }: ServiceView, { fields }: DesiredServic
     : descriptions.join(', ');
 }
 
+/** The deployed and the declared image, if they differ. An image is no secret: every listing of tasks shows it. */
+function imageChangeOf({ labels, image: running }: ServiceView, { image }: DesiredService): [string, string] | null {
+  const deployed = labels[LABEL.image] ?? labels[STACK_IMAGE_LABEL] ?? running;
+  if (deployed === undefined || image === undefined) return null;
+  // With `images: Follow`, skep adds a digest to the image of the files.
+  const from = image.includes('@') ? deployed : (deployed.split('@')[0] ?? deployed);
+  return isSameJson(parseImageReference(from), parseImageReference(image)) ? null : [from, image];
+}
+
 /** Whether the image in the files has changed since the deployment. */
-export const hasOtherImage = ({ labels }: ServiceView, { fields }: DesiredService): boolean =>
-  parseFieldsLabel(labels[LABEL.fields])?.image !== fields?.image;
+export const hasOtherImage = (service: ServiceView, declared: DesiredService): boolean =>
+  parseFieldsLabel(service.labels[LABEL.fields])?.image !== declared.fields?.image || imageChangeOf(service, declared) !== null;
 
 /** Null if the label is missing or invalid. */
 function parseFieldsLabel(label: string | undefined): WrittenFields | null {

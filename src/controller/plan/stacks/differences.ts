@@ -58,12 +58,10 @@ export function describeChangedServices(
   previous: Pick<StackRecord, 'images'> = {},
 ): string {
   const retagged = different.flatMap(({ name }) => {
-    const { image = '', fields: { image: writtenImage = image } = {} } =
-      services.find((candidate) => candidate.name === name) ?? {};
+    const { image = '' } = services.find((candidate) => candidate.name === name) ?? {};
     const [previousDigest, currentDigest] = [previous.images?.[image], followed?.images[image]];
     if (!previousDigest || !currentDigest || previousDigest === currentDigest) return [];
-    // Hide the tag if part of the image name came from the env file.
-    const tag = writtenImage === image ? (/:([^:/]+)$/.exec(image)?.[1] ?? 'latest') : 'its tag';
+    const tag = /:([^:/]+)$/.exec(image)?.[1] ?? 'latest';
     return [{ name, why: `${name}: ${tag} is now ${currentDigest.slice(0, SHORT_DIGEST_LENGTH)}` }];
   });
   const others = different.filter(({ name }) => !retagged.some((candidate) => candidate.name === name));
@@ -101,14 +99,12 @@ function describeServiceChange(
       : 'taken over; restarted only if its files differ from the running service';
   }
   const previousImage = labels[LABEL.image] ?? labels[STACK_IMAGE_LABEL];
-  const { image, fields } = desired;
+  const { image } = desired;
   const digest = followed?.images[image ?? ''];
   const isSame = digest ? previousImage?.endsWith(digest) : previousImage === image;
   const changed = changedFields(service, desired);
   if (changed !== null && (!digest || isSame || hasOtherImage(service, desired))) return changed;
   if (!previousImage || !image || isSame) return 'compose files changed';
-  // Part of the image name came from the env file.
-  if (fields?.image !== undefined && fields.image !== image) return 'image changed';
   const nextImage = digest ? `${image}@${digest}` : image;
   return `image: ${previousImage} → ${nextImage}`.replaceAll(/(sha256:\w{12})\w+/g, '$1');
 }
