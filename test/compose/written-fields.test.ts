@@ -61,7 +61,10 @@ describe('a plan for a service', () => {
 
   it('shows the image, and no other value that came from outside the compose files', () => {
     const written = 'image: "web:$TAG", command: "run $KEY"';
-    const [first, second] = ['hunter1', 'hunter2'].map((key) => ({ image: `web:${key.at(-1)}`, command: `run ${key}` }));
+    const [first, second] = ['hunter1', 'hunter2'].map((key) => ({
+      image: `web:${key.at(-1)}`,
+      command: `run ${key}`,
+    }));
     const deployed = { written, ...(first && { service: first }) };
     expect(planOf(deployed, { written, service: { ...second, image: 'web:1' } })).toBe('values from env or env_file');
     expect(planOf(deployed, { written: `${written}, user: app`, ...(second && { service: second }) })).toBe(

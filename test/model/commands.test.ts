@@ -65,7 +65,12 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   rm: [SKEP.rm('shop')],
   rmInRegion: [SKEP.rmInRegion('shop', 'eu-west-3')],
   rmAccountStack: [SKEP.rmAccountStack('shop', 'eu-west-3')],
-  rollback: [SKEP.rollback('prod'), SKEP.rollback('prod', 'shop'), SKEP.rollback('prod', 'shop', { to: 'f2895a41', services: ['shop_web', 'shop_api'] }), SKEP.rollback('prod', 'shop', { cancel: true })],
+  rollback: [
+    SKEP.rollback('prod'),
+    SKEP.rollback('prod', 'shop'),
+    SKEP.rollback('prod', 'shop', { to: 'f2895a41', services: ['shop_web', 'shop_api'] }),
+    SKEP.rollback('prod', 'shop', { cancel: true }),
+  ],
   rolloutNow: [SKEP.rolloutNow('shop')],
   run: [SKEP.run()],
   runAs: [SKEP.runAs('4b0f5563f4fe')],

@@ -40,6 +40,25 @@ describe("a cluster's page", () => {
     expect(harness.cluster.status().stacks?.[0]?.rollback).toMatchObject({ isComplete: true });
   });
 
+  it('rolls back across a migration only once its risk is accepted', async () => {
+    const migrate = (tag: string) => ({ image: `migrate:${tag}`, deploy: { mode: 'replicated-job' } });
+    const harness = await createServiceHarness({ web: { image: 'web:1' }, migrate: migrate('1') });
+    await harness.cluster.deploy({ web: { image: 'web:2' }, migrate: migrate('2') });
+    await harness.publish();
+    const front = await harness.html('/', { as: 'ada' });
+    expect(textOf(front)).toMatch(/Completed shop_migrate/);
+    const [, link] = /href="([^"]+)">Roll back/.exec(front) ?? [];
+    const page = await harness.html(`/${link}`, { as: 'ada' });
+    expect(textOf(page)).toMatch(/Risk: job shop_migrate has run.*update shop_web: image web:2 → web:1/);
+    const fields = [...page.matchAll(/type="hidden" name="(\w+)" value="([^"]*)"/g)];
+    const form = Object.fromEntries(fields.map(([, name, value]) => [name, value]));
+    const headers = { origin: 'http://localhost:7537' };
+    await harness.ask(`/${link}`, { as: 'ada', form, headers });
+    expect(harness.left).toEqual([]);
+    await harness.ask(`/${link}`, { as: 'ada', form: { ...form, accepted: 'on' }, headers });
+    expect(harness.left).toMatchObject([{ intent: { kind: 'rollback' } }]);
+  });
+
   it('collapses advice to one line per kind, but lists an urgent notice as a problem', async () => {
     const notice = (kind: 'NotBackedUp' | 'DataNodeLost', what: string) => ({ kind, what, cure: 'act' });
     const notices = [notice('NotBackedUp', 'db1'), notice('NotBackedUp', 'db2'), notice('DataNodeLost', 'w1')];

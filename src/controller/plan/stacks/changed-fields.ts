@@ -1,8 +1,8 @@
 import { isSameJson } from '../../../model/same-json.ts';
-import { parseImageReference } from './comparison.ts';
 import { type DesiredService, STACK_IMAGE_LABEL, type WrittenFields } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { parseImageReference } from './comparison.ts';
 
 /**
  * The fields whose values are shown, with their defaults. Other fields appear by name only, because plans are widely
@@ -59,7 +59,8 @@ function imageChangeOf({ labels, image: running }: ServiceView, { image }: Desir
 
 /** Whether the image in the files has changed since the deployment. */
 export const hasOtherImage = (service: ServiceView, declared: DesiredService): boolean =>
-  parseFieldsLabel(service.labels[LABEL.fields])?.image !== declared.fields?.image || imageChangeOf(service, declared) !== null;
+  parseFieldsLabel(service.labels[LABEL.fields])?.image !== declared.fields?.image ||
+  imageChangeOf(service, declared) !== null;
 
 /** Null if the label is missing or invalid. */
 function parseFieldsLabel(label: string | undefined): WrittenFields | null {

@@ -52,7 +52,9 @@ function begin(stack: StackSituation, record: StackRecord, intent: Intent): Stac
 
 /** The rollback that has changed the stack. One that is held before its start has not. */
 const inEffect = (rollback: Rollback | undefined): Rollback['replaces'] =>
-  rollback?.isStarted ? { to: rollback.to, ...(rollback.services && { services: rollback.services }) } : rollback?.replaces;
+  rollback?.isStarted
+    ? { to: rollback.to, ...(rollback.services && { services: rollback.services }) }
+    : rollback?.replaces;
 
 export function startRollback(
   stack: StackSituation,

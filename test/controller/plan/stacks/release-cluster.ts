@@ -1,6 +1,7 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { seededRandom } from '../../../../src/base/random.ts';
+import { ok } from '../../../../src/base/result.ts';
 import { runCli } from '../../../../src/cli/run-cli.ts';
 import { createInbox } from '../../../../src/controller/store/inbox.ts';
 import type { Intent } from '../../../../src/model/record.ts';
@@ -59,6 +60,17 @@ export async function aReleaseCluster(fields: object = {}) {
     ...cluster,
     operate,
     terminal,
+    /** Leaves the stack's record as skep 0.7 writes it. */
+    dropFieldsOf08: () =>
+      cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+        const stack = world?.record?.deployments?.shop;
+        const drop = (from: object | undefined, ...fields: string[]) => {
+          for (const field of fields) Reflect.deleteProperty(from ?? {}, field);
+        };
+        drop(stack, 'deployment', 'olderReleases', 'rollbackRequest', 'failedVersions', 'jobBackups');
+        for (const release of stack?.releases ?? []) drop(release, 'images', 'jobsSince', 'backups');
+        return ok(undefined);
+      }),
     /** Queues an operator's request. */
     ask(kind: Intent['kind'], more: Partial<Intent> = {}): void {
       const at = cluster.clock.now();
