@@ -109,7 +109,7 @@ describe('a stack', () => {
     const file = { services: { web: service({ configs: ['greeting'], deploy: quick }) } };
     const configs = { greeting: { file: './greeting.txt' } };
     const seen: string[] = [];
-    for (const text of ['one', 'two', 'three']) {
+    for (const text of ['1', '2', '3', '4', '5', '6', '7']) {
       await write('stacks/shop/greeting.txt', text);
       const { hash } = await deployed({ ...file, configs, 'x-text': text });
       await eventually('it is saved', 20_000, async () =>
@@ -120,7 +120,7 @@ describe('a stack', () => {
       );
       seen.push(...(await names('config')).filter((name) => !seen.includes(name)));
     }
-    // The service could still be rolled back to the second.
+    // The stack can still be rolled back to the second.
     await eventually('the first is gone', 20_000, async () => !(await names('config')).includes(seen[0] ?? ''));
     expect([...(await names('config'))].sort()).toEqual(seen.slice(1).sort());
     await eventually('one task', 20_000, async () => (await services()).join() === 'shop_web 1/1');
