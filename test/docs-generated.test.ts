@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { tablePage } from './providers/aws/table-page.ts';
 import { commandsReference } from './support/docs/commands-page.ts';
+import { composeKeyTables } from './support/docs/compose-keys.ts';
 import { labelsPage } from './support/docs/labels-page.ts';
 import { problemsPage } from './support/docs/problems-page.ts';
 import { eventsReference, specReference, stackStates } from './support/docs/reference.ts';
@@ -11,6 +12,7 @@ import { upgradePage, upgradePlan } from './support/docs/upgrade-page.ts';
 it.each([
   ['docs/reference/spec.md', specReference],
   ['docs/reference/commands.md', commandsReference],
+  ['docs/reference/compose.md', () => withPart('docs/reference/compose.md', 'keys', composeKeyTables())],
   ['docs/reference/labels.md', labelsPage],
   ['docs/reference/problems.md', problemsPage],
   ['docs/reference/events.md', eventsReference],

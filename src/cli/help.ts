@@ -15,6 +15,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
     rm: 'delete a cluster',
   },
   Deploy: {
+    deploy: 'run a Compose project on a cluster',
     validate: 'check spec files and list all errors',
     plan: 'preview changes',
     push: 'send changed files to the installed controller',
@@ -75,7 +76,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
 
 /** The commands that most users need. With their headings, they must fit one screen. */
 const COMMON = new Set(
-  'create adopt install run rm validate plan push wait rollback status ps explain logs exec web doctor restore recover'.split(
+  'create adopt install run rm deploy validate plan push wait rollback status ps explain logs exec web doctor restore recover'.split(
     ' ',
   ),
 );

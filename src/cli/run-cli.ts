@@ -10,6 +10,7 @@ import { addCompletion } from './commands/completion.ts';
 import { addConnect } from './commands/connect.ts';
 import { addCrash } from './commands/crash.ts';
 import { addCreate } from './commands/create.ts';
+import { addDeploy } from './commands/deploy.ts';
 import { addDeployments } from './commands/deployments.ts';
 import { addDocker } from './commands/docker.ts';
 import { addDoctor } from './commands/doctor.ts';
@@ -73,6 +74,7 @@ const COMMANDS: readonly AddCommand[] = [
   addUp,
   addAdopt,
   addInstall,
+  addDeploy,
   addPush,
   addWeb,
   addUninstall,

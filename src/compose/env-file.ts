@@ -1,10 +1,11 @@
 import { decodeText, isText } from '../base/text-file.ts';
+import { substitute } from './variables.ts';
 
 /**
  * Parses env files as `docker compose` does (docs.docker.com, "Syntax for environment files in Docker Compose"), with
- * two differences. A name without a value is an error, because there is no shell to inherit it from. An undefined
- * `$word` is preserved, because it is part of a password or hash that Docker would truncate. Messages name the file,
- * line and variable, but never a value. Pure.
+ * two differences unless a `ComposeDialect` is given. A name without a value is an error, because there is no shell to
+ * inherit it from. An undefined `$word` is preserved, because it is part of a password or hash that Docker would
+ * truncate. Messages name the file, line and variable, but never a value. Pure.
  */
 
 type Values = Readonly<Record<string, string>>;
@@ -27,6 +28,14 @@ export class EnvFileError extends Error {
   }
 }
 
+/** For `format: Compose`, in which an env file means exactly what it does to `docker compose`. */
+export interface ComposeDialect {
+  /** Variables that take precedence over those of the file, and that a name without a value inherits. */
+  readonly inherited: (name: string) => string | undefined;
+  /** The variables of the env files that were read before this one. */
+  readonly earlier: Values;
+}
+
 /** One `NAME=value` of a file, before comments, escapes and variables in the value are processed. */
 export interface EnvAssignment {
   readonly name: string;
@@ -43,15 +52,31 @@ export interface EnvAssignment {
  * @param file the file name to show in messages
  * @param warn receives warnings
  */
-export function readEnvFile(bytes: Buffer, file: string, warn: (text: string) => void = () => {}): Values {
-  const values: Record<string, string> = Object.create(null);
-  for (const assignment of envAssignments(bytes, file))
-    values[assignment.name] = composeValue(assignment, values, file, warn);
+export function readEnvFile(
+  bytes: Buffer,
+  file: string,
+  warn: (text: string) => void = () => {},
+  dialect?: ComposeDialect,
+): Values {
+  const values: Record<string, string> = Object.assign(Object.create(null), dialect?.earlier);
+  function inherit(name: string): void {
+    const value = dialect?.inherited(name);
+    if (value !== undefined) values[name] = value;
+  }
+  for (const assignment of envAssignments(bytes, file, dialect && inherit))
+    values[assignment.name] = composeValue(assignment, values, file, warn, dialect);
   return values;
 }
 
-/** Throws an `EnvFileError` at the first syntax error. */
-export function* envAssignments(bytes: Buffer, file: string): Generator<EnvAssignment> {
+/**
+ * Throws an `EnvFileError` at the first syntax error.
+ * @param onBareName receives each name without a value, which is otherwise an error
+ */
+export function* envAssignments(
+  bytes: Buffer,
+  file: string,
+  onBareName?: (name: string) => void,
+): Generator<EnvAssignment> {
   const text = decodeEnvFile(bytes, file);
   let offset = 0;
   let line = 1;
@@ -71,6 +96,11 @@ export function* envAssignments(bytes: Buffer, file: string): Generator<EnvAssig
   for (consume(BLANKS_AND_COMMENTS); offset < text.length; consume(BLANKS_AND_COMMENTS)) {
     const nameAt = currentPosition();
     consume(EXPORT);
+    const bareName = onBareName && consume(BARE_NAME)?.[1];
+    if (bareName) {
+      onBareName(bareName);
+      continue;
+    }
     const name = consume(NAME)?.[1];
     if (!name && lastQuoted.line === nameAt.line) {
       const reason = `unexpected text after the closing quote in the value of ${lastQuoted.name}: escape quotes inside the value with \\`;
@@ -98,15 +128,28 @@ export function composeValue(
   values: Values,
   file: string,
   warn: (text: string) => void = () => {},
+  dialect?: ComposeDialect,
 ): string {
   if (quote === "'") return rawValue;
-  const context: InterpolationContext = {
-    name,
-    values,
-    createError: (reason) => new EnvFileError(file, valueAt, reason),
-    warn: (reason) => warn(`${file}:${valueAt.line}: ${reason}`),
+  const refuse = (reason: string): never => {
+    throw new EnvFileError(file, valueAt, `the value of ${name} ${reason}`);
   };
-  return interpolateValue(quote ? unescapeValue(rawValue) : (rawValue.split(' #')[0] ?? '').trimEnd(), context);
+  return substitute(quote ? unescapeValue(rawValue) : (rawValue.split(' #')[0] ?? '').trimEnd(), {
+    lookup: (variable) => dialect?.inherited(variable) ?? values[variable],
+    onInvalid: () => refuse('has a ${ that is not a valid variable reference; for a literal $ write $$'),
+    onRequired: (variable) => refuse(`requires ${variable}, which has no value earlier in this file`),
+    onUnset(_, reference) {
+      const isBraced = reference.startsWith('${');
+      const outcome = dialect
+        ? 'skep drops both, as docker compose does: for a literal $ write $$'
+        : 'skep keeps both, but docker compose would drop them: write $$';
+      const reason = isBraced
+        ? 'references a variable that is not defined earlier in this file; substituting an empty string'
+        : `has a $ before an undefined variable name; ${outcome}`;
+      warn(`${file}:${valueAt.line}: the value of ${name} ${reason}`);
+      return isBraced || dialect ? '' : reference;
+    },
+  });
 }
 
 const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;
@@ -115,6 +158,7 @@ const lineAt = (text: string, offset: number): number => text.slice(0, offset).s
 const BLANKS_AND_COMMENTS = /(?:\s|#[^\n]*)*/y;
 const EXPORT = /export\s+/y;
 const NAME = /([\p{L}\p{N}_.[\]-]+)[^\S\n]*[=:][^\S\n]*/uy;
+const BARE_NAME = /([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?=\n|$)/uy;
 const QUOTE = /["']/y;
 const REST_OF_LINE = /[^\n]*/y;
 const DOUBLE_QUOTED = /([^\\"]*(?:\\.[^\\"]*)*)"/sy;
@@ -136,76 +180,3 @@ const unescapeValue = (value: string): string =>
     if (octal === undefined) return ESCAPES[char] ?? '';
     return /^[0-3][0-7]{2}$/.test(octal) ? String.fromCharCode(Number.parseInt(octal, 8)) : `\\${octal}`;
   });
-
-/** The context for interpolating one value. */
-interface InterpolationContext {
-  /** The variable being assigned. */
-  readonly name: string;
-  /** The variables defined earlier in the file. */
-  readonly values: Values;
-  readonly createError: (reason: string) => Error;
-  readonly warn: (reason: string) => void;
-}
-
-/** Substitutes `$NAME` and `${NAME}`. */
-function interpolateValue(value: string, context: InterpolationContext): string {
-  const { name, values, createError, warn } = context;
-  let output = '';
-  let rest = value;
-  for (let index = rest.search(REFERENCE); index !== -1; index = rest.search(REFERENCE)) {
-    const [match = '', token = ''] = REFERENCE.exec(rest) ?? [];
-    output += rest.slice(0, index);
-    if (token === '{') {
-      const end = endOfBraces(rest, index + 1);
-      if (end === null) throw createError(invalidReferenceMessage(name));
-      output += expandBracedReference(rest.slice(index + 2, end), context);
-      rest = rest.slice(end + 1);
-      continue;
-    }
-    const resolved = token === '$' ? '$' : values[token];
-    if (resolved === undefined)
-      warn(
-        `the value of ${name} has a $ before an undefined variable name; skep keeps both, but docker compose would drop them: write $$`,
-      );
-    output += resolved ?? match;
-    rest = rest.slice(index + match.length);
-  }
-  return output + rest;
-}
-
-const REFERENCE = /\$(\$|\{|[_a-z][_a-z0-9]*)/i;
-
-const invalidReferenceMessage = (name: string): string =>
-  `the value of ${name} has a \${ that is not a valid variable reference; for a literal $ write $$`;
-
-/** The index of the brace that closes the one at `from`. */
-function endOfBraces(text: string, from: number): number | null {
-  let depth = 0;
-  for (let index = from; index < text.length; index += 1) {
-    if (text[index] === '{') depth += 1;
-    if (text[index] === '}') depth -= 1;
-    if (depth === 0) return index;
-  }
-  return null;
-}
-
-/**
- * Evaluates `NAME`, optionally with a modifier for when it is set (`+`) or unset (`-`, `?`). With a colon, an empty
- * value counts as unset.
- */
-function expandBracedReference(inner: string, context: InterpolationContext): string {
-  const { name, values, createError, warn } = context;
-  const [, key, colon, operator, operand = ''] = /^([_a-z][_a-z0-9]*)(?:(:?)([-+?])(.*))?$/is.exec(inner) ?? [];
-  if (key === undefined) throw createError(invalidReferenceMessage(name));
-  const resolved = values[key];
-  const isSet = resolved !== undefined && (!colon || resolved !== '');
-  if (operator === '+') return isSet ? interpolateValue(operand, context) : (resolved ?? '');
-  if (isSet) return resolved;
-  if (operator === '-') return interpolateValue(operand, context);
-  if (operator === '?')
-    throw createError(`the value of ${name} requires ${key}, which has no value earlier in this file`);
-  warn(
-    `the value of ${name} references a variable that is not defined earlier in this file; substituting an empty string`,
-  );
-  return '';
-}

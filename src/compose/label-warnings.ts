@@ -24,10 +24,15 @@ interface Section {
   readonly labels: Labels;
 }
 
-/** Each warning starts with its file, line and column. */
+/**
+ * Each warning starts with its file, line and column.
+ * @param sources the files, or a function that locates a path in them
+ */
 export function labelWarnings(
   file: StackFile,
-  sources: readonly { readonly shown: string; readonly text: string }[],
+  sources:
+    | readonly { readonly shown: string; readonly text: string }[]
+    | ((path: readonly string[], word: string) => string),
   values: Readonly<Record<string, string>> = {},
 ): readonly string[] {
   const redact: Redact = (text) => redactVariableValues(text, values);
@@ -40,11 +45,15 @@ export function labelWarnings(
       return problems.map((message) => ({ section, name, value, why: message }));
     });
   });
-  const texts =
-    warnings.length === 0 ? [] : sources.map(({ shown, text }) => ({ shown, read: readCompose(text, shown) }));
+  if (warnings.length === 0) return [];
+  const isLocator = typeof sources === 'function';
+  const texts = isLocator ? [] : sources.map(({ shown, text }) => ({ shown, read: readCompose(text, shown) }));
+  const locate = isLocator
+    ? sources
+    : (path: readonly string[], word: string) => locateInFiles(texts, path, word, true);
   return warnings.map(({ section: { path, owner }, name, value, why: message }) => {
     // The second form finds the label in a list of NAME=VALUE.
-    const location = locateInFiles(texts, [...path, name], value ? `${name}=` : name, true);
+    const location = locate([...path, name], value ? `${name}=` : name);
     return `${location}: ${owner}: ${message}`;
   });
 }

@@ -1,38 +1,28 @@
-import { createHash, scrypt } from 'node:crypto';
+import { type Stats, statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
-import { promisify } from 'node:util';
 import { fail, ok } from '../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../base/run-program.ts';
 import { decodeText, isText } from '../base/text-file.ts';
 import { redactVariableValues } from '../docker/redact-values.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../model/hash.ts';
-import type { DeclaredSpec, DeclaredStack, StackFilesResult } from '../model/stack.ts';
+import type { StackFilesResult } from '../model/stack.ts';
+import { digestOf } from './content-digest.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
 import { labelWarnings } from './label-warnings.ts';
 import { dockerWarningsIn, ecrWarnings, ignoredOptionWarnings } from './notices.ts';
+import { diskEntries, type ReadEntry } from './project/entries.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { describeStackFileErrors, validateStack } from './refusals/refusals.ts';
+import type { RenderedStack } from './rendered-stack.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { stackConfig, TRANSIENT_ERRORS } from './stack-config.ts';
-import { desiredFrom, filesIn, type RawServices, type StackFile, withDigests } from './stack-file.ts';
+import { desiredFrom, filesIn, type StackFile, withDigests } from './stack-file.ts';
 import { updateGapsIn } from './update-gaps.ts';
 
-/** One stack's files, merged and interpolated. */
-export interface RenderedStack {
-  readonly file: StackFile;
-  readonly desired: DeclaredStack;
-  readonly specs?: Readonly<Record<string, DeclaredSpec>>;
-  readonly written?: RawServices;
-  /** Warnings about where Swarm's behavior differs from the files. */
-  readonly notices: readonly string[];
-  /** Advice on avoiding failed requests during updates, one line each. Undefined if not checked. */
-  readonly updateGaps?: readonly string[];
-  /** The variables used for interpolation. */
-  readonly values: Readonly<Record<string, string>>;
-}
+export type { RenderedStack };
 
 /** Renders stacks, and caches each until its files or its declaration change. */
 export interface Renderer {
@@ -78,6 +68,11 @@ export function createRenderer(
     signal: AbortSignal,
   ): Promise<StackFilesResult<RenderedStack>> {
     const root = directory.startsWith(specs + sep) ? specs : directory;
+    if (stack.format === 'Compose') {
+      // Loaded lazily, because building the schema slows the start of every command.
+      const { renderProject } = await import('./render-project.ts');
+      return renderProject(stack, { directory, read: stampedEntries(root, stamps), run, decrypt }, signal);
+    }
     async function trackFile(path: string): Promise<void> {
       stamps.set(path, await stampOf(path));
       if (!path.startsWith(root + sep))
@@ -126,7 +121,10 @@ export function createRenderer(
       serviceSpecs.push(spec),
     );
     const allErrors = [...errors, ...(stack.order === 'DependsOn' ? dependencyErrors(file) : [])];
-    if (allErrors.length > 0) return fail(redactVariableValues(describeStackFileErrors(allErrors, files), values));
+    if (allErrors.length > 0) {
+      const names = [...Object.keys(file.services), ...stack.compose];
+      return fail(redactVariableValues(describeStackFileErrors(allErrors, files), values, names));
+    }
     const notices = [
       ...warnings,
       ...config.value.notices,
@@ -199,24 +197,29 @@ async function isUnchanged({ stamps }: CachedStack): Promise<boolean> {
 }
 
 /** Returns an empty string if the file does not exist. */
-async function stampOf(path: string): Promise<string> {
-  const stats = await stat(path).catch(() => null);
-  return stats === null ? '' : [stats.dev, stats.ino, stats.size, stats.mtimeMs, stats.ctimeMs].join(':');
+const stampOf = async (path: string): Promise<string> => stampFrom(await stat(path).catch(() => null));
+
+const stampFrom = (stats: Stats | null): string =>
+  stats === null ? '' : [stats.dev, stats.ino, stats.size, stats.mtimeMs, stats.ctimeMs].join(':');
+
+/** Also stamps directories and missing files, so that a new file is noticed. */
+function stampedEntries(root: string, stamps: Map<string, string>): ReadEntry {
+  const read = diskEntries(root);
+  const statOrNull = (path: string): Stats | null => {
+    try {
+      return statSync(path);
+    } catch {
+      return null;
+    }
+  };
+  return (path) => {
+    if (!stamps.has(path)) stamps.set(path, stampFrom(statOrNull(path)));
+    return read(path);
+  };
 }
 
 export const envFilesIn = ({ services }: StackFile): readonly string[] =>
   Object.values(services).flatMap(({ env_file: files }) => (Array.isArray(files) ? files : []));
-
-const scryptAsync = promisify<string | Buffer, string, number, object, Buffer>(scrypt);
-
-/**
- * The digest becomes part of a visible name. Secrets use a slow hash (about 10 ms), so that a short secret cannot be
- * brute-forced. An encrypted file does not need that.
- */
-async function digestOf(bytes: Buffer, isSecret: boolean): Promise<string> {
-  if (!isSecret || isSopsEncrypted(bytes)) return createHash('sha256').update(bytes).digest('hex').slice(0, 10);
-  return (await scryptAsync(bytes, 'skep', 5, { N: 4_096 })).toString('hex');
-}
 
 /** Hides the messages of Node's argument checks, which quote their input. An abort error has a numeric code. */
 export function describeStackError(error: unknown): string {

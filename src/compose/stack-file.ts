@@ -159,12 +159,28 @@ export function desiredFrom(stack: string, file: StackFile, written?: RawService
       ...startConditionsOf(stack, service),
       ...(data && { data }),
       ...(storage && { storage }),
+      ...mountPointsOf(stack, service, file),
       ...(written && { fields: { ...fieldsOf(written[key] ?? []), ...fields } }),
       ...(renamed.length > 0 && { renamed }),
     };
   });
   services.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { hash: digest(services.map(({ name, hash }) => [name, hash])), services };
+}
+
+function mountPointsOf(
+  stack: string,
+  { volumes = [] }: ComposeService,
+  file: StackFile,
+): Pick<DesiredService, 'mountPoints'> {
+  const mountPoints = volumes.flatMap(({ type, source, target = '' }) => {
+    if (!source || type !== 'volume') return source && type === 'bind' ? { source, target } : [];
+    const { name, external }: ComposeVolume & { readonly external?: unknown } = file.volumes?.[source] ?? {};
+    return external
+      ? { source: name ?? source, target, isExternal: true as const }
+      : { source: name ?? `${stack}_${source}`, target };
+  });
+  return mountPoints.length > 0 ? { mountPoints } : {};
 }
 
 const digest = (value: unknown): string => sha256(canonicalJson(value)).slice(0, 16);

@@ -4,8 +4,25 @@ const MIN_SECRET_LENGTH = 4;
 /**
  * Replaces variable values in an error message with their names, because they may be passwords. Also matches the
  * escaped form that Docker prints.
+ * @param names written in the files, such as those of services. They stay whole, even if a value is part of one.
  */
-export const redactVariableValues = (text: string, values: Readonly<Record<string, string>>): string =>
+export function redactVariableValues(
+  text: string,
+  values: Readonly<Record<string, string>>,
+  names: readonly string[] = [],
+): string {
+  // A value that is no part of any name is replaced first, because a name may be part of it.
+  const isInName = (value: string): boolean => names.some((name) => name.includes(value));
+  const select = (wanted: boolean) =>
+    Object.fromEntries(Object.entries(values).filter(([, value]) => isInName(value) === wanted));
+  const redacted = redactAll(text, select(false));
+  if (names.length === 0) return redacted;
+  const patterns = names.toSorted((a, b) => b.length - a.length).map((name) => name.replace(/\W/g, '\\$&'));
+  const parts = redacted.split(new RegExp(`(${patterns.join('|')})`));
+  return parts.map((part, i) => (i % 2 === 0 ? redactAll(part, select(true)) : part)).join('');
+}
+
+const redactAll = (text: string, values: Readonly<Record<string, string>>): string =>
   Object.entries(values)
     .filter(([, value]) => value.length >= MIN_SECRET_LENGTH)
     .flatMap(([name, value]) => [value, JSON.stringify(value).slice(1, -1)].map((form) => [name, form] as const))

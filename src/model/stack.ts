@@ -19,9 +19,14 @@ export const RELEASE_KIND = 'release';
 
 /**
  * The result of reading a stack's files. `isEnvMissing`: it failed because the `env` file does not exist on this host.
- * That file is often not in git.
+ * That file is often not in git. With `format: Compose`, `errors` are the parts of the problem, and `missingFiles` the
+ * absolute paths that the stack needs and this host lacks.
  */
-export type StackFilesResult<T> = Result<T, string> & { readonly isEnvMissing?: true };
+export type StackFilesResult<T> = Result<T, string> & {
+  readonly isEnvMissing?: true;
+  readonly errors?: readonly string[];
+  readonly missingFiles?: readonly string[];
+};
 
 /** What the files of one stack declare. */
 export interface DeclaredStack {
@@ -72,6 +77,8 @@ export interface DesiredService {
   readonly data?: DeclaredData;
   /** What its live service will store. Omitted if it has no mount and is no database. */
   readonly storage?: StorageFacts;
+  /** Its named volumes and binds, with their sources as Docker names them. Omitted if there are none. */
+  readonly mountPoints?: readonly { readonly source: string; readonly target: string; readonly isExternal?: true }[];
   /** Omitted if nothing is known about the service's files. */
   readonly fields?: WrittenFields;
   /**
@@ -114,6 +121,9 @@ export interface DeclaredData {
 
 /** Compose service field → its value as written, or a short digest of it. Never an interpolated value. */
 export type WrittenFields = Readonly<Record<string, string>>;
+
+/** The entry of `WrittenFields` that only services with `format: Compose` have. */
+export const FORMAT_FIELD = 'format';
 
 /** The current settings that a deployment preserves, by Docker service name. */
 export type LiveSettings = Readonly<
@@ -176,6 +186,8 @@ export interface ImagePull {
   readonly image: string;
   /** The image that the service has now, if any. */
   readonly current?: string;
+  /** The host paths that the service starts to mount, which a node must have too. */
+  readonly binds?: readonly string[];
   /** The nodes on which the service may run. `arch` is in registry notation, e.g. `amd64`. */
   readonly nodes: readonly { readonly machine: MachineId; readonly hostname: string; readonly arch: string }[];
 }

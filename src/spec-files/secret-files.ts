@@ -1,6 +1,8 @@
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { readEnvFile } from '../compose/env-file.ts';
+import type { ReadEntry } from '../compose/project/entries.ts';
+import { readProject } from '../compose/read-project.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import type { LocatedSpec } from './spec-files.ts';
 
@@ -19,27 +21,55 @@ type ReadFile = (path: string) => string;
 /**
  * The files that a cluster spec reads secrets from. Compose files are parsed here without the docker client, so that
  * this also works in a pipeline that has none, and for a stack that has errors.
+ * @param entries reads the files of stacks with `format: Compose`
  */
-export function secretFilesOf({ file, document }: LocatedSpec, read: ReadFile): readonly SecretFile[] {
+export function secretFilesOf(
+  { file, document }: LocatedSpec,
+  read: ReadFile,
+  entries: ReadEntry,
+): readonly SecretFile[] {
   const { stacks = [], backups } = document.spec?.spec ?? {};
   const directory = dirname(file.path);
   const files = [
-    ...stacks.flatMap((stack) => filesOfStack(stack, directory, read)),
+    ...stacks.flatMap((stack) =>
+      stack.format === 'Compose'
+        ? secretFilesOfProject(stack, directory, entries)
+        : filesOfStack(stack, directory, read),
+    ),
     ...(backups ? [{ path: resolve(directory, backups.env), role: 'the backup credentials', isEnvFile: true }] : []),
   ];
   return files.filter((candidate, i) => files.findIndex(({ path }) => path === candidate.path) === i);
 }
 
 /** The absolute paths of all files that a cluster spec refers to, whether or not they exist. */
-export function referencedFilesOf({ file, document }: LocatedSpec, read: ReadFile): readonly string[] {
+export function referencedFilesOf(
+  { file, document }: LocatedSpec,
+  read: ReadFile,
+  entries: ReadEntry,
+): readonly string[] {
   const { stacks = [], backups } = document.spec?.spec ?? {};
   const directory = dirname(file.path);
-  const paths = stacks.flatMap((stack) => [
-    ...stack.compose.map((path) => resolve(directory, path)),
-    ...filesOfStack(stack, directory, read, ['secrets', 'configs']).map(({ path }) => path),
-  ]);
+  const paths = stacks.flatMap((stack) =>
+    stack.format === 'Compose'
+      ? [...readProject(stack, directory, entries).files.keys()]
+      : [
+          ...stack.compose.map((path) => resolve(directory, path)),
+          ...filesOfStack(stack, directory, read, ['secrets', 'configs']).map(({ path }) => path),
+        ],
+  );
   return [...new Set([...paths, ...(backups ? [resolve(directory, backups.env)] : [])])];
 }
+
+const secretFilesOfProject = (stack: StackDeclaration, directory: string, entries: ReadEntry): readonly SecretFile[] =>
+  [...readProject(stack, directory, entries).files].flatMap(([path, { role }]) =>
+    role === 'env' || role === 'secret'
+      ? {
+          path,
+          role: `${role === 'env' ? 'an env file' : 'a secret'} of stack ${stack.name}`,
+          isEnvFile: role === 'env',
+        }
+      : [],
+  );
 
 function filesOfStack(
   { name, compose, env }: StackDeclaration,

@@ -3,6 +3,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import type { Caller } from '../base/caller.ts';
 import { runGit } from '../base/git.ts';
 import { readWithin } from '../base/read-within.ts';
+import { diskEntries } from '../compose/project/entries.ts';
 import { isSopsEncrypted } from '../compose/sops.ts';
 import { ON_CONTROLLER_HOST } from '../model/commands.ts';
 import { passwordsIn } from '../model/passwords.ts';
@@ -27,7 +28,7 @@ export async function checkTrackedSecrets(
     return text.ok ? text.value : '';
   };
   const warnings: string[] = [];
-  for (const file of secretFilesOf(located, read)) {
+  for (const file of secretFilesOf(located, read, diskEntries(root))) {
     if (!file.path.startsWith(root + sep) || !existsSync(file.path)) continue;
     const warning = await checkFile({ ...file, path: realpathSync(file.path) }, context);
     if (warning !== null) warnings.push(printable(warning));

@@ -137,6 +137,7 @@ const MENTIONS = [
   // Docker's own words, and what skep itself types.
   'not a swarm manager. Use "docker swarm init"',
   '(docker swarm init --force-new-cluster)',
+  'lets skep deploy over them',
   'docker exec -it ',
   'proxyCommand=docker exec -i ',
   'docker node ls -q >/dev/null',

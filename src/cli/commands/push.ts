@@ -1,7 +1,10 @@
 import { EXIT } from '../../base/exit.ts';
+import type { Paths } from '../../model/paths.ts';
 import type { SettingFlags } from '../../spec-files/delivery/settings.ts';
 import type { AddCommand } from '../command.ts';
+import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import type { PushOptions } from '../install/push.ts';
 import { withSettingOptions } from '../install/setting-flags.ts';
 
 interface Flags extends PathFlags, SettingFlags {
@@ -18,17 +21,26 @@ export const addPush: AddCommand = ({ program, context, action }) => {
     .option('--force', 'replace files that were pushed from another directory or computer');
   withPaths(withSettingOptions(command), 'specs', 'state').action(
     action(async (name: string | undefined, flags: Flags) => {
-      const [{ findOnInstance, withServers }, { push }, { readSettings }] = await Promise.all([
-        import('../install/open-servers.ts'),
-        import('../install/push.ts'),
-        import('../../spec-files/delivery/settings.ts'),
-      ]);
-      const paths = pathsOf(flags, context);
+      const { readSettings } = await import('../../spec-files/delivery/settings.ts');
       const options = { settings: await readSettings(flags, context.cwd), force: flags.force === true };
-      const located = await findOnInstance(name, paths, context);
-      if (located) return (await import('../aws/push.ts')).pushToInstance(located, options, paths, context);
-      const isComplete = await withServers(name, paths, context, (opened) => push(opened, options, paths, context));
-      return isComplete ? EXIT.success : EXIT.failure;
+      return pushCluster(name, options, pathsOf(flags, context), context);
     }),
   );
 };
+
+/** Returns the exit code. */
+export async function pushCluster(
+  name: string | undefined,
+  options: PushOptions,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  const [{ findOnInstance, withServers }, { push }] = await Promise.all([
+    import('../install/open-servers.ts'),
+    import('../install/push.ts'),
+  ]);
+  const located = await findOnInstance(name, paths, context);
+  if (located) return (await import('../aws/push.ts')).pushToInstance(located, options, paths, context);
+  const isComplete = await withServers(name, paths, context, (opened) => push(opened, options, paths, context));
+  return isComplete ? EXIT.success : EXIT.failure;
+}

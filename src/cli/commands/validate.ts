@@ -1,4 +1,4 @@
-import { dirname, resolve, sep } from 'node:path';
+import { dirname, relative, resolve, sep } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import { EXIT } from '../../base/exit.ts';
 import { readWithin } from '../../base/read-within.ts';
@@ -114,29 +114,40 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
   const ref = { cluster: name as ClusterName, spec, path: located.file.path };
   const stacks = await readDeclaredStacks(ref, {}, root, context);
   /**
-   * Stacks whose env file is missing and ignored by git. The controller gets that file by other means, so its absence
-   * in CI is not an error.
+   * Stack → what it needs that is missing and ignored by git. The controller gets such a file by other means, so its
+   * absence in CI is not an error.
    */
-  const unchecked = new Set<string>();
+  const unchecked = new Map<string, string>();
+  const formatFindings = new Map<string, CheckResult>();
+  const { checkFormat } = await import('../../spec-files/check-format.ts');
+  const directory = dirname(located.file.path);
   for (const { name: stack, desired } of stacks) {
-    const env = spec.spec.stacks.find((declaration) => declaration.name === stack)?.env;
-    if (desired?.isEnvMissing && env && (await isIgnored(dirname(located.file.path), env, context)))
-      unchecked.add(stack);
+    const declaration = spec.spec.stacks.find((candidate) => candidate.name === stack);
+    if (!declaration) continue;
+    const missing = desired?.isEnvMissing ? [declaration.env ?? ''] : (desired?.missingFiles ?? []);
+    const ignored = await Promise.all(missing.map((file) => isIgnored(directory, file, context)));
+    if (missing.length > 0 && ignored.every(Boolean))
+      unchecked.set(stack, desired?.isEnvMissing ? 'the env file' : relative(directory, missing[0] ?? ''));
+    const isRejected = desired?.ok === false && desired.problem !== NO_CLIENT && !desired.isEnvMissing;
+    formatFindings.set(stack, await checkFormat(declaration, { directory, root, isRejected }, context));
   }
   const withLocation = (stack: string, text: string): string =>
     printable(`${locateStack(located, stack)}:1: stack ${stack}: ${text}`);
   return {
-    errors: stacks.flatMap(({ name: stack, desired }) =>
-      desired?.ok === false && desired.problem !== NO_CLIENT && !unchecked.has(stack)
-        ? withLocation(stack, desired.problem)
-        : [],
-    ),
+    errors: stacks.flatMap(({ name: stack, desired }) => {
+      const isFailed = desired?.ok === false && desired.problem !== NO_CLIENT && !unchecked.has(stack);
+      const errors = [
+        ...(isFailed ? (desired.errors ?? [desired.problem]) : []),
+        ...(formatFindings.get(stack)?.errors ?? []),
+      ];
+      return errors.map((error) => withLocation(stack, error));
+    }),
     warnings: stacks.flatMap(({ name: stack, desired, notices = [], updateGaps: [gap, ...remediations] = [] }) => [
-      ...notices.map((notice) => withLocation(stack, notice)),
+      ...[...notices, ...(formatFindings.get(stack)?.warnings ?? [])].map((notice) => withLocation(stack, notice)),
       ...(gap === undefined ? [] : [[withLocation(stack, gap), ...remediations.map(printable)].join('\n')]),
       ...(desired?.ok === false && desired.problem === NO_CLIENT ? [NO_CLIENT_WARNING] : []),
       ...(unchecked.has(stack)
-        ? [withLocation(stack, 'not checked: the env file is ignored by git and missing here')]
+        ? [withLocation(stack, `not checked: ${unchecked.get(stack)} is ignored by git and missing here`)]
         : []),
     ]),
   };

@@ -128,7 +128,7 @@ async function fileTargets(flags: Flags, context: CliContext): Promise<readonly 
 }
 
 /** If the specs directory has the cluster's spec, the target is exactly that version. */
-async function nameTarget(
+export async function nameTarget(
   name: string,
   flags: Flags,
   { specs, status }: Paths,

@@ -38,7 +38,7 @@ async function declaredNames(
   if (kind === 'pool') return ['managers', ...spec.workers.map(({ name }) => name)];
   if (kind === 'node') return (spec.hosts?.machines ?? []).map(({ name }) => name);
   const { readComposeServices } = await import('../../spec-files/set-image/compose-services.ts');
-  return (await readComposeServices(place)).map(({ name }) => name);
+  return (await readComposeServices(place, paths.specs)).map(({ name }) => name);
 }
 
 async function readSpecs({ specs }: Paths) {

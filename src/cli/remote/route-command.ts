@@ -23,11 +23,12 @@ const UNROUTED = ['run', 'install', 'uninstall', 'push', 'web', 'release', 'crea
 const LOCAL = [
   ...['status', 'ls', 'wait', 'plan'],
   ...['exec', 'logs', 'forward', 'docker', 'connect', 'doctor'],
-  ...['adopt', 'trust', 'scale', 'update', 'up'],
+  ...['adopt', 'trust', 'scale', 'update', 'up', 'deploy'],
 ];
 
 /** These write to the specs directory, which on a manager is a snapshot that the next push or failover replaces. */
 const EDITING = [
+  'deploy',
   'set-image',
   'scale',
   'update',
@@ -93,7 +94,7 @@ export async function routeCommand(
     await assertNotMisrouted(first, paths, context);
   if (NEEDS_CURRENT_STATUS.includes(name))
     await checkStatusIsCurrent(typeof first === 'string' ? first : undefined, installed, paths, context);
-  const isCurrent = !isLocal || NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true;
+  const isCurrent = !isLocal || NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true || name === 'deploy';
   const runOn = (directory: string): Promise<number> => {
     command.setOptionValue('status', directory);
     return run();

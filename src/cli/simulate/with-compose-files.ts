@@ -1,5 +1,6 @@
 import { dirname, sep } from 'node:path';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { orderOf } from '../../model/cluster-spec/stacks-schema.ts';
 import type { CliContext } from '../context.ts';
 
 interface InlinedSpec {
@@ -26,7 +27,7 @@ export async function withComposeFiles(spec: ClusterSpec, specPath: string, cont
       const rendered = await renderer.render(stack.name, stack, specPath, signal);
       if (!rendered.ok) return { why: `stack ${stack.name} is skipped: ${rendered.problem}` };
       const { services } = rendered.value.file;
-      return { stack: { ...stack, compose: [JSON.stringify({ services })], env: null } };
+      return { stack: { ...stack, compose: [JSON.stringify({ services })], env: null, order: orderOf(stack) } };
     }),
   );
   const inlined = results.flatMap(({ stack }) => stack ?? []);

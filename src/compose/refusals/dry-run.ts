@@ -13,6 +13,7 @@ const MAX_DRY_RUNS = 10;
 /**
  * Finds errors that the Docker CLI reports at deploy time but `docker stack config` misses, by deploying to a fake
  * empty swarm. Other errors, such as an unreachable socket, say nothing about the files and are ignored.
+ * @param isUnchecked true if `docker stack config` has not seen the file, whose schema errors then count too
  */
 export async function dryRunErrors(
   stack: string,
@@ -20,6 +21,7 @@ export async function dryRunErrors(
   run: RunProgram,
   signal: AbortSignal,
   onService?: (spec: unknown) => void,
+  isUnchecked = false,
 ): Promise<readonly StackFileError[]> {
   // The content of configs and secrets is irrelevant here, and may be sensitive.
   const withEmptyFiles = await withFiles(file, async () => '/dev/null');
@@ -34,6 +36,9 @@ export async function dryRunErrors(
       const input = fileToDeploy(stack, { ...withEmptyFiles, services }, {}, names);
       const { code, stderr = '' } = await run('docker', args, { env: {}, input, limitMs: TIMEOUT_MS }, signal);
       const [, key = '', message = ''] = SERVICE_ERROR.exec(stderr) ?? [];
+      const [schemaError, path = ''] = (isUnchecked && code !== 0 && SCHEMA_ERROR.exec(stderr)) || [];
+      if (schemaError)
+        errors.push({ path: path.split('.'), message: `docker rejects the translated file: ${schemaError}` });
       if (code === 0 || !Object.hasOwn(services, key)) break;
       errors.push({
         ...locationOfError(message),
@@ -49,6 +54,7 @@ export async function dryRunErrors(
   return errors;
 }
 
+const SCHEMA_ERROR = /^((?:services|networks|volumes|configs|secrets)\.\S+) .+$|^.*(?:error\(s\) decoding|yaml: ).*$/m;
 const SERVICE_ERROR = /^(?:service|invalid image reference for service) ([^\s:]+): (.+)$/m;
 
 /** Maps the CLI's error message to a location within the service. */

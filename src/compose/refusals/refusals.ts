@@ -9,6 +9,7 @@ import { stackErrors } from './stack-rules.ts';
  * Finds everything that Docker would reject when deploying the stack. Docker itself stops at the first error and leaves
  * the stack partly updated. Without the Docker CLI, only server-side errors are found.
  * @param onService receives the spec that the CLI generates for each service
+ * @param isUnchecked true if `docker stack config` has not seen the file
  */
 export async function validateStack(
   stack: string,
@@ -17,15 +18,18 @@ export async function validateStack(
   run: RunProgram,
   signal: AbortSignal,
   onService?: (spec: unknown) => void,
+  isUnchecked = false,
 ): Promise<readonly StackFileError[]> {
   const staticErrors = [...stackErrors(stack, file, sizes)];
   // Skip services that already have errors, which the CLI would only repeat.
   const invalidServices = new Set(staticErrors.flatMap(({ path: [kind, key] }) => (kind === 'services' ? key : [])));
   const services = Object.fromEntries(Object.entries(file.services).filter(([key]) => !invalidServices.has(key)));
-  const cliErrors = await dryRunErrors(stack, { ...file, services }, run, signal, onService).catch((error) => {
-    if (isNoClient(error)) return [];
-    throw error;
-  });
+  const cliErrors = await dryRunErrors(stack, { ...file, services }, run, signal, onService, isUnchecked).catch(
+    (error) => {
+      if (isNoClient(error)) return [];
+      throw error;
+    },
+  );
   return [...staticErrors, ...cliErrors];
 }
 

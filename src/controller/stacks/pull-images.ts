@@ -11,6 +11,7 @@ import { describeProblem } from '../../model/problem.ts';
 import type { ImagePull, PulledImages } from '../../model/stack.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
+import { findMissingBind } from './missing-bind.ts';
 import { type Logins, loginFor, registryOf } from './registry/registry-logins.ts';
 
 /** Has nodes pull a deployment's images through their own engines, with their own mirrors and certificates. */
@@ -39,7 +40,8 @@ interface PullOptions {
   readonly limitMs: number;
 }
 
-type Outcome = { readonly image: ApiImage } | Pick<PulledImages['failures'][number], 'problem' | 'isUnknown'>;
+type Failure = Pick<PulledImages['failures'][number], 'problem' | 'isUnknown'>;
+type Outcome = { readonly image: ApiImage } | Failure;
 
 export async function pullImages(
   pulls: readonly ImagePull[],
@@ -53,11 +55,14 @@ export async function pullImages(
   await mapLimit([...nodes.values()], MAX_PARALLEL_NODES, async ({ machine, hostname, arch }) => {
     const engine = engineOf(machine, options);
     const outcomes = new Map<string, Promise<Outcome>>();
-    async function check({ service, image, current }: ImagePull): Promise<void> {
+    async function check({ service, image, current, binds }: ImagePull): Promise<void> {
       const started = outcomes.get(image) ?? provideImage(engine, image, arch, options, signal);
       outcomes.set(image, started);
       const outcome = await started;
       if (!('image' in outcome)) return void failures.push({ service, hostname, ...outcome });
+      const bindFailure = binds && (await checkBinds(engine, image, binds, signal));
+      if (bindFailure) failures.push({ service, hostname, ...bindFailure });
+      if (bindFailure && !bindFailure.isUnknown) return;
       successes.push({ service, hostname });
       const running = current === undefined ? undefined : await inspect(engine, current, signal).catch(() => undefined);
       env[service] = {
@@ -114,6 +119,17 @@ async function provideImage(
     return { problem: oneLine((error as Error).message), ...(!isRejected && { isUnknown: true }) };
   }
 }
+
+const checkBinds = (
+  engine: Engine,
+  image: string,
+  binds: readonly string[],
+  signal: AbortSignal,
+): Promise<Failure | null> =>
+  findMissingBind(engine, image, binds, signal).then(
+    (missing) => (missing === null ? null : { problem: `the node has no ${missing}, which the service binds` }),
+    (error: Error) => ({ problem: `cannot check its binds: ${oneLine(error.message)}`, isUnknown: true }),
+  );
 
 const describePullError = (error: Error): string =>
   error instanceof RequestTimeoutError ? `the pull timed out: ${error.message}` : oneLine(error.message);

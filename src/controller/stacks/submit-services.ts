@@ -39,7 +39,7 @@ export async function submitServices(
   const before = await render();
   if (!before.ok) return failed(before.problem);
   const rendered = before.value;
-  const file = await withDecryptedCopies(rendered.file, tempDir, decrypt, signal);
+  const file = await withDecryptedCopies(rendered, tempDir, decrypt, signal);
   // The copies match the hash only if the files are still the same.
   const after = await render();
   if (!after.ok) return failed(after.problem);
@@ -103,7 +103,7 @@ export async function submitServices(
 
 /** The Docker CLI reads configs and secrets from files. Creates decrypted copies that only skep can read. */
 async function withDecryptedCopies(
-  file: StackFile,
+  { file, generated }: RenderedStack,
   directory: string,
   decrypt: DecryptFile,
   signal: AbortSignal,
@@ -111,8 +111,10 @@ async function withDecryptedCopies(
   let count = 0;
   return withFiles(file, async (path) => {
     const copy = join(directory, String(count++));
-    const bytes = await readFile(path);
-    await writeFile(copy, isSopsEncrypted(bytes) ? await decrypt(path, signal) : bytes, { mode: 0o600 });
+    const bytes = generated?.get(path) ?? (await readFile(path));
+    await writeFile(copy, !generated?.has(path) && isSopsEncrypted(bytes) ? await decrypt(path, signal) : bytes, {
+      mode: 0o600,
+    });
     return copy;
   });
 }

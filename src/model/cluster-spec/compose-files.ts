@@ -6,7 +6,10 @@ interface SpecFile {
   readonly documents: readonly ParsedDocument[];
 }
 
-/** Drops the non-ClusterSpec documents in Compose files that a spec references, since they are expected there. */
+/**
+ * Drops the non-ClusterSpec documents in Compose files that a spec references, and anywhere in the directory of a Compose
+ * project, since they are expected there.
+ */
 export function withoutComposeFiles<F>(
   files: readonly F[],
   read: (file: F) => SpecFile,
@@ -14,10 +17,12 @@ export function withoutComposeFiles<F>(
 ): readonly F[] {
   const referenced = new Set(files.flatMap((file) => composeFilesOf(read(file))));
   if (referenced.size === 0) return files;
+  const projects = files.flatMap((file) => projectDirectoriesOf(read(file)));
   return files.map((file) => {
     const { path, documents } = read(file);
     const specDocuments = documents.filter(({ kind }) => kind !== 'other');
-    return referenced.has(path) && specDocuments.length < documents.length ? withDocuments(file, specDocuments) : file;
+    const isExpected = referenced.has(path) || projects.some((prefix) => path.startsWith(prefix));
+    return isExpected && specDocuments.length < documents.length ? withDocuments(file, specDocuments) : file;
   });
 }
 
@@ -25,6 +30,14 @@ const composeFilesOf = ({ path, documents }: SpecFile): readonly string[] =>
   documents.flatMap(({ spec }) =>
     (spec?.spec.stacks ?? []).flatMap(({ compose }) =>
       compose.map((composePath) => resolveRelativeTo(path, composePath)),
+    ),
+  );
+
+/** Each ends with a slash, or is empty. */
+const projectDirectoriesOf = ({ path, documents }: SpecFile): readonly string[] =>
+  documents.flatMap(({ spec }) =>
+    (spec?.spec.stacks ?? []).flatMap(({ format, compose: [first = ''] }) =>
+      format === 'Compose' ? resolveRelativeTo(path, first).replace(/[^/]*$/, '') : [],
     ),
   );
 

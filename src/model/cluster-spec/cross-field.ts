@@ -29,6 +29,7 @@ export function validateAcrossFields(root: Located, reportAt: ReportErrorAt): vo
   validateRanges(root, reportAt);
   validateRolloutLimits(root, reportAt);
   validateStackOrder(root, reportAt);
+  validateStackFormat(root, reportAt);
 }
 
 function validateCare(root: Located, provider: ProviderKind, reportAt: ReportErrorAt): void {
@@ -65,6 +66,14 @@ function validateStackOrder(root: Located, reportAt: ReportErrorAt): void {
       if (earlierStacks.includes(text)) reportAt(itemPath, `duplicate ${JSON.stringify(text)}`);
       earlierStacks.push(text);
     }
+  }
+}
+
+function validateStackFormat(root: Located, reportAt: ReportErrorAt): void {
+  for (const path of pathsAt(root, ['spec', 'stacks'])) {
+    if (textsAt(root, [...path, 'format']).some(({ text }) => text === 'Compose')) continue;
+    for (const field of ['profiles', 'data'])
+      if (pathsAt(root, [...path, field]).length > 0) reportAt([...path, field], 'requires format: Compose');
   }
 }
 

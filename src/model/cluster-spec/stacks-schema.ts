@@ -14,12 +14,29 @@ export const stacksSchema = z.array(
       .string()
       .regex(STACK_NAME, '1–40 letters, digits, - and _, beginning and ending with a letter or digit')
       .describe('As in `docker stack ls`. Renaming creates a new stack'),
+    format: z
+      .enum(['Stack', 'Compose'])
+      .optional()
+      .describe(
+        'Stack (the default): the files mean what they do to `docker stack deploy`. Compose: they mean what they do to `docker compose up`',
+      ),
     compose: z
       .array(file())
       .min(1)
       .meta({ examples: [['stacks/shop/compose.yaml']] })
       .describe('Compose files, relative to this file. Later ones override earlier ones'),
     env: file().nullable().default(null).describe('File with variable values for the Compose files'),
+    profiles: z
+      .array(z.string().min(1))
+      .optional()
+      .describe('With `format: Compose`: the profiles to enable. Default: `COMPOSE_PROFILES` in `env`'),
+    data: z
+      .array(file())
+      .optional()
+      .meta({ examples: [['./volumes']] })
+      .describe(
+        'With `format: Compose`: relative binds at or under these paths become volumes. Paths are relative to the first Compose file',
+      ),
     after: z
       .array(z.string().min(1))
       .default([])
@@ -28,7 +45,7 @@ export const stacksSchema = z.array(
       .enum(['Parallel', 'DependsOn'])
       .optional()
       .describe(
-        'Parallel (the default): update all services at once. DependsOn: update a service once those in its depends_on are healthy or complete',
+        'Parallel: update all services at once. DependsOn: update a service once those in its depends_on are healthy or complete. Default: DependsOn with `format: Compose`, otherwise Parallel',
       ),
     registryAuth: z
       .boolean()
@@ -61,3 +78,6 @@ export const stacksSchema = z.array(
 );
 
 export type StackDeclaration = z.output<typeof stacksSchema>[number];
+
+export const orderOf = ({ order, format }: Pick<StackDeclaration, 'order' | 'format'>): 'Parallel' | 'DependsOn' =>
+  order ?? (format === 'Compose' ? 'DependsOn' : 'Parallel');

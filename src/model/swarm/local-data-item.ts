@@ -16,6 +16,17 @@ export const localDataItemSchema = z.object({
    * a `container`, and by older agents.
    */
   writers: z.exactOptional(z.array(z.string()).readonly()),
+  /** For a container or volume that Docker Compose created. Omitted by older agents. */
+  compose: z.exactOptional(
+    z.object({
+      project: z.string(),
+      /** The service or volume in the project's file. */
+      key: z.string(),
+      isRunning: z.exactOptional(z.boolean()),
+      /** A container's writable volumes and host directories. */
+      mounts: z.exactOptional(z.array(z.object({ source: z.string(), target: z.string() })).readonly()),
+    }),
+  ),
 });
 export type LocalDataItem = Readonly<z.output<typeof localDataItemSchema>>;
 

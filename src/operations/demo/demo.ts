@@ -136,7 +136,8 @@ async function demoText(environment: DemoEnvironment, stacks: readonly DemoStack
       ? { backups: BACKUPS, engine: { version: DOCKER_VERSIONS.before } }
       : { local: { image: environment.image, ...environment.local } };
   const extraYaml = stringify(fields, { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
-  const stackYaml = ({ name, path }: DemoStack): string => `    - name: ${name}\n      compose: [${path}]\n`;
+  const stackYaml = ({ name, path }: DemoStack): string =>
+    `    - name: ${name}\n      format: Compose\n      compose: [${path}]\n`;
   return `# skep wrote this example because the directory was empty. Edit it, and skep applies the change.
 apiVersion: skep/v1alpha1
 kind: ClusterSpec

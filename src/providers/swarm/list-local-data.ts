@@ -25,6 +25,7 @@ interface MountRow {
   /** The name of a volume. */
   readonly Name?: string;
   readonly Source?: string;
+  readonly Destination?: string;
   readonly RW: boolean;
 }
 
@@ -95,7 +96,7 @@ const ORDER = ['volume', 'folder', 'container', 'free'] satisfies LocalDataItem[
  */
 const volumeItem = ({ Name, Driver, Scope, Labels, Options }: VolumeRow): LocalDataItem => {
   const isLocal = Driver === 'local' ? isLocalVolume(Driver, Options) : Scope === 'local';
-  return { kind: isLocal && !isDiscarded(Labels) ? 'volume' : 'free', name: Name };
+  return { kind: isLocal && !isDiscarded(Labels) ? 'volume' : 'free', name: Name, ...composeOf(Labels, 'volume') };
 };
 
 /** Includes exited tasks, because their bind-mounted directories still exist. */
@@ -105,7 +106,21 @@ function containerItems({ Id, Names, Labels, State, Mounts }: ContainerRow): rea
     return writable.filter(isFolder).map(({ Source = '' }) => ({ kind: 'folder', name: Source }));
   const isRunning = RUNNING_STATES.includes(State);
   if (isDiscarded(Labels) || !(isRunning || writable.length > 0)) return [];
-  return [{ kind: 'container', name: (Names?.[0] ?? Id).replace(/^\//, '') }];
+  const mounts = writable.map(({ Name, Source = '', Destination = '' }) => ({
+    source: Name || Source,
+    target: Destination,
+  }));
+  const name = (Names?.[0] ?? Id).replace(/^\//, '');
+  return [{ kind: 'container', name, ...composeOf(Labels, 'service', { isRunning, mounts }) }];
+}
+
+function composeOf(
+  labels: ContainerRow['Labels'],
+  kind: 'service' | 'volume',
+  details = {},
+): Pick<LocalDataItem, 'compose'> {
+  const [project, key] = ['project', kind].map((name) => labels?.[`com.docker.compose.${name}`]);
+  return project && key ? { compose: { project, key, ...details } } : {};
 }
 
 const isFolder = ({ Type, Source }: MountRow): boolean => Type === 'bind' && isLocalFolder(Source ?? '');

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
+import { diskEntries, memoryEntries, type ReadEntry, withFallback } from '../../compose/project/entries.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { Files } from '../../model/installed/file-set.ts';
@@ -42,13 +43,23 @@ export const usesSops = (files: Files): boolean =>
  */
 export function collectClusterFiles(located: LocatedSpec, specs: string, fallback: Files = {}): ClusterFiles {
   const isInside = (path: string): boolean => path.startsWith(specs + sep);
-  const referenced = referencedFilesOf(located, (path) => {
+  const read = (path: string): string => {
     const bytes = isInside(path) ? readIfExists(path) : null;
     return bytes ? decodeText(bytes) : decodeFile(fallback[projectPath(specs, path)]);
+  };
+  const entries = withFallback(diskEntries(specs), entriesIn(fallback, specs));
+  const refusals = new Map<string, string>();
+  const referenced = referencedFilesOf(located, read, (path) => {
+    const entry = entries(path);
+    if (entry.kind === 'refused') refusals.set(path, `${path} ${entry.reason}`);
+    return entry;
   });
   const outside = referenced.filter((path) => !isInside(path));
   if (outside.length > 0)
     throw badInput(`${located.file.shown} refers to files outside of ${specs}: ${outside.join(', ')}`);
+  // Leaving such a file out would deploy its directory without it.
+  const refused = referenced.flatMap((path) => refusals.get(path) ?? []);
+  if (refused.length > 0) throw badInput(`${located.file.shown} refers to unusable files: ${refused.join('; ')}`);
   const files = { [projectPath(specs, located.file.path)]: encodeFile(ownDocumentOf(located)) };
   const missing: string[] = [];
   for (const path of referenced) {
@@ -57,6 +68,14 @@ export function collectClusterFiles(located: LocatedSpec, specs: string, fallbac
     else files[projectPath(specs, path)] ??= encodeFile(bytes);
   }
   return { files, missing };
+}
+
+/** The project files of a file set, as if they were in the directory `root`. */
+function entriesIn(files: Files, root: string): ReadEntry {
+  const project = Object.entries(filterFiles(files, isProjectPath));
+  return memoryEntries(
+    new Map(project.map(([path, content]) => [join(root, specsPath(path)), Buffer.from(content, 'base64')])),
+  );
 }
 
 /** The paths that the cluster's spec in a file set refers to. */
@@ -70,7 +89,9 @@ export function referencedPathsIn(files: Files, cluster: string): readonly strin
     const file = { path, shown, text, ...parseFile(shown, text) };
     return file.documents
       .filter((document) => document.name === cluster)
-      .flatMap((document) => referencedFilesOf({ file, document }, read).map((each) => projectPath(root, each)));
+      .flatMap((document) =>
+        referencedFilesOf({ file, document }, read, entriesIn(files, root)).map((each) => projectPath(root, each)),
+      );
   });
 }
 

@@ -5,6 +5,7 @@ import type { Caller } from '../../base/caller.ts';
 import { describeError } from '../../base/events.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { decodeText } from '../../base/text-file.ts';
+import { diskEntries } from '../../compose/project/entries.ts';
 import { realFiles } from '../../controller/loop/file-access.ts';
 import { readCheckout } from '../../controller/loop/git-commit.ts';
 import type { Files } from '../../model/installed/file-set.ts';
@@ -80,7 +81,7 @@ function referencedFiles(located: LocatedSpec, specs: string): Files {
       return null;
     }
   };
-  const paths = referencedFilesOf(located, (path) => decodeText(read(path) ?? Buffer.alloc(0)));
+  const paths = referencedFilesOf(located, (path) => decodeText(read(path) ?? Buffer.alloc(0)), diskEntries(specs));
   return Object.fromEntries(
     paths.flatMap((path) => {
       const bytes = read(path);

@@ -4,6 +4,10 @@ import { parse } from 'yaml';
 import { badInput } from '../../base/exit.ts';
 import { decodeText, isText } from '../../base/text-file.ts';
 import { readCompose } from '../../compose/compose-text.ts';
+import type { Origin } from '../../compose/project/document.ts';
+import { diskEntries } from '../../compose/project/entries.ts';
+import { plainValueOf } from '../../compose/project/source.ts';
+import { type ReadProject, readProject } from '../../compose/read-project.ts';
 import type { WrittenService } from '../../compose/written-fields.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 
@@ -28,21 +32,52 @@ export interface ComposeService {
 export const resolveLinks = (path: string): Promise<string> => realpath(path).catch(() => path);
 
 /** The stacks of a spec, with absolute paths. Empty if the spec has errors. */
-export const stackFilesOf = ({ file, document }: LocatedSpec) =>
-  (document.spec?.spec.stacks ?? []).map(({ name, compose, env }) => ({
-    name,
-    paths: compose.map((path) => resolve(dirname(file.path), path)),
-    envPath: env === null ? null : resolve(dirname(file.path), env),
-  }));
+export const stackFilesOf = ({ file, document }: LocatedSpec, specs: string) =>
+  (document.spec?.spec.stacks ?? []).map((stack) => {
+    const { name, format, compose, env } = stack;
+    const directory = dirname(file.path);
+    const loaded = format === 'Compose' ? readProject(stack, directory, diskEntries(specs)) : null;
+    const paths = loaded
+      ? [...loaded.files].flatMap(([path, { role }]) => (role === 'compose' ? path : []))
+      : compose.map((path) => resolve(directory, path));
+    return { name, paths, envPath: env === null ? null : resolve(directory, env), loaded };
+  });
+
+/** What a service inherits with `extends` counts as written in the service itself, so that an edit leaves the base alone. */
+function servicesOfProject(
+  stack: string,
+  { project, files, errors }: ReadProject,
+  envPath: string | null,
+): readonly ComposeService[] {
+  if (project.services.size === 0) throw badInput([...errors].join('\n'));
+  const writtenOf = ({ node }: Origin) => (plainValueOf(node) ?? {}) as WrittenService;
+  const sectionOf = (items: ReadonlyMap<string, { readonly origins: readonly Origin[] }>) =>
+    Object.fromEntries([...items].map(([key, { origins }]) => [key, origins.map(writtenOf)]));
+  const { volumes, networks, configs, secrets, directory } = project;
+  const definitions = {
+    volumes: sectionOf(volumes),
+    networks: sectionOf(networks),
+    configs: sectionOf(configs),
+    secrets: sectionOf(secrets),
+  };
+  return [...project.services].flatMap(([key, { origins }]) =>
+    origins.map((origin, i) => {
+      const { path } = origins.slice(i).find(({ isBase }) => !isBase) ?? origin;
+      const text = decodeText(files.get(path)?.bytes ?? Buffer.alloc(0));
+      return { name: `${stack}_${key}`, key, written: writtenOf(origin), definitions, directory, path, text, envPath };
+    }),
+  );
+}
 
 /**
  * Reads the services of a spec's stacks without the docker client. A service has one entry for each file that mentions
  * it, in the order in which Docker merges the files.
  */
-export async function readComposeServices(place: LocatedSpec): Promise<readonly ComposeService[]> {
+export async function readComposeServices(place: LocatedSpec, specs: string): Promise<readonly ComposeService[]> {
   const services: ComposeService[] = [];
-  for (const { name: stack, paths, envPath } of stackFilesOf(place))
-    for (const path of paths) {
+  for (const { name: stack, paths, envPath, loaded } of stackFilesOf(place, specs)) {
+    if (loaded) services.push(...servicesOfProject(stack, loaded, envPath));
+    for (const path of loaded ? [] : paths) {
       const bytes = await readFile(path).catch((error: Error) => {
         throw badInput(`cannot read a compose file of stack ${stack}: ${error.message}`);
       });
@@ -62,5 +97,6 @@ export async function readComposeServices(place: LocatedSpec): Promise<readonly 
       };
       services.push(...all.map(([key, written]) => ({ name: `${stack}_${key}`, key, written, ...file })));
     }
+  }
   return services;
 }

@@ -13,7 +13,7 @@ export interface VariableReference {
   readonly ignoresEmpty: boolean;
 }
 
-const REFERENCE = /\$\$|\$(?:([_a-z]\w*)|\{([_a-z]\w*)(?:(:?)([-?])([^}]*))?\})/gi;
+const REFERENCE = /\$\$|\$(?:([_a-z]\w*)|\{([_a-z]\w*)(?:(:?)([-?])((?:[^{}]|\{[^{}]*\})*))?\})/gi;
 
 export const referencesIn = (template: string): readonly VariableReference[] =>
   [...template.matchAll(REFERENCE)].flatMap(({ 0: whole, 1: bare, 2: braced, 3: colon, 4: sign, 5: word, index }) => {
@@ -26,7 +26,7 @@ export function interpolate(template: string, values: Values): string {
   return referencesIn(template).reduceRight((text, { name, start, end, fallback, ignoresEmpty }) => {
     const value = values[name];
     const isUnset = value === undefined || (ignoresEmpty && value === '');
-    return text.slice(0, start) + (isUnset ? (fallback ?? '') : value) + text.slice(end);
+    return text.slice(0, start) + (isUnset ? interpolate(fallback ?? '', values) : value) + text.slice(end);
   }, template);
 }
 

@@ -40,7 +40,7 @@ export async function setImage(
     throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(place.file.path)}`);
   const { before, file, envPath, variable, sideEffects } = await planImageEdit(
     cluster,
-    await readComposeServices(place),
+    await readComposeServices(place, paths.specs),
     service,
     image,
   );
@@ -77,7 +77,7 @@ async function stacksUsing(path: string, { specs }: Paths): Promise<readonly str
   const target = await resolveLinks(path);
   const users = new Set<string>();
   for (const place of allLocatedSpecs(await readSpecDirectory(specs)))
-    for (const { name, paths, envPath } of stackFilesOf(place)) {
+    for (const { name, paths, envPath } of stackFilesOf(place, specs)) {
       if (envPath !== null && (await resolveLinks(envPath)) === target) users.add(`cluster ${place.document.name}`);
       if ((await Promise.all(paths.map(resolveLinks))).includes(target))
         users.add(`stack ${name} of ${place.document.name}`);

@@ -85,6 +85,7 @@ describe('the demo', () => {
           settle: 5s # the default is 30s
         stacks:
           - name: shop
+            format: Compose
             compose: [stacks/shop/compose.yaml]
         local:
           image: docker:28-dind

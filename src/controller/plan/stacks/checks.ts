@@ -7,6 +7,7 @@ import { confirmation } from '../confirmation.ts';
 import type { Stage } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { parseImageReference } from './comparison.ts';
+import { composeHold } from './compose-holds.ts';
 import { servicesOf } from './differences.ts';
 import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
 import { explainTaskError } from './health.ts';
@@ -32,6 +33,8 @@ export type CheckResult =
 /** @param reason what the deployment changes */
 export function checkDeployment(stack: StackSituation, previous: StackRecord | undefined, reason: string): CheckResult {
   const { observed, declared, desired, liveServices, situation } = stack;
+  const hold = composeHold(stack, previous);
+  if (hold) return { plan: hold };
   const { hash } = desired;
   const { check } = previous ?? {};
   // `registryAuth` is not part of the hash, but it changes what the nodes can pull.

@@ -7,6 +7,7 @@ import { HOLD_BACK, intentOf } from '../nodes.ts';
 import { canScaleUpFor, registryArch } from '../pools/pending-tasks.ts';
 import { wasDeployedWith } from './baseline.ts';
 import { declaredImage, imageDifference } from './comparison.ts';
+import { newBindsOf } from './new-binds.ts';
 import type { StackSituation } from './verdict.ts';
 
 /** The nodes on which the new version of a service could run. */
@@ -32,7 +33,13 @@ export function imagePullsOf(services: readonly DesiredService[], stack: StackSi
   return services.flatMap((declared) => {
     const service = liveServiceOf(declared, stack);
     if (!declared.image || declared.isIdle) return [];
-    if (service && (wasDeployedWith(declared, service, stack) || !imageDifference(declared, service, stack))) return [];
+    const binds = newBindsOf(declared, service);
+    if (
+      service &&
+      binds.length === 0 &&
+      (wasDeployedWith(declared, service, stack) || !imageDifference(declared, service, stack))
+    )
+      return [];
     const { members } = candidatesFor(declared, stack);
     const nodes = stack.situation.nodes.flatMap(({ machine, member }) =>
       member && members.some(({ id }) => id === member.id) && isAllowed(declared, member)
@@ -41,7 +48,13 @@ export function imagePullsOf(services: readonly DesiredService[], stack: StackSi
     );
     const digest = service?.deployment?.spec?.digest;
     const current = service?.image && (digest ? `${service.image}@${digest}` : service.image);
-    return { service: declared.name, image: declaredImage(declared, stack), ...(current && { current }), nodes };
+    return {
+      service: declared.name,
+      image: declaredImage(declared, stack),
+      ...(current && { current }),
+      ...(binds.length > 0 && { binds }),
+      nodes,
+    };
   });
 }
 

@@ -1,4 +1,5 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { orderOf } from '../../../model/cluster-spec/stacks-schema.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { type DesiredService, requiredPortsOf } from '../../../model/stack.ts';
 import type { DeploymentAttempt, StackRecord } from '../../../model/stack-record.ts';
@@ -19,7 +20,7 @@ import { emptyRecord, retryRequestedAt, type StackPlan, type StackSituation } fr
  * indirect, are healthy or complete.
  */
 
-export const isOrdered = ({ declared }: StackSituation): boolean => declared.order === 'DependsOn';
+export const isOrdered = ({ declared }: StackSituation): boolean => orderOf(declared) === 'DependsOn';
 
 /** The attempt to deploy the current files, if it has started. */
 export const attemptOf = (

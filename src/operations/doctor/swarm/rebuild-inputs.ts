@@ -36,9 +36,9 @@ export async function readRebuildInputs(
       unread.push(`stack ${stack.name}: ${rendered.problem}`);
       continue;
     }
-    const { file } = rendered.value;
+    const { file, sourceFiles } = rendered.value;
     const base = dirname(resolve(directory, stack.compose[0] ?? ''));
-    files.push(...filesIn(file), ...envFilesIn(file).map((envFile) => resolve(base, envFile)));
+    files.push(...(sourceFiles ?? filesIn(file)), ...envFilesIn(file).map((envFile) => resolve(base, envFile)));
     external.push(...externalIn('secret', file.secrets), ...externalIn('config', file.configs));
   }
   const names = [...new Set(files.map((file) => relative(directory, resolve(directory, file))))].sort();

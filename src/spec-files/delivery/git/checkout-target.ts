@@ -6,6 +6,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { badInput, CliError } from '../../../base/exit.ts';
 import { runGit } from '../../../base/git.ts';
 import { decodeText } from '../../../base/text-file.ts';
+import { diskEntries, withFallback } from '../../../compose/project/entries.ts';
 import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
 import type { Paths } from '../../../model/paths.ts';
 import type { FollowedBranch } from '../../../model/run-options.ts';
@@ -146,8 +147,9 @@ async function referencedFilesIn(staged: string, live: string): Promise<readonly
       return ''; // the controller reports a file that it cannot read
     }
   };
+  const entries = withFallback(diskEntries(staged), (path) => diskEntries(live)(join(live, relative(staged, path))));
   const files = await readSpecDirectory(staged);
-  const referenced = allLocatedSpecs(files).flatMap((located) => referencedFilesOf(located, read));
+  const referenced = allLocatedSpecs(files).flatMap((located) => referencedFilesOf(located, read, entries));
   return [...new Set([...allLocatedSpecs(files).map(({ file }) => file.path), ...referenced])];
 }
 

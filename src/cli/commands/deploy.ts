@@ -1,0 +1,56 @@
+import { resolve } from 'node:path';
+import type { AddCommand } from '../command.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { parsePositive, timeoutFlag } from '../flags.ts';
+
+interface Flags extends PathFlags {
+  readonly name?: string;
+  readonly file?: readonly string[];
+  readonly env?: string;
+  readonly profile?: readonly string[];
+  readonly data?: readonly string[];
+  readonly open?: readonly number[];
+  readonly empty?: true;
+  readonly yes?: true;
+  readonly force?: true;
+  readonly timeout: number;
+}
+
+const collect = (value: string, previous: readonly string[] = []): readonly string[] => [...previous, value];
+
+export const addDeploy: AddCommand = ({ program, context, action }) => {
+  const command = program
+    .command('deploy')
+    .description(
+      "Run a Compose project on a cluster. Copies its files into the specs directory, adds it to the cluster's spec, and waits until it is healthy. Run it again to deploy changes. Never commits.",
+    )
+    .argument('<name>', 'the cluster')
+    .argument('[directory]', "the project's directory", '.')
+    .option('--name <stack>', "the stack's name (default: Compose's project name)")
+    .option('-f, --file <file>', "a Compose file, relative to the project's directory; may be repeated", collect)
+    // Node.js takes --env-file for itself, wherever it is on the command line.
+    .option('--env <file>', "the file with variables, relative to the project's directory (default: .env)")
+    .option('--profile <profile>', 'enable a profile; may be repeated', collect)
+    .option('--data <path>', 'a relative bind that holds data, and becomes a volume; may be repeated', collect)
+    .option('--empty', 'start with empty volumes, although a data directory has files')
+    .option(
+      '--open <port>',
+      'on AWS: open this published port to the internet; may be repeated',
+      (port, previous: readonly number[] = []) => [...previous, parsePositive(port)],
+    )
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--force', 'with --yes: replace files of the copy that have changed since they were copied')
+    .addOption(timeoutFlag('maximum time to wait for the stack'));
+  withPaths(command, 'specs', 'status', 'state').action(
+    action(async (cluster: string, directory: string, flags: Flags) => {
+      const { deploy } = await import('../deploy/deploy.ts');
+      const { name, file: files = [], env: envFile, profile: profiles = [], data = [], open = [] } = flags;
+      const request = {
+        ...{ cluster, directory: resolve(context.cwd, directory), name, files, envFile, profiles, data, open },
+        isEmptyAccepted: flags.empty === true,
+      };
+      const options = { yes: flags.yes === true, force: flags.force === true, timeoutMs: flags.timeout };
+      return deploy(request, options, pathsOf(flags, context), context);
+    }),
+  );
+};

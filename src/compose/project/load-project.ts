@@ -1,0 +1,104 @@
+import { dirname, resolve } from 'node:path';
+import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import type { Item, VariableUse } from './document.ts';
+import { mergeFiles } from './merge-files.ts';
+import type { Reader, Values } from './reader.ts';
+import { type Definition, SECTIONS, type Section, type Service } from './schema.ts';
+import { locateIn } from './source.ts';
+
+/** Loads a project as `docker compose config` does, without a shell environment or the network. Pure. */
+
+export type ProjectDeclaration = Pick<StackDeclaration, 'name' | 'compose' | 'env' | 'profiles' | 'data'>;
+
+type Items<T> = ReadonlyMap<string, Item<T>>;
+
+export interface Project {
+  /** The top-level `name`, or `COMPOSE_PROJECT_NAME` from the env file. */
+  readonly name: string | null;
+  /** The directory of the first Compose file. */
+  readonly directory: string;
+  readonly values: Values;
+  /** The active services, with the values of their `env_file` and `label_file`. */
+  readonly services: Items<Service>;
+  readonly networks: Items<Definition<'networks'>>;
+  readonly volumes: Items<Definition<'volumes'>>;
+  readonly configs: Items<Definition<'configs'>>;
+  readonly secrets: Items<Definition<'secrets'>>;
+  /** `file:line:column` of a path such as `['services', 'web', 'ports']`. `word` selects an item of a list. */
+  locate(path: readonly string[], word?: string): string;
+}
+
+/**
+ * Errors, warnings and the files that were read go to `reader`. After an error, the project has what could be loaded.
+ * @param directory the directory of the cluster spec
+ */
+export function loadProject(declaration: ProjectDeclaration, directory: string, reader: Reader): Project {
+  const { name: stack, compose, env, profiles } = declaration;
+  const paths = compose.map((path) => resolve(directory, path));
+  const builtIn: Values = { COMPOSE_PROJECT_NAME: stack, PWD: '.' };
+  const inherited = (name: string) => (name === 'PWD' ? builtIn.PWD : undefined);
+  const fromEnv = env === null ? {} : reader.env(resolve(directory, env), '', { inherited, earlier: {} });
+  const scope = { directory: dirname(paths[0] ?? directory), values: { ...fromEnv, ...builtIn } };
+  const variables: VariableUse = {
+    advice: env === null ? "set the stack's env to a file that defines it" : `set it in ${env}`,
+    unset: new Map(),
+  };
+  const { model, name } = mergeFiles(paths, scope, reader, variables);
+  const unset = [...variables.unset].map(([variable, location]) => `${variable} (${location})`);
+  if (unset.length > 0) reader.warnings.add(`unset variables default to an empty string: ${unset.join(', ')}`);
+
+  function locate([section, key = '', ...rest]: readonly string[], word?: string): string {
+    const item = SECTIONS.includes(section as Section) ? model[section as Section].get(key) : undefined;
+    return locateIn(item?.origins.map(({ node }) => node) ?? [], rest, word) ?? `${compose[0]}:1:1`;
+  }
+  const enabled = profiles ?? fromEnv.COMPOSE_PROFILES?.split(',').map((profile) => profile.trim()) ?? [];
+  const all = model.services as Items<Service>;
+  const active = [...all].filter(
+    ([
+      ,
+      {
+        value: { profiles: own = [] },
+      },
+    ]) => own.length === 0 || enabled.includes('*') || own.some((profile) => enabled.includes(profile)),
+  );
+  const services = active.map(([key, item]) => {
+    const value = withFileValues(item, scope.values, reader, (field) => locate(['services', key, field]));
+    return [key, { ...item, value }] as const;
+  });
+  if (all.size === 0 && reader.errors.size === 0) reader.errors.add(`${compose[0]}:1:1: the project has no services`);
+  else if (active.length === 0 && all.size > 0)
+    reader.errors.add(`${compose[0]}:1:1: every service has a profile, and none is enabled: set the stack's profiles`);
+  return {
+    ...(model as Pick<Project, Exclude<Section, 'services'>>),
+    ...{ name: fromEnv.COMPOSE_PROJECT_NAME || name, directory: scope.directory, values: fromEnv },
+    ...{ services: new Map(services), locate },
+  };
+}
+
+/** Merges `env_file` into `environment`, and `label_file` into `labels`. A variable without a value is the project's. */
+function withFileValues(
+  { value, values: ownValues }: Item<Service>,
+  projectValues: Values,
+  reader: Reader,
+  locate: (field: string) => string,
+): Service {
+  const { env_file: envFiles = [], label_file: labelFiles = [], environment = {}, labels = {}, ...rest } = value;
+  const lookup = (values: Readonly<Record<string, string | null>>, name: string) =>
+    Object.hasOwn(values, name) ? (values[name] ?? undefined) : undefined;
+  const resolved = Object.fromEntries(
+    Object.entries(environment).map(([name, text]) => [name, text ?? lookup(ownValues, name) ?? null]),
+  );
+  const inherited = (name: string) => lookup(projectValues, name) ?? lookup(resolved, name);
+  const fromFiles = envFiles
+    .filter(({ path = '', required = true }) => required || reader.entry(path).kind !== 'missing')
+    .reduce<Values>(
+      (earlier, { path = '', format }) =>
+        reader.env(path, locate('env_file'), { inherited, earlier }, format === 'raw'),
+      {},
+    );
+  const fileLabels = labelFiles.reduce<Values>(
+    (earlier, path) => reader.env(path, locate('label_file'), { inherited: () => undefined, earlier }),
+    {},
+  );
+  return { ...rest, environment: { ...fromFiles, ...resolved }, labels: { ...fileLabels, ...labels } };
+}

@@ -1,0 +1,86 @@
+import { relative } from 'node:path';
+import { decodeText, isText } from '../../base/text-file.ts';
+import { type ComposeDialect, EnvFileError, readEnvFile } from '../env-file.ts';
+import { isSopsEncrypted } from '../sops.ts';
+import { type Entry, type ReadEntry, whyNoFile } from './entries.ts';
+
+/** Reads the files of one project, and collects what it read and all errors and warnings. Pure. */
+
+export type Values = Readonly<Record<string, string>>;
+
+export interface UsedFile {
+  /** `content` becomes a config, and `secret` a secret. */
+  readonly role: 'compose' | 'env' | 'content' | 'secret';
+  /** Null if a file that the project needs cannot be read. */
+  readonly bytes: Buffer | null;
+}
+
+export interface ReaderOptions {
+  /** The directory to which paths in messages are relative. */
+  readonly directory: string;
+  readonly read: ReadEntry;
+  /** The plain content of encrypted env files, by path. */
+  readonly decrypted?: ReadonlyMap<string, Buffer>;
+}
+
+export type Reader = ReturnType<typeof createReader>;
+
+export function createReader({ directory, read, decrypted }: ReaderOptions) {
+  const entries = new Map<string, Entry>();
+  const files = new Map<string, UsedFile>();
+  const errors = new Set<string>();
+  const warnings = new Set<string>();
+  /** Encrypted env files that are not in `decrypted`. Each was read as if it were empty. */
+  const encrypted = new Set<string>();
+  const show = (path: string): string => relative(directory, path) || '.';
+
+  function entry(path: string): Entry {
+    const found = entries.get(path) ?? read(path);
+    entries.set(path, found);
+    return found;
+  }
+
+  /** Records that the project needs this file. @param location where it is referenced, or an empty string */
+  function file(path: string, role: UsedFile['role'], location: string): Buffer | null {
+    const found = entry(path);
+    const bytes = found.kind === 'file' ? found.bytes : null;
+    const isSensitive = ['env', 'secret'].includes(files.get(path)?.role ?? '');
+    if (!isSensitive) files.set(path, { role, bytes });
+    if (found.kind !== 'file') errors.add(`${location && `${location}: `}${show(path)} ${whyNoFile(found)}`);
+    return bytes;
+  }
+
+  function text(path: string, location: string): string | null {
+    const bytes = file(path, 'compose', location);
+    if (bytes === null) return null;
+    if (isText(bytes) && !decodeText(bytes).includes('\0')) return decodeText(bytes);
+    errors.add(`${show(path)}:1:1: the file is not UTF-8 text: save it as UTF-8`);
+    return null;
+  }
+
+  /** Returns `dialect.earlier` together with the file's variables. */
+  function env(path: string, location: string, dialect: ComposeDialect, isRaw = false): Values {
+    const stored = file(path, 'env', location);
+    const bytes = stored && isSopsEncrypted(stored) ? decrypted?.get(path) : stored;
+    if (bytes === undefined) encrypted.add(path);
+    if (!bytes) return dialect.earlier;
+    if (isRaw) return { ...dialect.earlier, ...rawValuesOf(decodeText(bytes), dialect) };
+    try {
+      return readEnvFile(bytes, show(path), (warning) => warnings.add(warning), dialect);
+    } catch (error) {
+      const { position, reason } = error instanceof EnvFileError ? error : {};
+      errors.add(position ? `${show(path)}:${position.line}:${position.column}: ${reason}` : (error as Error).message);
+      return dialect.earlier;
+    }
+  }
+
+  return { entry, file, text, env, show, files, errors, warnings, encrypted };
+}
+
+/** With `format: raw`, a value is the rest of its line, with any quotes and `$`. */
+const rawValuesOf = (text: string, { inherited }: ComposeDialect): Values =>
+  Object.fromEntries(
+    [...text.matchAll(/^[ \t]*([^#=\s]+)(?:=(.*))?$/gm)].flatMap(([, name = '', value = inherited(name)]) =>
+      value === undefined ? [] : [[name, value]],
+    ),
+  );

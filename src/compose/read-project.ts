@@ -1,0 +1,40 @@
+import type { ReadEntry } from './project/entries.ts';
+import { loadProject, type Project, type ProjectDeclaration } from './project/load-project.ts';
+import { createReader, type Reader } from './project/reader.ts';
+import { type TranslatedProject, translate } from './translate/translate.ts';
+
+export interface ReadProject extends TranslatedProject, Pick<Reader, 'files' | 'errors' | 'warnings' | 'encrypted'> {
+  readonly project: Project;
+}
+
+/**
+ * Loads and translates a stack with `format: Compose`. `files` is as complete as possible even after errors. Pure.
+ * @param directory the directory of the cluster spec
+ * @param decrypted the plain content of encrypted env files, by path
+ */
+export function readProject(
+  declaration: ProjectDeclaration,
+  directory: string,
+  read: ReadEntry,
+  decrypted: ReadonlyMap<string, Buffer> = new Map(),
+): ReadProject {
+  const reader = createReader({ directory, read, decrypted });
+  const project = loadProject(declaration, directory, reader);
+  const { files, errors, warnings, encrypted } = reader;
+  return { project, ...translate(project, declaration, reader), files, errors, warnings, encrypted };
+}
+
+/** Like `readProject`, with the values of encrypted env files. One of those may name another. */
+export async function readDecryptedProject(
+  declaration: ProjectDeclaration,
+  directory: string,
+  read: ReadEntry,
+  decrypt: (path: string) => Promise<Buffer>,
+): Promise<ReadProject> {
+  const decrypted = new Map<string, Buffer>();
+  for (;;) {
+    const result = readProject(declaration, directory, read, decrypted);
+    if (result.encrypted.size === 0) return result;
+    for (const path of result.encrypted) decrypted.set(path, await decrypt(path));
+  }
+}

@@ -1,0 +1,90 @@
+import { resolve } from 'node:path';
+import { fail, ok } from '../base/result.ts';
+import type { RunProgram } from '../base/run-program.ts';
+import { redactVariableValues } from '../docker/redact-values.ts';
+import { orderOf, type StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { FORMAT_FIELD, type StackFilesResult } from '../model/stack.ts';
+import { digestOf } from './content-digest.ts';
+import { declaredSpecsOf } from './declared-spec.ts';
+import { labelWarnings } from './label-warnings.ts';
+import { ecrWarnings } from './notices.ts';
+import type { ReadEntry } from './project/entries.ts';
+import { plainValueOf } from './project/source.ts';
+import { readDecryptedProject } from './read-project.ts';
+import { dependencyErrors } from './refusals/dependency-rules.ts';
+import { validateStack } from './refusals/refusals.ts';
+import type { RenderedStack } from './rendered-stack.ts';
+import { type DecryptFile, isSopsEncrypted } from './sops.ts';
+import { desiredFrom, filesIn, withDigests } from './stack-file.ts';
+import type { WrittenService } from './written-fields.ts';
+
+export interface ProjectAccess {
+  /** The directory of the cluster spec. */
+  readonly directory: string;
+  readonly read: ReadEntry;
+  readonly run: RunProgram;
+  readonly decrypt: DecryptFile;
+}
+
+/** The errors go into the status, whose size is limited. */
+const MAX_LISTED_ERRORS = 50;
+
+/** Renders a stack with `format: Compose`. Its hash depends on neither the docker client nor the location of its files. */
+export async function renderProject(
+  stack: StackDeclaration,
+  { directory, read, run, decrypt }: ProjectAccess,
+  signal: AbortSignal,
+): Promise<StackFilesResult<RenderedStack>> {
+  const { project, generated, files, ...loaded } = await readDecryptedProject(stack, directory, read, (path) =>
+    decrypt(path, signal),
+  );
+  const missingFiles = [...files.keys()].filter((path) => !files.get(path)?.bytes && read(path).kind === 'missing');
+  const envPath = stack.env === null ? null : resolve(directory, stack.env);
+  if (envPath !== null && missingFiles.includes(envPath))
+    return { ...fail(`the env file ${envPath} does not exist`), isEnvMissing: true };
+  if (loaded.errors.size > 0) return { ...failWith([...loaded.errors]), missingFiles };
+
+  const secrets = new Set(filesIn({ services: {}, secrets: loaded.file.secrets ?? {} }));
+  const digests = new Map<string, string>();
+  const sizes = new Map<string, number>();
+  for (const path of new Set(filesIn(loaded.file))) {
+    const bytes = generated.get(path) ?? files.get(path)?.bytes ?? Buffer.alloc(0);
+    // The `content` of a config may have a password from a variable.
+    digests.set(path, await digestOf(bytes, secrets.has(path) || generated.has(path)));
+    if (!isSopsEncrypted(bytes)) sizes.set(path, bytes.length);
+  }
+  const file = withDigests(stack.name, loaded.file, digests);
+  const serviceSpecs: unknown[] = [];
+  const errors = [
+    ...(await validateStack(stack.name, file, sizes, run, signal, (spec) => serviceSpecs.push(spec), true)),
+    ...(orderOf(stack) === 'DependsOn' ? dependencyErrors(file) : []),
+  ];
+  const { values, locate } = project;
+  const names = Object.keys(file.services);
+  if (errors.length > 0)
+    return failWith(
+      errors.map(({ path, word, message }) => `${locate(path, word)}: ${redactVariableValues(message, values, names)}`),
+    );
+  const written = Object.fromEntries(
+    [...project.services].map(([key, { origins }]) => [
+      key,
+      [{ [FORMAT_FIELD]: 'Compose' }, ...origins.map(({ node }) => (plainValueOf(node) ?? {}) as WrittenService)],
+    ]),
+  );
+  const notices = [
+    ...loaded.warnings,
+    ...(stack.registryAuth ? [] : ecrWarnings(file)),
+    ...labelWarnings(file, locate, values),
+  ];
+  return ok({
+    ...{ file, generated, written, notices, values, sourceFiles: [...files.keys()] },
+    ...{ desired: desiredFrom(stack.name, file, written), specs: declaredSpecsOf(serviceSpecs) },
+  });
+}
+
+function failWith(all: readonly string[]): StackFilesResult<never> {
+  const unique = [...new Set(all)];
+  const omitted = unique.length - MAX_LISTED_ERRORS;
+  const errors = [...unique.slice(0, MAX_LISTED_ERRORS), ...(omitted > 0 ? [`and ${omitted} more errors`] : [])];
+  return { ...fail(errors.join('; ')), errors };
+}

@@ -1,0 +1,20 @@
+import type { DeclaredSpec, DeclaredStack } from '../model/stack.ts';
+import type { RawServices, StackFile } from './stack-file.ts';
+
+/** One stack's files, merged and interpolated. */
+export interface RenderedStack {
+  readonly file: StackFile;
+  readonly desired: DeclaredStack;
+  readonly specs?: Readonly<Record<string, DeclaredSpec>>;
+  readonly written?: RawServices;
+  /** Warnings about where Swarm's behavior differs from the files. */
+  readonly notices: readonly string[];
+  /** Advice on avoiding failed requests during updates, one line each. Undefined if not checked. */
+  readonly updateGaps?: readonly string[];
+  /** The variables used for interpolation. */
+  readonly values: Readonly<Record<string, string>>;
+  /** The content of the configs and secrets whose `file` is not on disk. */
+  readonly generated?: ReadonlyMap<string, Buffer>;
+  /** With `format: Compose`: the absolute paths of all files that the stack needs. */
+  readonly sourceFiles?: readonly string[];
+}

@@ -1,0 +1,161 @@
+import { basename, join, posix, relative, sep } from 'node:path';
+import { sha256 } from '../../model/hash.ts';
+import { isWithin, type ReadEntry } from '../project/entries.ts';
+import type { Mount } from '../project/schema.ts';
+import { isSopsEncrypted } from '../sops.ts';
+import { compact, labelsOf, type ServiceContext, subjectOf, type Translation } from './translation.ts';
+
+/** Delivers files to the nodes as configs and secrets: the declared ones, and those that relative binds mount. Pure. */
+
+type Kind = 'configs' | 'secrets';
+export type FileReferences = Readonly<Record<Kind, object[]>>;
+
+/** Every config is part of the swarm's state, which each manager holds in memory. */
+const MAX_FILES_PER_DIRECTORY = 100;
+const MAX_CONTENT_BYTES = 5 * 1024 * 1024;
+const MAX_DIRECTORY_DEPTH = 16;
+const SKIPPED_NAME = /^(\.git.*|\.DS_Store|__pycache__)$/;
+/** Docker refuses an empty config, but not a template that expands to nothing. */
+const EMPTY_TEMPLATE = Buffer.from('{{/**/}}');
+
+export const hasPrivateKey = (bytes: Buffer): boolean =>
+  /-----BEGIN [A-Z ]*PRIVATE KEY|AGE-SECRET-KEY-1/.test(bytes.toString('latin1'));
+/** Pushed files have no modes, so the content decides. */
+const isProgram = (bytes: Buffer): boolean => /^(#!|\x7fELF)/.test(bytes.toString('latin1', 0, 4));
+
+/** The path as a Compose file in the project's directory would write it, which is the same on every computer. */
+export function projectPathOf(path: string, { project }: Pick<Translation, 'project'>): string {
+  const text = relative(project.directory, path).split(sep).join('/');
+  return /^\.\.(\/|$)/.test(text) ? text : `./${text}`;
+}
+
+/** @param path null if `bytes` are not from a file */
+function sourceOf(kind: Kind, key: string, path: string | null, bytes: Buffer, { generated }: Translation): object {
+  if (path !== null && bytes.length > 0) return { file: path };
+  const file = `generated:${kind}/${key}`;
+  generated.set(file, bytes.length > 0 ? bytes : EMPTY_TEMPLATE);
+  return { file, ...(bytes.length === 0 && { template_driver: 'golang' }) };
+}
+
+export function declaredFilesOf({ service, translation, refuse }: ServiceContext): FileReferences {
+  const referencesOf = (kind: Kind) =>
+    (service[kind] ?? []).map(({ source = '', mode, ...reference }) => {
+      if (!translation.project[kind].has(source))
+        refuse(kind, `${kind.slice(0, -1)} ${source} is not declared under the top-level ${kind}`, source);
+      const bytes = declareFile(kind, source, translation);
+      return compact({ source, ...reference, mode: mode ?? (bytes && isProgram(bytes) ? 0o555 : undefined) });
+    });
+  return { configs: referencesOf('configs'), secrets: referencesOf('secrets') };
+}
+
+/** Returns the content, if it is from a file. */
+function declareFile(kind: Kind, key: string, translation: Translation): Buffer | null {
+  const item = translation.project[kind].get(key);
+  if (!item) return null;
+  const { name, external, labels, file, environment, ...rest } = item.value;
+  const { content, ...options } = { content: undefined, ...rest };
+  const { refuse, locate } = subjectOf(translation, kind, key);
+  const declare = (fields: object): null => {
+    translation.sections[kind].set(key, compact(fields));
+    return null;
+  };
+  if (external) return declare({ name: name ?? key, external });
+  // Under Compose, `name` means nothing here. In a swarm, it would keep a changed file from being deployed.
+  const common = { ...options, labels: labelsOf(labels) };
+  if ('driver' in options) return declare({ ...common, name });
+  if ([file, environment, content].filter((source) => source !== undefined).length !== 1)
+    refuse('', `it needs exactly one of file, ${kind === 'configs' ? 'content, ' : ''}environment and external`);
+  const fromVariable =
+    environment !== undefined && Object.hasOwn(item.values, environment) ? item.values[environment] : undefined;
+  if (environment !== undefined && fromVariable === undefined && translation.reader.encrypted.size === 0)
+    refuse('environment', `the variable ${environment} is not set in the stack's env file`);
+  const bytes =
+    file === undefined
+      ? null
+      : translation.reader.file(file, kind === 'secrets' ? 'secret' : 'content', locate('file'));
+  declare({
+    ...common,
+    ...sourceOf(kind, key, file ?? null, bytes ?? Buffer.from(content ?? fromVariable ?? ''), translation),
+  });
+  return bytes;
+}
+
+/**
+ * Adds the files of a relative bind to `references`. Returns true for a directory.
+ * @param otherTargets the service's other mount points, which hide the files below them
+ */
+export function bindContent(
+  { source = '', target, read_only: isReadOnly }: Mount,
+  otherTargets: readonly string[],
+  references: FileReferences,
+  context: ServiceContext,
+): boolean {
+  const { translation, refuse, warn, locate } = context;
+  const { reader } = translation;
+  const shown = projectPathOf(source, translation);
+  const asData = `list ${shown} under data in the stack's entry`;
+  const entry = reader.entry(source);
+  const isDirectory = entry.kind === 'directory';
+  const paths = isDirectory ? filesUnder(source, reader.entry) : [source];
+  const reject = (message: string): false => {
+    refuse('volumes', message, target);
+    return false;
+  };
+  if (paths === null)
+    return reject(
+      `${shown} has more than ${MAX_FILES_PER_DIRECTORY} files: put them in an image, or if they are data, ${asData}`,
+    );
+  // Neither git nor skep push carries an empty directory.
+  if (entry.kind === 'missing' || paths.length === 0) {
+    if (!isDirectory) reader.files.set(source, { role: 'content', bytes: null });
+    return reject(
+      `${shown} ${isDirectory ? 'has no files' : 'does not exist'}: add it, or if it is a data directory, ${asData}`,
+    );
+  }
+  if (entry.kind === 'file' && entry.bytes.length === 0 && !isReadOnly)
+    return reject(
+      `${shown} is empty and writable, so the service stores data in it: mount a volume on its directory instead, or add :ro`,
+    );
+  if (!isReadOnly)
+    warn(
+      'volumes',
+      "a file or directory of the project is mounted read-only: if a service writes to one, list it under data in the stack's entry",
+      target,
+    );
+  const nested = otherTargets.filter((other) => other !== target && isWithin(target, other));
+  for (const path of paths) {
+    const fileTarget = posix.join(target, relative(source, path).split(sep).join('/'));
+    if (nested.some((other) => isWithin(other, fileTarget))) continue;
+    const found = reader.entry(path);
+    const isSecret = found.kind === 'file' && (isSopsEncrypted(found.bytes) || hasPrivateKey(found.bytes));
+    const bytes = reader.file(path, isSecret ? 'secret' : 'content', locate('volumes', target));
+    if (bytes === null) continue;
+    if (found.kind === 'file' && found.isExecutable && !isProgram(bytes) && /\.(sh|bash|py)$/.test(path))
+      warn('volumes', 'a script that does not start with #! is not executable on the nodes', target);
+    const kind = isSecret ? 'secrets' : 'configs';
+    // The digest comes first, because Docker's limit on names cuts off the end.
+    const key = `${sha256(projectPathOf(path, translation)).slice(0, 8)}-${basename(path).replace(/[^\w.-]/g, '_')}`;
+    translation.sections[kind].set(key, sourceOf(kind, key, path, bytes, translation));
+    references[kind].push({ source: key, target: fileTarget, mode: isProgram(bytes) ? 0o555 : 0o444 });
+  }
+  const total = [...reader.files.values()].reduce(
+    (sum, { role, bytes }) => sum + (role === 'content' ? (bytes?.length ?? 0) : 0),
+    0,
+  );
+  if (total > MAX_CONTENT_BYTES) reject('the files that the stack mounts exceed 5 MiB: put them in an image');
+  return isDirectory;
+}
+
+/** Null if there are too many. Symbolic links may form a cycle, so directories count too. */
+export function filesUnder(root: string, read: ReadEntry): readonly string[] | null {
+  const files: string[] = [];
+  let visits = 0;
+  function visit(path: string, depth: number): boolean {
+    const entry = read(path);
+    visits += 1;
+    if (entry.kind !== 'directory') return files.push(path) <= MAX_FILES_PER_DIRECTORY;
+    if (depth > MAX_DIRECTORY_DEPTH || visits > 10 * MAX_FILES_PER_DIRECTORY) return false;
+    return entry.names.every((name) => SKIPPED_NAME.test(name) || visit(join(path, name), depth + 1));
+  }
+  return visit(root, 0) ? files : null;
+}

@@ -1,0 +1,174 @@
+import { SKEP } from '../../../model/commands.ts';
+import { type DesiredService, FORMAT_FIELD, requiredPortsOf } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../confirmation.ts';
+import { emptyRecord, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+
+/** The holds that belong to `format: Compose`. Each applies only before a deployment has changed any service. */
+
+const GUIDE = 'docs/guides/from-compose.md';
+
+/** Null if the deployment may go on. */
+export function composeHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
+  const { observed, declared, desired, liveServices } = stack;
+  const hasStarted = previous?.hash === desired.hash || previous?.attempt?.hash === desired.hash;
+  if (hasStarted || observed.rollback) return null;
+  if (declared.format !== 'Compose') return formatHold(stack);
+  const isFirst = liveServices.length === 0;
+  return (
+    (isFirst ? (emptyStartHold(stack, previous) ?? runningProjectHold(stack)) : formatHold(stack)) ??
+    externalVolumeHold(stack)
+  );
+}
+
+/** @param subject identifies what an operator confirms, together with the stack's files */
+function held(stack: StackSituation, subject: string, reason: string, outcome: string): StackPlan | null {
+  const { change, isConfirmed } = confirmation(
+    stack.situation,
+    `${subject} ${stack.observed.name} ${stack.desired.hash}`,
+  );
+  const because = `${reason}; ${SKEP.confirm('NAME', change)} ${outcome}`;
+  return isConfirmed ? null : { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+}
+
+const hasComposeFormat = ({ labels }: ServiceView): boolean =>
+  labels[LABEL.fields]?.includes(`"${FORMAT_FIELD}":`) ?? false;
+
+function formatHold(stack: StackSituation): StackPlan | null {
+  const { declared, desired, liveServices } = stack;
+  const { format = 'Stack' } = declared;
+  const switched = desired.services.flatMap((service) => {
+    const live = liveServices.find(({ name }) => name === service.name);
+    const isSwitched = live?.labels[LABEL.deployed] !== undefined && hasComposeFormat(live) !== (format === 'Compose');
+    return live && isSwitched ? { service, live } : [];
+  });
+  if (switched.length === 0) return null;
+  const effects = [
+    `format: ${format} restarts ${switched.map(({ service }) => service.name).join(', ')}`,
+    ...switched.flatMap(({ service, live }) => describeSwitch(service, live)),
+  ];
+  return held(stack, 'switch format of', effects.join('; '), 'deploys it');
+}
+
+function describeSwitch(service: DesiredService, live: ServiceView): readonly string[] {
+  const [ports, livePorts] = [requiredPortsOf(service), [...(live.ports ?? []), ...live.hostPorts]];
+  const sources = (service.mountPoints ?? []).map(({ source }) => source);
+  const liveSources = [...live.localData, ...(live.readOnlyData ?? []), ...(live.pluginData ?? [])];
+  const [isPinned, wasPinned] = [service.data?.hasHome === true, live.labels[LABEL.data] === 'home'];
+  const listed = (verb: string, items: readonly string[], others: readonly string[]) => {
+    const changed = items.filter((item) => !others.includes(item));
+    return changed.length === 0 ? [] : [`${verb} ${changed.join(' ')}`];
+  };
+  const changes = [
+    ...[...listed('closes port', livePorts, ports), ...listed('opens port', ports, livePorts)],
+    ...[
+      ...listed('no longer mounts', liveSources, sources),
+      ...listed('mounts', service.data?.sources ?? [], liveSources),
+    ],
+    ...(isPinned === wasPinned ? [] : [isPinned ? 'is pinned to its node' : 'is no longer pinned']),
+  ];
+  return changes.length === 0 ? [] : [`${service.name} ${changes.join(', ')}`];
+}
+
+const itemsOf = ({ situation }: StackSituation): readonly (LocalDataItem & { readonly node: string })[] =>
+  situation.nodes.flatMap(({ machine, member }) =>
+    (machine.things ?? []).map((item) => ({ ...item, node: member?.hostname ?? machine.id })),
+  );
+
+const serviceByKey = (key: string | undefined, { observed, desired }: StackSituation): DesiredService | undefined =>
+  desired.services.find(({ name }) => name === `${observed.name}_${key}`);
+
+/** The containers of each Compose project that has the stack's name, or only services that the stack has too. */
+function projectContainersOf(stack: StackSituation) {
+  const containers = itemsOf(stack).flatMap(({ kind, name, node, compose }) =>
+    kind === 'container' && compose ? { ...compose, name, node } : [],
+  );
+  const isSameApplication = (project: string): boolean => {
+    const keys = new Set(containers.flatMap((container) => (container.project === project ? container.key : [])));
+    return keys.size * 2 > stack.desired.services.length && [...keys].every((key) => serviceByKey(key, stack));
+  };
+  return containers.filter(({ project }) => project === stack.observed.name || isSameApplication(project));
+}
+
+const EMPTY_START = 'the stack would start without the data of ';
+
+/** The reason is persisted, because `docker compose down` removes the containers that show where the data is. */
+function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
+  const { observed, desired, situation } = stack;
+  const items = itemsOf(stack);
+  const sources = desired.services.flatMap(({ mountPoints = [] }) => mountPoints.map(({ source }) => source));
+  const leftByContainers = projectContainersOf(stack).flatMap(({ project, key, node, mounts = [] }) =>
+    mounts.flatMap(({ source, target }) => {
+      const service = serviceByKey(key, stack);
+      const mount = service?.mountPoints?.find((candidate) => candidate.target === target);
+      // A directory that the stack does not mount has become configs.
+      const isKept = mount ? mount.source === source : !service || source.startsWith('/');
+      return isKept ? [] : { project, node, source };
+    }),
+  );
+  const leftVolumes = items.flatMap(({ kind, name, node, compose }) => {
+    const successor = `${observed.name}_${compose?.key}`;
+    const isReplaced = sources.includes(successor) && !items.some((item) => item.name === successor);
+    return kind === 'volume' && compose && isReplaced && !sources.includes(name)
+      ? { project: compose.project, node, source: name }
+      : [];
+  });
+  const left = [...leftByContainers, ...leftVolumes];
+  const places = [...new Set(left.map(({ source, node }) => `${source} on ${node}`))].sort().join(', ');
+  const check = previous?.check?.hash === desired.hash ? previous.check : undefined;
+  const remembered = check?.refusal?.startsWith(EMPTY_START) ? check.refusal : undefined;
+  const refusal =
+    remembered ??
+    (left[0] && `${EMPTY_START}the Compose project ${left[0].project} (${places}): to keep it, follow ${GUIDE}`);
+  const plan = refusal ? held(stack, 'start empty', refusal, 'starts it without that data') : null;
+  if (!refusal || !plan) return null;
+  const { hash } = desired;
+  return {
+    ...plan,
+    note: { ...(previous ?? emptyRecord(situation)), check: { hash, at: check?.at ?? situation.now, refusal } },
+  };
+}
+
+function runningProjectHold(stack: StackSituation): StackPlan | null {
+  const sources = stack.desired.services.flatMap(({ data }) => data?.sources ?? []);
+  const advice = `stop the project with docker compose down, without -v (${GUIDE})`;
+  for (const { name, node, compose } of itemsOf(stack)) {
+    const shared = compose?.isRunning && compose.mounts?.find(({ source }) => sources.includes(source));
+    // Two servers on one data directory corrupt it, so no confirmation ends this hold.
+    if (shared)
+      return {
+        state: 'Held',
+        because: `container ${name} on ${node} is using ${shared.source}: ${advice}`,
+        recheckMs: STACK_RECHECK_MS,
+      };
+  }
+  const [container] = projectContainersOf(stack);
+  if (!container) return null;
+  const reason = `${container.node} has containers of the Compose project ${container.project}: ${advice}`;
+  return held(stack, 'run beside', reason, 'deploys the stack beside them');
+}
+
+/** Nodes do not report these. */
+const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
+
+/** Compose refuses to start without an external volume, but Swarm creates an empty one. */
+function externalVolumeHold(stack: StackSituation): StackPlan | null {
+  const present = [
+    ...itemsOf(stack).flatMap(({ kind, name }) => (kind === 'volume' || kind === 'free' ? name : [])),
+    ...stack.liveServices.flatMap(({ localData, readOnlyData = [], pluginData = [], networkData = [] }) =>
+      [localData, readOnlyData, pluginData, networkData].flat(),
+    ),
+  ];
+  const external = stack.desired.services.flatMap(({ mountPoints = [] }) =>
+    mountPoints.filter(({ isExternal }) => isExternal),
+  );
+  const missing = [...new Set(external.map(({ source }) => source))].filter(
+    (name) => !present.includes(name) && !ANONYMOUS_VOLUME.test(name),
+  );
+  if (missing.length === 0) return null;
+  const reason = `no node has the external volume ${missing.join(', ')}: create it on one node`;
+  return held(stack, 'create volumes of', reason, 'starts with an empty one');
+}

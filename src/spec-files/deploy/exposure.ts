@@ -1,0 +1,58 @@
+import type { StackFile } from '../../compose/stack-file.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { declaredMethod } from '../../model/data/backup-method.ts';
+
+/** Who can reach the ports that a stack publishes. Pure. */
+
+export interface PublishedPort {
+  readonly service: string;
+  readonly port: number;
+  readonly protocol: string;
+  readonly isDatabase: boolean;
+}
+
+/** MySQL, PostgreSQL, SQL Server, Redis, MongoDB, Elasticsearch, Memcached, CouchDB, ClickHouse and Cassandra. */
+const DATABASE_PORTS = [3306, 5432, 1433, 6379, 27_017, 9200, 11_211, 5984, 8123, 9042];
+
+export const publishedPortsOf = ({ services }: StackFile): readonly PublishedPort[] =>
+  Object.entries(services).flatMap(([service, { ports = [], image }]) =>
+    ports.map(({ published: port = 0, target = 0, protocol = 'tcp' }) => ({
+      ...{ service, port, protocol },
+      isDatabase: DATABASE_PORTS.includes(target) || declaredMethod({}, image) !== null,
+    })),
+  );
+
+/** One line for each port, and a warning for each database that other networks can reach. */
+export function describeExposure(ports: readonly PublishedPort[], { spec }: ClusterSpec): readonly string[] {
+  return ports.flatMap((published) => {
+    const { text, isOpen } = reachOf(published, spec);
+    const line = `${published.port}/${published.protocol} (${published.service}): ${text}`;
+    const warning = '  Warning: this is a database. To keep it private, publish it on 127.0.0.1, or remove the port.';
+    return isOpen && published.isDatabase ? [line, warning] : [line];
+  });
+}
+
+function reachOf({ port, protocol }: PublishedPort, { provider, aws, local }: ClusterSpec['spec']) {
+  const open = (text: string) => ({ text, isOpen: true });
+  const closed = (text: string) => ({ text, isOpen: false });
+  if (provider === 'simulated') return closed('simulated');
+  if (provider === 'local') {
+    const isShared = local?.publish.some((mapping) => mapping.endsWith(`:${port}`));
+    return isShared ? open('as spec.local.publish says') : closed('reachable only from this computer');
+  }
+  if (provider === 'cloud')
+    return open("open on every node, to all that the cloud's firewall lets in; skep does not change that firewall");
+  if (!aws) return open('open on all addresses of every node, even if ufw or firewalld denies it');
+  if (aws.template !== null) return open('open to all that the security groups of your template let in');
+  const { balancer, network } = aws;
+  const isBalanced =
+    balancer?.follow || balancer?.listeners.some((listener) => (listener.to ?? listener.port) === port);
+  const direct = network.allow.flatMap((rule) => (rule.port === port && rule.protocol === protocol ? rule.from : []));
+  const routes = [
+    ...(balancer && isBalanced ? [`to ${balancer.from.join(', ')} through the load balancer`] : []),
+    ...(direct.length > 0 ? [`to ${direct.join(', ')} on every node`] : []),
+  ];
+  return routes.length > 0
+    ? open(`open ${routes.join(', and ')}`)
+    : closed(`closed to other networks; --open ${port} opens it to all`);
+}

@@ -1,0 +1,95 @@
+import { mkdir, readFile, rm, rmdir } from 'node:fs/promises';
+import { dirname, join, relative, resolve, sep } from 'node:path';
+import { z } from 'zod';
+import { parseJson } from '../../base/parse-json.ts';
+import { replaceFile } from '../../base/replace-file.ts';
+import { writeAtomic } from '../../base/write-atomic.ts';
+import { digestOf } from '../../compose/content-digest.ts';
+import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
+
+/** The copy of a project in the specs directory. All paths are absolute, and name files of the copy. */
+
+/** Lists what was copied, so that a later run can tell an operator's edit of the copy from a change of the project. */
+export const MANIFEST = '.skep-copied.json';
+
+/** Path → the digest of the content that skep wrote. */
+export type Manifest = ReadonlyMap<string, string>;
+
+export interface CopiedFile {
+  readonly path: string;
+  readonly bytes: Buffer;
+  /** True if it must stay out of git. */
+  readonly isPrivate: boolean;
+}
+
+export interface CopyPlan {
+  readonly write: readonly CopiedFile[];
+  readonly remove: readonly string[];
+  /** Those of both lists that have changed since skep wrote them. */
+  readonly edited: readonly string[];
+  readonly manifest: Manifest;
+}
+
+export async function readManifest(copy: string): Promise<Manifest> {
+  const text = await readFile(join(copy, MANIFEST), 'utf8').catch(() => '');
+  const entries = Object.entries(parseJson(z.record(z.string(), z.string()), text) ?? {});
+  return new Map(
+    entries.map(([name, digest]) => [resolve(copy, name), digest] as const).filter(([path]) => isWithin(copy, path)),
+  );
+}
+
+/** Reads the copy as it will be: the project's files, and those that an operator added to the copy or next to it. */
+export function entriesAfterCopy(
+  project: string,
+  copy: string,
+  manifest: Manifest,
+  listed: readonly string[],
+  specs: string,
+): ReadEntry {
+  const [readProject, readSpecs] = [diskEntries(project), diskEntries(specs)];
+  return (path) => {
+    if (!isWithin(copy, path) && listed.includes(path)) return readSpecs(path);
+    const entry = isWithin(copy, path) ? readProject(join(project, relative(copy, path))) : null;
+    if (entry === null)
+      return { kind: 'refused', reason: 'is outside of the project directory: deploy a parent directory, with --file' };
+    const added = entry.kind === 'missing' && !manifest.has(path) ? readSpecs(path) : entry;
+    // A directory of the copy that skep filled is a leftover, not an addition.
+    return added.kind === 'directory' && [...manifest.keys()].some((file) => isWithin(path, file)) ? entry : added;
+  };
+}
+
+export async function planCopy(files: readonly CopiedFile[], previous: Manifest): Promise<CopyPlan> {
+  const [write, remove, edited] = [[] as CopiedFile[], [] as string[], [] as string[]];
+  const manifest = new Map<string, string>();
+  const current = (path: string): Promise<Buffer | null> => readFile(path).catch(() => null);
+  const isEdited = async (path: string, bytes: Buffer): Promise<boolean> =>
+    previous.get(path) !== (await digestOf(bytes, false)) && previous.get(path) !== (await digestOf(bytes, true));
+  for (const file of files) {
+    manifest.set(file.path, await digestOf(file.bytes, file.isPrivate));
+    const bytes = await current(file.path);
+    if (bytes?.equals(file.bytes)) continue;
+    write.push(file);
+    if (bytes && (await isEdited(file.path, bytes))) edited.push(file.path);
+  }
+  for (const path of previous.keys()) {
+    const bytes = manifest.has(path) ? null : await current(path);
+    if (bytes) remove.push(path);
+    if (bytes && (await isEdited(path, bytes))) edited.push(path);
+  }
+  return { write, remove, edited, manifest };
+}
+
+/** Safe to repeat after an interruption: a file that already has its new content counts as unchanged. */
+export async function writeCopy(copy: string, { write, remove, manifest }: CopyPlan): Promise<void> {
+  for (const path of remove) {
+    await rm(path, { force: true });
+    for (let parent = dirname(path); parent !== copy; parent = dirname(parent)) await rmdir(parent).catch(() => {});
+  }
+  // A running controller deploys as soon as a Compose file changes, so those, which were read first, are written last.
+  for (const { path, bytes, isPrivate } of write.toReversed()) {
+    await mkdir(dirname(path), { recursive: true });
+    await writeAtomic(path, bytes, isPrivate ? 0o600 : 0o644);
+  }
+  const entries = [...manifest].map(([path, digest]) => [relative(copy, path).split(sep).join('/'), digest]).sort();
+  await replaceFile(join(copy, MANIFEST), `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
+}

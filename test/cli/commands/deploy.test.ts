@@ -1,0 +1,194 @@
+import { execSync } from 'node:child_process';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { createCliHarness } from '../support/cli-context.ts';
+
+/** No controller runs here, so a run that has written its files exits with 1. test/long/compose-project.test.ts goes on from there. */
+const WRITTEN = 1;
+
+const specOf = (name: string, provider = 'provider: simulated') =>
+  `apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata:\n  name: ${name}\nspec:\n  managers: {count: 1}\n  ${provider} # my comment\n`;
+const PROJECT = {
+  'compose.yaml': `services:
+  web:
+    image: web:\${TAG}
+    ports: ["80:80"]
+    volumes: ["./conf:/conf:ro", "./uploads:/srv/files"]
+    secrets: [token]
+  db: {image: postgres:17, ports: ["5432:5432"]}
+secrets: {token: {file: token.txt}}
+`,
+  'compose.override.yaml': 'services: {web: {user: "1"}}',
+  'conf/a.ini': 'a',
+  'conf/local.ini': 'ignored',
+  'conf/tls.pem': '-----BEGIN PRIVATE KEY-----',
+  'token.txt': 'hunter2',
+  '.env': 'TAG=1',
+  '.gitignore': 'local.ini\n/uploads\n',
+  'README.md': 'unused',
+};
+
+async function aProject(files: Readonly<Record<string, string>> = {}, spec = specOf('prod')) {
+  const answers: (string | null)[] = [];
+  const harness = await createCliHarness({ ask: async () => answers.shift() ?? null, env: { PATH: process.env.PATH } });
+  async function put(directory: string, contents: Readonly<Record<string, string>>): Promise<void> {
+    for (const [path, text] of Object.entries(contents)) {
+      await mkdir(dirname(join(harness.dir, directory, path)), { recursive: true });
+      await writeFile(join(harness.dir, directory, path), text);
+    }
+  }
+  await put('My.Shop', { ...PROJECT, ...files });
+  await put('clusters', { 'prod.yaml': spec });
+  const path = (name: string): string => join(harness.dir, 'clusters', name);
+  const read = (name: string): string => readFileSync(path(name), 'utf8');
+  return {
+    ...{ harness, answers, put, path, read },
+    spec: (cluster = 'prod') => parse(read(`${cluster}.yaml`)).spec,
+    deploy: (...flags: string[]) => harness.run('deploy', 'prod', 'My.Shop', ...flags),
+    output: () => harness.stdout.text() + harness.stderr.text(),
+    isUntouched: () => read('prod.yaml') === spec && !existsSync(path('stacks')),
+  };
+}
+
+describe('skep deploy', () => {
+  it('copies what the project needs, writes its entry, keeps secrets out of git, and says how to start a controller', async () => {
+    const { harness, answers, deploy, spec, read, path, output } = await aProject();
+    answers.push('y');
+    expect(await deploy()).toBe(WRITTEN);
+    const compose = ['compose.yaml', 'compose.override.yaml'].map((name) => `stacks/myshop/${name}`);
+    expect(spec().stacks).toEqual([
+      { name: 'myshop', format: 'Compose', compose, env: 'stacks/myshop/.env', data: ['./uploads'] },
+    ]);
+    expect(read('prod.yaml')).toContain('# my comment');
+    expect(output()).toContain('skep run');
+    expect(output()).not.toContain('hunter2');
+    expect(statSync(path('stacks/myshop/token.txt')).mode & 0o077).toBe(0);
+    const sh = (line: string) => execSync(line, { cwd: harness.dir }).toString();
+    sh('git init --quiet');
+    await runAdvice(
+      output(),
+      ON_CONTROLLER_HOST.addFiles(['clusters/prod.yaml', 'clusters/stacks/myshop']),
+      async (line) => sh(line),
+    );
+    const tracked = ['.gitignore', '.skep-copied.json', 'compose.override.yaml', 'compose.yaml', 'conf/a.ini'];
+    expect(sh('git ls-files clusters/stacks').trim().split('\n')).toEqual(
+      tracked.map((name) => `clusters/stacks/myshop/${name}`),
+    );
+    expect(await harness.run('validate', 'clusters')).toBe(0);
+  });
+
+  it.each([[null], ['n'], ['']])('writes nothing after the answer %j', async (answer) => {
+    const { answers, deploy, isUntouched } = await aProject();
+    answers.push(answer);
+    expect([await deploy(), isUntouched()]).toEqual([1, true]);
+  });
+
+  it('deploys the changes in a second run, and keeps what an operator added', async () => {
+    const { harness, deploy, put, spec, path, read } = await aProject();
+    await deploy('--yes');
+    await harness.run('update', 'prod', '--set', 'spec.stacks[0].timeout=20m');
+    await put('clusters/stacks/myshop', { 'compose.skep.yaml': 'services: {db: {ports: !reset []}}' });
+    await put('My.Shop', { 'conf/b.ini': 'b', '.env': 'TAG=2' });
+    await Promise.all(['conf/a.ini', 'compose.override.yaml'].map((name) => rm(join(harness.dir, 'My.Shop', name))));
+    expect(await deploy('--yes')).toBe(WRITTEN);
+    expect(spec().stacks).toMatchObject([
+      { timeout: '20m', compose: ['stacks/myshop/compose.yaml', 'stacks/myshop/compose.skep.yaml'] },
+    ]);
+    expect([
+      read('stacks/myshop/.env'),
+      read('stacks/myshop/conf/b.ini'),
+      existsSync(path('stacks/myshop/conf/a.ini')),
+    ]).toEqual(['TAG=2', 'b', false]);
+  });
+
+  it('replaces an edited copy only after a question, or with --force', async () => {
+    const { harness, deploy, read, output } = await aProject();
+    await deploy('--yes');
+    await harness.run('set-image', 'prod', 'myshop_web', 'web:9');
+    await deploy('--yes');
+    expect([read('stacks/myshop/.env').trim(), output()]).toEqual(['TAG=9', expect.stringContaining('--force')]);
+    await deploy('--yes', '--force');
+    expect(read('stacks/myshop/.env')).toBe('TAG=1');
+  });
+
+  it.each([
+    ['that the project ignores', { 'uploads/photo': 'x' }],
+    [
+      'at a path for data',
+      {
+        'compose.override.yaml': 'services: {db: {volumes: ["./pg:/var/lib/postgresql/data"]}}',
+        'pg/PG_VERSION': '17',
+      },
+    ],
+  ])('refuses a directory with files %s, and names the guide before --empty', async (_, files) => {
+    const { deploy, output, isUntouched, path } = await aProject(files);
+    expect([await deploy('--yes'), isUntouched()]).toEqual([2, true]);
+    expect(output()).toMatch(/from-compose\.md.*--empty/s);
+    expect(await deploy('--yes', '--empty')).toBe(WRITTEN);
+    expect(['uploads', 'pg'].filter((name) => existsSync(path(`stacks/myshop/${name}`)))).toEqual([]);
+  });
+
+  it('copies nothing from outside the project, also through a symbolic link', async () => {
+    const { harness, deploy, put, output, isUntouched } = await aProject({
+      'compose.override.yaml': 'services: {web: {env_file: ../other.env}}',
+    });
+    await put('.', { 'other.env': 'A=1' });
+    await symlink(join(harness.dir, 'other.env'), join(harness.dir, 'My.Shop/conf/link'));
+    expect([await deploy('--yes'), isUntouched()]).toEqual([2, true]);
+    expect(output().match(/is outside of/g)).toHaveLength(2);
+  });
+
+  it('does not copy a file that the controller would read as a cluster spec', async () => {
+    const { deploy, isUntouched } = await aProject({ 'conf/other.yaml': specOf('other') });
+    expect([await deploy('--yes'), isUntouched()]).toEqual([2, true]);
+  });
+
+  it("takes Compose's project name, and leaves another stack of that name alone", async () => {
+    const spec = `${specOf('prod')}  stacks:\n    - {name: store, compose: [store.yaml]}\n`;
+    const project = await aProject({ '.env': 'TAG=1\nCOMPOSE_PROJECT_NAME=store' }, spec);
+    expect([await project.deploy('--yes'), project.isUntouched()]).toEqual([2, true]);
+    await project.deploy('--yes', '--name', 'other');
+    expect(project.read('prod.yaml').startsWith(spec)).toBe(true);
+  });
+
+  it('gives a second cluster a copy of its own', async () => {
+    const { harness, deploy, put, spec, read } = await aProject({ 'staging.env': 'TAG=next' });
+    await put('clusters', { 'staging.yaml': specOf('staging') });
+    await deploy('--yes');
+    await harness.run('deploy', 'staging', 'My.Shop', '--yes', '--env', 'staging.env');
+    expect([spec('staging').stacks[0].env, read('stacks/myshop/.env')]).toEqual([
+      'stacks/staging-myshop/staging.env',
+      'TAG=1',
+    ]);
+  });
+
+  it('uses a project in the specs directory where it is', async () => {
+    const { harness, put, spec, path, read } = await aProject();
+    await put('clusters/shop', PROJECT);
+    expect(await harness.run('deploy', 'prod', 'clusters/shop', '--yes')).toBe(WRITTEN);
+    expect([spec().stacks[0].env, existsSync(path('stacks'))]).toEqual(['shop/.env', false]);
+    expect(read('shop/.gitignore')).toMatch(/^local\.ini\n.*\n\/\.env\n.*\/token\.txt\n/s);
+  });
+
+  it('opens a port on AWS only when told to, and warns about a database that other networks can reach', async () => {
+    const aws = (more = '') =>
+      specOf(
+        'prod',
+        `provider: aws\n  engine: {version: 28.5.2}\n  aws:\n    region: eu-west-1\n    image: {ssm: /image}\n    agent: {source: "https://example.com/a.tgz", sha256: "${'0'.repeat(64)}"}${more}`,
+      );
+    const closed = await aProject({}, aws());
+    await closed.deploy('--yes');
+    expect([closed.spec().aws.network, closed.output().includes('database')]).toEqual([undefined, false]);
+    expect(await closed.deploy('--yes', '--open', '81')).toBe(2);
+    await closed.deploy('--yes', '--open', '80');
+    expect(closed.spec().aws.network.allow).toEqual([{ port: 80, protocol: 'tcp', from: ['0.0.0.0/0'] }]);
+    const balanced = await aProject({}, aws('\n    balancer: {follow: true}'));
+    await balanced.deploy();
+    expect(balanced.output()).toMatch(/5432\/tcp \(db\): open to 0\.0\.0\.0\/0 through the load balancer\n.*database/);
+  });
+});

@@ -1,0 +1,126 @@
+import { describe, expect, it } from 'vitest';
+import { desiredFrom } from '../../../../src/compose/stack-file.ts';
+import { composeHold } from '../../../../src/controller/plan/stacks/compose-holds.ts';
+import type { StackSituation } from '../../../../src/controller/plan/stacks/verdict.ts';
+import type { StackRecord } from '../../../../src/model/stack-record.ts';
+import { localDataOf } from '../../../../src/providers/swarm/list-local-data.ts';
+import { projectOf } from '../../../compose/support/project.ts';
+import { aReleaseCluster } from './release-cluster.ts';
+
+const VOLUME = { Type: 'volume', Name: 'shop_data', Destination: '/data', RW: true };
+const container = (project: string, State: string, Mounts: readonly object[] = [VOLUME], service = 'db') =>
+  ({
+    Id: '1',
+    Names: [`/${project}-db-1`],
+    State,
+    Mounts,
+    Labels: { 'com.docker.compose.project': project, 'com.docker.compose.service': service },
+  }) as never;
+const volume = (Name: string, project?: string) =>
+  ({
+    Name,
+    Driver: 'local',
+    Labels: project ? { 'com.docker.compose.project': project, 'com.docker.compose.volume': 'data' } : {},
+  }) as never;
+
+/** Plans the first deployment of `shop`, whose service `db` has the volume `data`, on one node. */
+function planFirst(
+  volumes: never[],
+  containers: never[],
+  { confirmed = [] as unknown[], previous = undefined as StackRecord | undefined, data = {} } = {},
+) {
+  const { file } = projectOf({
+    'compose.yaml': { services: { db: { image: 'db', volumes: ['data:/data'] } }, volumes: { data } },
+  });
+  const situation = {
+    ...{
+      now: 0,
+      desired: { cluster: 'demo' },
+      record: { intents: confirmed.map((change) => ({ kind: 'confirm-change', change })) },
+    },
+    nodes: [{ machine: { things: localDataOf(volumes, containers) }, member: { hostname: 'm1' } }],
+  };
+  const stack = {
+    observed: { name: 'shop' },
+    declared: { format: 'Compose' },
+    desired: desiredFrom('shop', file),
+    liveServices: [],
+    situation,
+  };
+  return composeHold(stack as unknown as StackSituation, previous);
+}
+
+describe('the first deployment of a Compose project', () => {
+  it('is not held by the volumes that the same project left, nor by another application', () => {
+    expect(planFirst([volume('shop_data', 'shop')], [container('blog', 'running', [], 'ghost')])).toBeNull();
+  });
+
+  it('waits for a container that uses its volume, and offers no confirmation', () => {
+    const plan = planFirst([volume('shop_data')], [container('shop', 'running')]);
+    expect([plan?.state, plan?.change, plan?.because]).toEqual([
+      'Held',
+      undefined,
+      expect.stringContaining('shop-db-1 on m1'),
+    ]);
+  });
+
+  it("waits for the project's stopped containers, until an operator confirms", () => {
+    const containers = [container('shop', 'exited')];
+    const plan = planFirst([], containers);
+    expect(plan?.because).toContain('docker compose down');
+    expect(planFirst([], containers, { confirmed: [plan?.change] })).toBeNull();
+  });
+
+  it.each([
+    [
+      'a directory',
+      [],
+      [container('shop', 'running', [{ Type: 'bind', Source: '/srv/shop/data', Destination: '/data', RW: true }])],
+      '/srv/shop/data',
+    ],
+    [
+      'an anonymous volume',
+      [],
+      [container('shop', 'running', [VOLUME, { ...VOLUME, Name: 'a'.repeat(64), Destination: '/more' }])],
+      'a'.repeat(64),
+    ],
+    ['the volume of a project with another name', [volume('old_data', 'old')], [], 'old_data'],
+  ])('is held if it would start without %s, also after docker compose down', (_, volumes, containers, source) => {
+    const plan = planFirst(volumes, containers);
+    expect(plan).toMatchObject({ state: 'Held', because: expect.stringContaining(`${source} on m1`) });
+    const previous = plan?.note ?? undefined;
+    expect(planFirst([], [], { previous })?.because).toBe(plan?.because);
+    expect(planFirst([], [], { previous, confirmed: [plan?.change] })).toBeNull();
+    expect(planFirst([], [], { previous, data: { name: 'other' } }), 'other files').toBeNull();
+  });
+
+  it('is held until a node has its external volume', () => {
+    const data = { external: true, name: 'rows' };
+    expect(planFirst([], [], { data })?.because).toContain('external volume rows');
+    expect(planFirst([volume('rows')], [], { data })).toBeNull();
+  });
+});
+
+describe('a switch of format', () => {
+  it('is held in both directions, and names what changes', async () => {
+    const cluster = await aReleaseCluster();
+    const before = { image: 'db:1', ports: [{ target: 5432, published: 5432 }] };
+    await cluster.deploy({ db: before });
+    for (const [format, db, change] of [
+      ['Compose', { image: 'db:1', format: 'Compose' }, 'closes port 5432/tcp'],
+      ['Stack', before, 'opens port 5432/tcp'],
+    ] as const) {
+      const versions = await cluster.versions();
+      cluster.sim.declare({
+        workers: { web: 2 },
+        spec: { stacks: [{ name: 'shop', format, compose: ['shop.yaml'] }] },
+      });
+      await cluster.deploy({ db });
+      expect(cluster.stack()).toMatchObject({ state: 'Held', because: expect.stringContaining(`shop_db ${change}`) });
+      expect(await cluster.versions()).toEqual(versions);
+      cluster.ask('confirm-change', { change: cluster.stack()?.change ?? '' });
+      await cluster.reconcileFor(40_000);
+      expect(cluster.stack()?.state).toBe('Healthy');
+    }
+  });
+});
