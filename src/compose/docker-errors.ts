@@ -8,18 +8,25 @@ const MAX_ERROR_LENGTH = 600;
 /**
  * Returns Docker's error as one line. Truncates after redacting, because half a password would no longer match.
  * @param ran the result of the failed command
+ * @param names the names of the services, which are never redacted
  */
 export function describeDockerError(
   { stderrSummary, stderr = stderrSummary }: CommandOutput,
   values: Readonly<Record<string, string>> = {},
+  names: readonly string[] = [],
 ): string {
   if (stderr.length >= MAX_STDERR) return 'docker failed, and its error output is too long to show';
-  const lines = redactVariableValues(withRemediation(stderr), values).split('\n');
-  return lines
-    .flatMap((line) => line.trim() || [])
-    .join('; ')
-    .slice(-MAX_ERROR_LENGTH);
+  const lines = redactVariableValues(withRemediation(stderr), values, names)
+    .split('\n')
+    .flatMap((line) => line.trim() || []);
+  const errors = lines.filter((line) => !LOGGED_WARNING.test(line));
+  const text = (errors.length > 0 ? errors : lines).join('; ');
+  // An error that quotes a long value names the field before it, and the reason after it.
+  const half = MAX_ERROR_LENGTH / 2;
+  return text.length > MAX_ERROR_LENGTH ? `${text.slice(0, half)}…${text.slice(1 - half)}` : text;
 }
+
+const LOGGED_WARNING = /^time=.* level=warning /;
 
 interface CommandOutput {
   /** The last lines of output, joined into one. */

@@ -6,7 +6,9 @@ import { locateInFiles, missingVariableErrors, readCompose, unsetVariables } fro
 import { firstChangedPath } from './config-output.ts';
 import { describeDockerError } from './docker-errors.ts';
 import { describeEnvFileError } from './listed-env-file.ts';
+import { parseSource } from './project/source.ts';
 import { parseStackFile, type RawServices, type StackFile, serializeStackFile } from './stack-file.ts';
+import { unsupportedSyntaxIn } from './unsupported-syntax.ts';
 
 /** The result of `docker stack config`: one merged and interpolated file. */
 export interface StackConfig {
@@ -82,10 +84,14 @@ export async function stackConfig(
     const [, invalid, missing] = ENV_FILE_ERROR.exec(result.stderr ?? result.stderrSummary) ?? [];
     const envFile = invalid ?? missing;
     if (envFile !== undefined) errors.push(describeEnvFileError(await read(envFile), relative(directory, envFile)));
+    errors.push(...files.flatMap(({ text, shown }) => unsupportedSyntaxIn(text, shown)));
+    const names = files.flatMap(({ text, shown }) => [
+      ...(parseSource(text, shown).documents[0]?.entries?.get('services')?.entries?.keys() ?? []),
+    ]);
     return fail(
       errors.length > 0
         ? errors.join('; ')
-        : `${await locateError(result.stderrSummary)}: ${withAdvice(describeDockerError(result, values))}`,
+        : `${await locateError(result.stderrSummary)}: ${withAdvice(describeDockerError(result, values, names))}`,
     );
   }
   const output = result.stdout.toString();

@@ -39,3 +39,9 @@ it('a client that is too new for the engines is reported with the compatible ver
     `${refusal} Install docker client 28, or 29.3 or later, on the host that runs skep`,
   );
 });
+
+it('a docker error keeps the names of services and its own start, and omits logged warnings', () => {
+  const stderr = `time="now" level=warning msg="ignored"\nservices.taiga-back.command: taiga ${'x'.repeat(900)} is invalid`;
+  const error = describeDockerError({ stderrSummary: '', stderr }, { USER: 'taiga' }, ['taiga-back']);
+  expect(error).toMatch(/^services\.taiga-back\.command: \$\{USER\} x+…x+ is invalid$/);
+});

@@ -160,6 +160,12 @@ describe('skep validate', () => {
     });
   });
 
+  it('warns about a muted service that lacks the name of its stack', async () => {
+    const spec = JSON.parse(specOf(ENTRY));
+    spec.spec.alerts = { mute: [{ reason: 'ServiceDown', subject: 'web' }] };
+    expect((await validate({ ...FILES, 'demo.yaml': JSON.stringify(spec) })).stderr).toContain('service is shop_web');
+  });
+
   it('refuses data without format: Compose', async () => {
     expect((await validate({ ...FILES, 'demo.yaml': specOf({ ...ENTRY, format: 'Stack' }) })).stdout).toContain(
       'data: requires format: Compose',

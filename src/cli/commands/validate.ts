@@ -144,6 +144,16 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
     }),
     warnings: stacks.flatMap(({ name: stack, desired, notices = [], updateGaps: [gap, ...remediations] = [] }) => [
       ...[...notices, ...(formatFindings.get(stack)?.warnings ?? [])].map((notice) => withLocation(stack, notice)),
+      ...(spec.spec.alerts?.mute ?? []).flatMap(({ reason, subject }) =>
+        reason.startsWith('Service') &&
+        desired?.ok &&
+        desired.value.services.some((service) => service.name === `${stack}_${subject}`)
+          ? withLocation(
+              stack,
+              `spec.alerts.mute has the subject ${subject}, but this stack's service is ${stack}_${subject}`,
+            )
+          : [],
+      ),
       ...(gap === undefined ? [] : [[withLocation(stack, gap), ...remediations.map(printable)].join('\n')]),
       ...(desired?.ok === false && desired.problem === NO_CLIENT ? [NO_CLIENT_WARNING] : []),
       ...(unchecked.has(stack)
