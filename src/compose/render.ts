@@ -9,6 +9,7 @@ import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../model/hash.ts';
 import type { StackFilesResult } from '../model/stack.ts';
 import { digestOf } from './content-digest.ts';
+import { dataWarnings } from './data-warnings.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
 import { labelWarnings } from './label-warnings.ts';
@@ -131,6 +132,7 @@ export function createRenderer(
       ...ignoredOptionWarnings(file),
       ...(stack.registryAuth ? [] : ecrWarnings(file)),
       ...labelWarnings(file, files, values),
+      ...dataWarnings(stack.name, desiredFrom(stack.name, file), files),
       ...dockerWarningsIn(config.value.stderr, file),
     ];
     const { written } = config.value;

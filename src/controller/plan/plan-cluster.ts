@@ -59,6 +59,7 @@ import { withClusterName } from './with-names.ts';
  *    - **Stacks**: deploy changed stacks and evaluate their health. The Docker CLI runs in the background, and a later
  *      observation reports the result. The label `skep.deployed` holds each service's declared hash, so nothing is
  *      redeployed after a crash. `stacks/stacks.ts`
+ *    - **Data**: record which disk has each volume. Its gate admits the deployments. `data/advance.ts`, `data/admit.ts`
  *    - **Jobs**: start scheduled jobs that are due. Each run is persisted before it starts. `jobs/jobs.ts`
  *    - **Backups**: advance the backup, restore or move in progress, or start the next one. `backups/backups.ts`,
  *      `moves/moves.ts`

@@ -2,15 +2,16 @@ import {
   backsUp,
   contentsWrittenBy,
   type DataUser,
+  declaredUserOf,
   describeDatabase,
   isServerOn,
 } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { majorChangeOf } from '../../../model/data/database-version.ts';
-import { type Copy, describeCopy } from '../../../model/data/volumes.ts';
+import { type Copy, copiesOfSources, describeCopy, isCurrent } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { pendingChangesIn } from '../backups/version-changes.ts';
-import { type Change, type Finding, liveUserOf } from './change.ts';
+import { type Change, type Finding, liveUserOf, type StackDeployment } from './change.ts';
 
 /** What a volume contains must stay readable, and backed up. The comparison is with the copy, whatever its user is called. */
 
@@ -35,6 +36,13 @@ export function changedDatabases(change: Change): readonly Finding[] {
     });
   });
 }
+
+/** Whether a server would open a recorded database. Its image is then checked, because a tag may tell no version. */
+export const opensKnownDatabase = ({ observed, desired, situation }: StackDeployment): boolean =>
+  desired.services.some((service) => {
+    const { source = '' } = declaredUserOf(observed.name, service).database?.location ?? {};
+    return copiesOfSources(situation.copies, [source]).some((copy) => isCurrent(copy) && copy.database);
+  });
 
 function movedDirectory(copy: Copy, next: DataUser, live: DataUser | undefined): Finding | null {
   const { source, database } = copy;

@@ -4,6 +4,7 @@ import type { ImagePull } from '../../../model/stack.ts';
 import type { DeploymentCheck, StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
+import { opensKnownDatabase } from '../data/contents.ts';
 import type { Stage } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { parseImageReference } from './comparison.ts';
@@ -40,7 +41,8 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
   // `registryAuth` is not part of the hash, but it changes what the nodes can pull.
   const known = check?.hash === hash && (check.hasLogin ?? false) === !!declared.registryAuth ? check : undefined;
   // A new stack has no task to protect, and repairs and retries deploy files that were checked before.
-  const isExempt = liveServices.length === 0 || previous?.hash === hash || previous?.attempt?.hash === hash;
+  const isNew = liveServices.length === 0 && !opensKnownDatabase(stack);
+  const isExempt = isNew || previous?.hash === hash || previous?.attempt?.hash === hash;
   if (isExempt || known?.isOverridden) return { record: previous, warnings: [] };
   const changed = desired.services.filter(
     (declared) => liveServices.find(({ name }) => name === declared.name)?.labels[LABEL.deployed] !== declared.hash,
