@@ -3,6 +3,7 @@ import { createBackupListings } from '../../../../src/controller/backup-listings
 import { createStacks } from '../../../../src/controller/stacks/stacks.ts';
 import { containersOn } from '../../../../src/providers/simulated/containers.ts';
 import { generatedComposeRenderer } from '../../../../src/simulation/stacks/compose.ts';
+import { createFakeClock } from '../../../support/fake-clock.ts';
 import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
 
 export const PGDATA = '/var/lib/postgresql/data';
@@ -30,7 +31,14 @@ export interface Files {
 
 /** A simulated cluster with three workers, in which a test commits compose files and watches the containers. */
 export async function aDataCluster(first: Readonly<Record<string, Files>>, spec: object = {}) {
-  const sim = createSimulatedController();
+  const cluster = createDataCluster(spec);
+  await cluster.commit(first, 30);
+  return cluster;
+}
+
+/** The same before its first commit. */
+export function createDataCluster(spec: object = {}, now?: number) {
+  const sim = createSimulatedController(1, { clock: createFakeClock(now) });
   const run = () => Promise.reject(new Error('there is no program'));
   const stores = { read: async () => ok({ to: 'rest:http://store/', env: {}, image: 'restic' }) };
   Object.assign(sim.ports, {
@@ -88,7 +96,6 @@ export async function aDataCluster(first: Readonly<Record<string, Files>>, spec:
     await reconcile(passes);
   }
 
-  await commit(first, 30);
   return {
     ...{ sim, commit, reconcile, stack, containers, mostWriters, ask },
     status: () => sim.status().status,
