@@ -119,8 +119,19 @@ describe('services whose data is missing', () => {
     expect((await site.rows()).files).toEqual(expect.arrayContaining([...rows.files]));
   });
 
+  async function confirmNewVolumes(stack: string): Promise<void> {
+    const changeOf = ({
+      stacks,
+    }: {
+      readonly stacks?: readonly { name: string; change?: string | undefined }[] | undefined;
+    }) => stacks?.find(({ name }) => name === stack)?.change;
+    const change = changeOf(await until('held', (status) => changeOf(status) !== undefined));
+    await skep(0, 'confirm', 'prod', '--change', change ?? '');
+  }
+
   it('wait when their stack is renamed, also through a mistyped repository', async () => {
     await edit('prod.yaml', (text) => text.replace('name: shop', 'name: store'));
+    await confirmNewVolumes('store');
     await untilBackup('store_db', 'is offered the backup of its old name', isOffered);
     await edit('prod.yaml', (text) => text.replace(site.repository, `${site.repository}prd/`));
     await untilBackup('store_db', 'doubts the address', ({ because }) => because.includes('check the address'));
@@ -137,6 +148,7 @@ describe('services whose data is missing', () => {
   it('wait for a choice when two stacks may have been renamed', async () => {
     await skep(0, 'backup', 'prod', 'store_db');
     await edit('prod.yaml', (text) => text.replace('name: store', 'name: market'));
+    await confirmNewVolumes('market');
     const { backups } = await untilBackup('market_db', 'has a choice', ({ because }) =>
       because.includes('--from-service'),
     );
