@@ -199,3 +199,12 @@ export const unsetVariables = ({ variables }: ComposeText, path: string, values:
   variables.flatMap(({ name, line, requirement, hasDefault }) =>
     requirement !== null || hasDefault || values[name] !== undefined ? [] : `${name} (${path}:${line})`,
   );
+
+/** Locates paths in these files, with the column. The files are parsed only if that is needed. */
+export function locatorOf(files: readonly { readonly shown: string; readonly text: string }[]) {
+  let texts: Parameters<typeof locateInFiles>[0] | undefined;
+  return (path: readonly string[], word: string): string => {
+    texts ??= files.map(({ shown, text }) => ({ shown, read: readCompose(text, shown) }));
+    return locateInFiles(texts, path, word, true);
+  };
+}

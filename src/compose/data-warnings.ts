@@ -3,7 +3,6 @@ import { isTemplate } from '../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../model/policy/pinned-node.ts';
 import type { DeclaredStack } from '../model/stack.ts';
 import { LABEL } from '../model/swarm/labels.ts';
-import { locateInFiles, readCompose } from './compose-text.ts';
 
 /** What the files alone show to be dangerous for data. The controller's gate also compares them with the record. Pure. */
 
@@ -11,7 +10,7 @@ import { locateInFiles, readCompose } from './compose-text.ts';
 export function dataWarnings(
   stack: string,
   { services }: DeclaredStack,
-  sources: readonly { readonly shown: string; readonly text: string }[],
+  locate: (path: readonly string[], word: string) => string,
 ): readonly string[] {
   const users = services.map((service) => declaredUserOf(stack, service)).filter(({ isDiscarded }) => !isDiscarded);
   const keyOf = ({ name }: DataUser): string => name.slice(stack.length + 1);
@@ -20,11 +19,8 @@ export function dataWarnings(
   const warnings = users.flatMap((user, i) =>
     problemsOf(user, isVolatile(user), users.slice(0, i), keyOf).map((message) => ({ key: keyOf(user), message })),
   );
-  const texts =
-    warnings.length === 0 ? [] : sources.map(({ shown, text }) => ({ shown, read: readCompose(text, shown) }));
   return warnings.map(
-    ({ key, message }) =>
-      `${locateInFiles(texts, ['services', key, 'volumes'], 'volumes', true)}: service ${key}: ${message}`,
+    ({ key, message }) => `${locate(['services', key, 'volumes'], 'volumes')}: service ${key}: ${message}`,
   );
 }
 

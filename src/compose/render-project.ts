@@ -5,6 +5,7 @@ import { redactVariableValues } from '../docker/redact-values.ts';
 import { orderOf, type StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { FORMAT_FIELD, type StackFilesResult } from '../model/stack.ts';
 import { digestOf } from './content-digest.ts';
+import { dataWarnings } from './data-warnings.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
 import { labelWarnings } from './label-warnings.ts';
 import { ecrWarnings } from './notices.ts';
@@ -71,14 +72,16 @@ export async function renderProject(
       [{ [FORMAT_FIELD]: 'Compose' }, ...origins.map(({ node }) => (plainValueOf(node) ?? {}) as WrittenService)],
     ]),
   );
+  const desired = desiredFrom(stack.name, file, written);
   const notices = [
     ...loaded.warnings,
     ...(stack.registryAuth ? [] : ecrWarnings(file)),
     ...labelWarnings(file, locate, values),
+    ...dataWarnings(stack.name, desired, locate),
   ];
   return ok({
     ...{ file, generated, written, notices, values, sourceFiles: [...files.keys()] },
-    ...{ desired: desiredFrom(stack.name, file, written), specs: declaredSpecsOf(serviceSpecs) },
+    ...{ desired, specs: declaredSpecsOf(serviceSpecs) },
   });
 }
 

@@ -8,6 +8,7 @@ import { redactVariableValues } from '../docker/redact-values.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../model/hash.ts';
 import type { StackFilesResult } from '../model/stack.ts';
+import { locatorOf } from './compose-text.ts';
 import { digestOf } from './content-digest.ts';
 import { dataWarnings } from './data-warnings.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
@@ -132,7 +133,7 @@ export function createRenderer(
       ...ignoredOptionWarnings(file),
       ...(stack.registryAuth ? [] : ecrWarnings(file)),
       ...labelWarnings(file, files, values),
-      ...dataWarnings(stack.name, desiredFrom(stack.name, file), files),
+      ...dataWarnings(stack.name, desiredFrom(stack.name, file), locatorOf(files)),
       ...dockerWarningsIn(config.value.stderr, file),
     ];
     const { written } = config.value;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { locatorOf } from '../../src/compose/compose-text.ts';
 import { dataWarnings } from '../../src/compose/data-warnings.ts';
 import { desiredFrom, type StackFile } from '../../src/compose/stack-file.ts';
 
@@ -8,9 +9,11 @@ const db = (deploy: object = {}, image = 'postgres:17') => ({ image, volumes: da
 const on = (node: string, labels = {}) => ({ labels, placement: { constraints: [`node.hostname==${node}`] } });
 
 const warningsOf = (services: StackFile['services']) =>
-  dataWarnings('shop', desiredFrom('shop', { services }), [
-    { shown: 'shop.yaml', text: stringify({ services }, { aliasDuplicateObjects: false }) },
-  ]);
+  dataWarnings(
+    'shop',
+    desiredFrom('shop', { services }),
+    locatorOf([{ shown: 'shop.yaml', text: stringify({ services }, { aliasDuplicateObjects: false }) }]),
+  );
 
 describe('skep validate', () => {
   it.each<[string, StackFile['services']]>([

@@ -6,7 +6,7 @@ import { SHOP_IMAGES } from '../support/hosts/shop-site.ts';
 /** The cases build on each other. */
 describe('under a client that records each acknowledged write', () => {
   let edited: EditedSite;
-  const rollBack = (stack: string) => edited.skep(0, 'rollback', 'prod', stack, '--yes-i-know', 'prod');
+  const rollBack = (stack: string) => edited.skep(0, 'rollback', 'prod', stack);
   async function held(text: string): Promise<string> {
     const isHeld = ({ state, because }: { state: string; because: string }) =>
       state === 'Held' && because.includes(text);
