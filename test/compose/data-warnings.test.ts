@@ -5,7 +5,7 @@ import { dataWarnings } from '../../src/compose/data-warnings.ts';
 import { desiredFrom, type StackFile } from '../../src/compose/stack-file.ts';
 
 const data = (target = '/var/lib/postgresql/data') => [{ type: 'volume', source: 'data', target }];
-const db = (deploy: object = {}, image = 'postgres:17') => ({ image, volumes: data(), deploy });
+const db = (deploy = {}, image = 'postgres:17') => ({ image, volumes: data(), deploy });
 const on = (node: string, labels = {}) => ({ labels, placement: { constraints: [`node.hostname==${node}`] } });
 
 const warningsOf = (services: StackFile['services']) =>

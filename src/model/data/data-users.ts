@@ -21,6 +21,8 @@ export interface DataUser {
   /** Its named volumes and writable host directories, except those whose data may be discarded. */
   readonly sources: readonly string[];
   readonly writes: readonly string[];
+  /** Also the host directories that it only reads. They have no record, but it must run where they are written. */
+  readonly mounts: readonly string[];
   /** The sources that are, or whose driver may be, remote storage. */
   readonly remote: readonly string[];
   readonly isJob: boolean;
@@ -58,6 +60,9 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
     ...{ name, image, isJob, isGlobal, stack: labels[STACK_LABEL] },
     sources: sources.map(normalizeSource),
     writes: sources.filter((source) => !readOnlyData.includes(source)).map(normalizeSource),
+    mounts: [...new Set([...sources, ...readOnlyData.filter((path) => isBind(path) && !isSystemPath(path))])].map(
+      normalizeSource,
+    ),
     remote: [...pluginData, ...networkData],
     isDiscarded: isDiscarded(labels),
     hasHome: labels[LABEL.data] === 'home',

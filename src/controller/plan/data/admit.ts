@@ -45,11 +45,14 @@ export function admit(
         : [];
     }),
   );
+  const replaced = replacedData(change);
+  const isReplaced = ({ copies = [] }: Finding): boolean =>
+    replaced.some((other) => other.copies?.some((copy) => copies.includes(copy)));
   const all = [
     ...secondServers(change),
-    ...replacedData(change),
+    ...replaced,
     ...changedDatabases(change),
-    ...endedBackups(change),
+    ...endedBackups(change).filter((finding) => !isReplaced(finding)),
     ...[...placements.values()].flatMap((placement) => placement.findings),
   ];
   // A finding about a source appears once for each of its copies.

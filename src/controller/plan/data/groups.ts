@@ -28,7 +28,7 @@ export const isPermanentlyPinned = ({ hasHome }: DataUser, service: ServiceView 
 
 /** The services that must share a node for this source. Empty if each node may have its own copy. */
 function sharersOf(source: string, change: Change): readonly DataUser[] {
-  const all = change.future.filter(({ sources }) => sources.includes(source));
+  const all = change.future.filter(({ mounts }) => mounts.includes(source));
   const writers = all.filter(({ writes }) => writes.includes(source));
   // A global reader, such as a log shipper, reads whatever its node has.
   const users = all.filter(({ isGlobal }) => !isGlobal);
@@ -53,8 +53,8 @@ function sharersOf(source: string, change: Change): readonly DataUser[] {
 export function groupOf(user: DataUser, change: Change): Group {
   const members = new Set([user]);
   const shared = new Set<string>();
-  for (const { name, sources } of members)
-    for (const source of sources) {
+  for (const { name, mounts } of members)
+    for (const source of mounts) {
       const sharers = shared.has(source) ? [] : sharersOf(source, change);
       if (!sharers.some((sharer) => sharer.name === name)) continue;
       shared.add(source);

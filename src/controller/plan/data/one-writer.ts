@@ -56,8 +56,8 @@ export interface HandOver {
   readonly stopFirst: readonly string[];
   /** What skep waits for, or null. Nothing is removed meanwhile. */
   readonly wait: string | null;
-  /** True: the wait ends only when another stack has changed, or a node responds. */
-  readonly isBlocked: boolean;
+  /** Set if the wait ends only when another stack has changed, or a node responds. */
+  readonly waitsFor?: 'Stacks' | 'Cluster';
 }
 
 /** An older agent does not report containers. This is six times Docker's default time to stop one. */
@@ -77,7 +77,7 @@ export function handOverOf(
 ): HandOver {
   const { situation, declared, future, observed } = change;
   const stopFirst = new Set<string>();
-  const [blockers, exits]: [string[], string[]] = [[], []];
+  const [blockers, silences, exits]: [string[], string[], string[]] = [[], [], []];
   for (const next of declared) {
     if (!wave.includes(next.name) || next.isJob || next.isDiscarded || (next.isGlobal && !next.database)) continue;
     for (const source of next.writes) {
@@ -108,7 +108,7 @@ export function handOverOf(
         (machine.engine === null || machine.things === null) &&
         (isShared ? member?.state === 'ready' : targets.length > 0);
       const silent = nodes.find((node) => mayBeInUse && isSilent(node));
-      if (silent) blockers.push(`${hostnameOf(silent)} has not reported whether a container still writes ${source}`);
+      if (silent) silences.push(`${hostnameOf(silent)} has not reported whether a container still writes ${source}`);
       const isStaying = (name: string) => writers.some((user) => user.name === name && user.replicas > 0);
       for (const node of nodes) {
         const items = itemsOf(node, source);
@@ -123,8 +123,9 @@ export function handOverOf(
       }
     }
   }
-  const wait = blockers[0] ?? (stopFirst.size > 0 ? null : (exits[0] ?? null));
-  return { stopFirst: wait === null ? [...stopFirst] : [], wait, isBlocked: blockers.length > 0 };
+  const waitsFor = blockers.length > 0 ? 'Stacks' : silences.length > 0 && 'Cluster';
+  const wait = blockers[0] ?? silences[0] ?? (stopFirst.size > 0 ? null : (exits[0] ?? null));
+  return { stopFirst: wait === null ? [...stopFirst] : [], wait, ...(waitsFor && { waitsFor }) };
 }
 
 /** `future` omits the services without data. */

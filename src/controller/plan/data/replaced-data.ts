@@ -92,6 +92,10 @@ function findingOf(next: DataUser, added: readonly string[], replaced: readonly 
   const data = replaced.map(describeCopy).join(', ');
   const [writer = next.name] = replaced[0]?.users ?? [];
   const origin = writer === next.name ? '' : `, which ${writer} wrote`;
+  // The repository has backups under the old stack's name, so the new service does not start by itself.
+  const awaitsRestore =
+    replaced.some(({ backup, stack }) => backup && stack !== next.stack) && next.backup && next.backup !== 'none';
+  const afterwards = awaitsRestore ? '; otherwise it waits for a restore after the confirmation' : '';
   return {
     subject: `replace ${next.name} ${added} ${sources}`,
     problem:
@@ -99,7 +103,7 @@ function findingOf(next: DataUser, added: readonly string[], replaced: readonly 
         ? `its files would start ${next.name} without ${data}${origin}`
         : `its files would start ${next.name} on ${added.join(', ')} instead of ${data}${origin}, and Docker does not copy the data`,
     advice: isRenamed
-      ? `to keep the data, set "name: ${old}" on the volume ${volume.replace(`${next.stack}_`, '')}`
+      ? `to keep the data, set "name: ${old}" on the volume ${volume.replace(`${next.stack}_`, '')}${afterwards}`
       : `to keep the data, mount ${sources.join(', ')} again`,
     copies: replaced,
     givesUp: true,

@@ -38,7 +38,7 @@ export const futureUsers = oncePerSituation(({ stacks, swarm, desired }): readon
       files?.ok ? files.value.services.map((service) => declaredUserOf(name, service)) : [],
     ),
     ...swarm.services.map(userOf).filter(({ stack }) => !changing.some(({ name }) => name === stack)),
-  ].filter(({ sources, database }) => sources.length > 0 || database);
+  ].filter(({ mounts, database }) => mounts.length > 0 || database);
 });
 
 /** Whether a copy of the service's data is worth recording. Global services have data on every node. */

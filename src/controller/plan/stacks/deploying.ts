@@ -57,10 +57,10 @@ export function deploy(
   const handOver = handOverOf(change, wave, (name) => placements.get(name)?.nodes ?? []);
   if (handOver.wait !== null) {
     const note = allowed.length > 0 && { note: { ...(previous ?? emptyRecord(situation)), allowed } };
-    const [state, recheckMs] = handOver.isBlocked
-      ? (['Waiting', STACK_RECHECK_MS] as const)
-      : (['Deploying', EXIT_RECHECK_MS] as const);
-    return { state, because: handOver.wait, recheckMs, ...note };
+    const { wait: because, waitsFor } = handOver;
+    return waitsFor
+      ? { state: 'Waiting', because, waitsFor, recheckMs: STACK_RECHECK_MS, ...note }
+      : { state: 'Deploying', because, recheckMs: EXIT_RECHECK_MS, ...note };
   }
   const pinFirst = liveServices.filter(
     (service) =>

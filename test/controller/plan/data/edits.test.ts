@@ -40,6 +40,7 @@ describe('a service that takes over a volume', () => {
     const node = cluster.nodeOf('shop_db');
     expect(await cluster.commit({ store: { services: { db: postgres() }, ...KEPT } })).toMatchObject({
       state: 'Waiting',
+      waitsFor: 'Stacks',
     });
     expect(cluster.containers()).toMatchObject([{ service: 'shop_db' }]);
     await cluster.confirm('shop');
@@ -125,6 +126,12 @@ describe('services that share a volume', () => {
     expect(await cluster.commit(shop({ web, cleanup: app('uploads', nightly) }))).toMatchObject(HEALTHY);
     const job = (await cluster.sim.world()).swarm?.services.find(({ name }) => name === 'shop_cleanup');
     expect(job?.constraints).toEqual([`node.hostname==${cluster.nodeOf('shop_web')}`]);
+  });
+
+  it('include a reader of the host directory of a database', async () => {
+    const reader = { image: 'exporter:1', volumes: [mount('/srv/pg', '/pg', { read_only: true })] };
+    const cluster = await aDataCluster(shop({ db: postgres('/srv/pg'), reader }));
+    expect(cluster.containers().map(({ node }) => node)).toEqual([0, 1].map(() => cluster.nodeOf('shop_db')));
   });
 
   it('are held if their other volumes are on different nodes', async () => {
