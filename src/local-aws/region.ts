@@ -37,6 +37,7 @@ import { openObjects } from './services/s3.ts';
 import { createParameterService, parameterHandlers } from './services/ssm.ts';
 import { createIdentityService } from './services/sts.ts';
 import { persistentIdOf, type Store } from './store.ts';
+import { type Strictness, strictAutoScaling, strictCloudFormation } from './strict.ts';
 import type { ResourceHandlers } from './template/handler.ts';
 import { taggedImage } from './template/image-tags.ts';
 import type { StackResource } from './template/stack.ts';
@@ -53,6 +54,8 @@ export interface RegionOptions {
   readonly hostConfig: Readonly<Record<string, unknown>>;
   /** Fallback for a Docker engine that rejects `hostConfig`, for example because it forbids privileged containers. */
   readonly lesserConfig?: Readonly<Record<string, unknown>>;
+  /** Omitted for a region that responds at once and in full. */
+  readonly strict?: Strictness;
   /** Directory for the logs of failed instances. */
   readonly logs: string;
   /** Prints a line for the user about a slow operation or a background failure. */
@@ -69,7 +72,7 @@ export interface Region {
 }
 
 export function openRegion(options: RegionOptions): Region {
-  const { store, engine, clock, random } = options;
+  const { store, engine, clock, random, strict } = options;
   const recordsOf = openRecords(store, clock);
   const closing = new AbortController();
   setMaxListeners(0, closing.signal); // each instance adds several listeners
@@ -152,12 +155,22 @@ export function openRegion(options: RegionOptions): Region {
     ssm: { protocol: 'json', service: createParameterService(store, clock) },
     ecr: { protocol: 'json', service: createRegistryLoginService(clock.now) },
     sts: { protocol: 'query', service: createIdentityService(clock.now) },
-    autoscaling: { protocol: 'query', service: groups.services.autoscaling },
+    // The emulated account is on a paid plan, and only the host limits its instances.
+    freetier: { protocol: 'json', service: { GetAccountPlanState: () => ({ accountPlanType: 'PAID' }) } },
+    servicequotas: { protocol: 'json', service: { GetServiceQuota: () => ({ Quota: { Value: 10_000 } }) } },
+    autoscaling: {
+      protocol: 'query',
+      service: strict ? strictAutoScaling(groups.services.autoscaling) : groups.services.autoscaling,
+    },
     ec2: { protocol: 'ec2', service: groups.services.ec2 },
     elasticloadbalancing: { protocol: 'query', service: balancers.service },
   };
   function appWith(fetch: Fetch): Hono {
-    const cloudformation: RegisteredService = { protocol: 'query', service: stacks.serviceWith(fetch) };
+    const service = stacks.serviceWith(fetch);
+    const cloudformation: RegisteredService = {
+      protocol: 'query',
+      service: strict ? strictCloudFormation(service, strict, clock) : service,
+    };
     return createRegionApp({ ...services, cloudformation }, random, options.report).route('/', objects.app);
   }
   const app = appWith(async (url) => (await readFromFile(url)) ?? objects.read(url));

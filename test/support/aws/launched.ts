@@ -10,6 +10,7 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { systemRandom } from '../../../src/base/random.ts';
 import { INSTANCE_IMAGE } from '../../../src/local-aws/services/ec2/images.ts';
+import type { Strictness } from '../../../src/local-aws/strict.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { dindHostConfig } from '../../../src/providers/local/machine-options.ts';
 import { buildOnce } from '../engine/build-once.ts';
@@ -73,13 +74,18 @@ export async function prepareLaunch(name: string, images: readonly string[] = []
 }
 
 /** An empty emulated account with real instances, and a directory in which to type commands. */
-export async function openLaunchAccount(name: string) {
+export async function openLaunchAccount(name: string, strict?: Strictness) {
   const bed = await prepareLaunch(name);
   const calls = createCallRecorder();
   const engine = createHostEngine(bed.engine.dockerHost, systemClock);
   // A database dump needs this capability.
   const hostConfig = await dindHostConfig({ ...NODE_FLAGS, capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] });
-  const machines = { engine: calls.onInstances(engine), hostConfig, imageOf: () => INSTANCE_IMAGE };
+  const machines = {
+    engine: calls.onInstances(engine),
+    hostConfig,
+    imageOf: () => INSTANCE_IMAGE,
+    ...(strict && { strict }),
+  };
   const region = await startRegion(machines, calls.onLaptop);
   const env = {
     ...{ AWS_ENDPOINT_URL: region.url, AWS_REGION: 'eu-west-3', AWS_EC2_METADATA_DISABLED: 'true' },

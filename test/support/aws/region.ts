@@ -17,12 +17,15 @@ interface RegionHere extends StandIn {
   said(): string;
 }
 
-/** The product's own region. Its instances are only names, unless it gets an engine for them. */
+export const namesOnly = () => ({ engine: engineOfNames(), hostConfig: {}, imageOf: (image: string) => image });
+
+/**
+ * The product's own region. Its instances are only names, unless it gets an engine for them.
+ * @param onRequest may return a response of its own
+ */
 export async function startRegion(
-  machines: Pick<RegionOptions, 'engine' | 'hostConfig' | 'imageOf'> = {
-    ...{ engine: engineOfNames(), hostConfig: {}, imageOf: (image) => image },
-  },
-  onRequest: (request: Request) => Promise<void> = async () => {},
+  machines: Pick<RegionOptions, 'engine' | 'hostConfig' | 'imageOf' | 'strict'> = namesOnly(),
+  onRequest: (request: Request) => Promise<unknown> = async () => {},
 ): Promise<RegionHere> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-region-'));
   const store = openStore(join(directory, 'region.db'));
@@ -37,8 +40,8 @@ export async function startRegion(
   });
   const served = await serve(
     new Hono().all('*', async ({ req: { raw } }) => {
-      await onRequest(raw);
-      return region.app.fetch(raw);
+      const response = await onRequest(raw);
+      return response instanceof Response ? response : region.app.fetch(raw);
     }),
   );
   return {

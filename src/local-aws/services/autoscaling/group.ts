@@ -29,6 +29,8 @@ export interface Group {
   readonly serial: number;
   /** How outdated instances are replaced. Null if they are left running. */
   readonly rolling: RollingUpdateConfig | null;
+  /** The group is forgotten once its last instance is terminated. */
+  readonly isDeleted?: true;
 }
 
 export interface Launch {
@@ -101,6 +103,8 @@ export interface Member {
   readonly startedAt: number | null;
   readonly endingAt: number | null;
   readonly goneAt: number | null;
+  /** Set while the instance is being deregistered from its target groups: when its termination continues. */
+  readonly deregisteredAt?: number;
   /** Why the launch failed. */
   readonly failure: string | null;
 }

@@ -56,6 +56,32 @@ export const withTerminating = (group: Group, ids: readonly string[], now: numbe
     return { ...member, holds: actions, endingAt: now, state: actions.length > 0 ? 'Terminating:Wait' : 'Terminating' };
   });
 
+/** Starts terminating an instance, but delays its hooks until the target groups have deregistered it. */
+export const withDeregistering = (group: Group, id: string, deregisteredAt: number): Group =>
+  updateMember(group, id, (member) =>
+    member.state === 'InService' ? { ...member, state: 'Terminating', deregisteredAt } : member,
+  );
+
+/** Continues the terminations whose deregistration has ended. */
+export function withDeregistered(group: Group, now: number): Group {
+  const due = group.members.flatMap(({ id, deregisteredAt = Number.POSITIVE_INFINITY }) =>
+    deregisteredAt <= now ? id : [],
+  );
+  const cleared = withMembers(group, (member) => {
+    const { deregisteredAt: _, ...rest } = member;
+    return due.includes(member.id) ? rest : member;
+  });
+  return withTerminating(cleared, due, now);
+}
+
+/** Terminates all instances, despite their protection and the group's hooks (API reference, `ForceDelete`). */
+export function withForcedDeletion(group: Group, now: number): Group {
+  const hooks = group.hooks.map(({ name }) => name);
+  const ids = group.members.map(({ id }) => id);
+  const emptied = withTerminating(withoutHooks(group, hooks, now), ids, now);
+  return { ...emptied, min: 0, max: 0, desired: 0, rolling: null, isDeleted: true };
+}
+
 export const withTerminated = (group: Group, id: string, now: number): Group =>
   updateMember(group, id, (member) => ({ ...member, isRunning: false, state: 'Terminated', goneAt: now }));
 

@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { withTimeout } from '../../../base/limit.ts';
 import type { Caller, Service } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
+import type { Strictness } from '../../strict.ts';
 import type { ResourceHandlers } from '../../template/handler.ts';
 import type { StackResource } from '../../template/stack.ts';
 import type { ResourceLookup } from '../ec2/instance-spec.ts';
@@ -15,6 +16,7 @@ import { createGroupReconciler, type GroupReconciler } from './reconciler.ts';
 import { autoScaling } from './service.ts';
 
 interface GroupsOptions {
+  readonly strict?: Pick<Strictness, 'deregistrationMs'>;
   readonly store: Store;
   readonly clock: Clock;
   readonly instances: Machines;
@@ -58,6 +60,7 @@ const OBSERVE_INTERVAL_MS = 3_000;
 export function openGroups(options: GroupsOptions): Groups {
   const { store, clock, instances, awaitSignals, findIn, report } = options;
   const reconcilers = new Map<string, GroupReconciler>();
+  const lingerMs = (options.strict?.deregistrationMs ?? 0) / 2;
   const abortController = new AbortController();
 
   function reconcilerOf({ account, region }: Caller): GroupReconciler {
@@ -100,12 +103,17 @@ export function openGroups(options: GroupsOptions): Groups {
   );
   return {
     handlers: groupHandlers({ clock, reconcilerOf, awaitSignals }),
-    services: { autoscaling: autoScaling(reconcilerOf, clock), ec2: ec2({ ...options, reconcilerOf }) },
+    services: {
+      autoscaling: autoScaling(reconcilerOf, clock, options.strict?.deregistrationMs),
+      ec2: ec2({ ...options, reconcilerOf }),
+    },
     membersOf: (caller, balancer) =>
       reconcilerOf(caller)
         .list()
         .filter(({ balancers }) => [...balancers.targetGroups, ...balancers.classic].includes(balancer))
-        .flatMap(({ members }) => members.filter(({ state, isRunning }) => state === 'InService' && isRunning))
+        .flatMap(({ members }) => members.filter(({ isRunning }) => isRunning))
+        // A Network Load Balancer keeps opening connections to a target for a while after its deregistration.
+        .filter(({ state, deregisteredAt = 0 }) => state === 'InService' || clock.now() < deregisteredAt - lingerMs)
         .map(({ id, address }) => ({ id, address })),
     async observe() {
       await observeAll();

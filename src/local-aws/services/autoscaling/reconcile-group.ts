@@ -8,7 +8,7 @@ import {
   type RollingUpdateConfig,
   type Subnet,
 } from './group.ts';
-import { withLifecycleResult, withTerminating } from './lifecycle.ts';
+import { withDeregistered, withLifecycleResult, withTerminating } from './lifecycle.ts';
 
 /** How long EC2 still lists a terminated instance (User Guide: about an hour). */
 const TERMINATED_RETENTION_MS = 3_600_000;
@@ -22,7 +22,7 @@ const MAX_LAUNCH_BACKOFF_MS = 60_000;
  */
 export function reconcileGroup(group: Group, now: number): Group {
   const members = group.members.filter(({ goneAt }) => goneAt === null || now - goneAt < TERMINATED_RETENTION_MS);
-  return resize(replaceUnhealthy(expireLifecycleActions({ ...group, members }, now), now), now);
+  return resize(replaceUnhealthy(expireLifecycleActions(withDeregistered({ ...group, members }, now), now), now), now);
 }
 
 function expireLifecycleActions(group: Group, now: number): Group {

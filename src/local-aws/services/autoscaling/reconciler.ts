@@ -69,6 +69,11 @@ export function createGroupReconciler({
       group = next;
       if (isSettled) break;
     }
+    if (group.isDeleted && group.members.every(({ state }) => state === 'Terminated')) {
+      collection.remove(group.name);
+      changes.emit('change');
+      return;
+    }
     if (!isSameJson(group, collection.get(group.name))) {
       collection.put(group.name, group);
       changes.emit('change');
@@ -94,7 +99,8 @@ export function createGroupReconciler({
   function startOperation(group: Group, member: Member): void {
     const { id, state, startedAt } = member;
     const isLaunching = state === 'Pending' && startedAt === null;
-    const isTerminating = state === 'Terminating' || state === 'Terminating:Proceed';
+    const isTerminating =
+      (state === 'Terminating' && member.deregisteredAt === undefined) || state === 'Terminating:Proceed';
     if (abortController.signal.aborted || operations.has(id) || !(isLaunching || isTerminating)) return;
     const operation = isLaunching ? start(group, member) : remove(id);
     const completion = operation.catch(report).then((next) => {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, type Service, type ServiceError, validationError } from '../../protocol/service.ts';
+import { type Caller, type Service, ServiceError, validationError } from '../../protocol/service.ts';
 import { type JsonMap, jsonAt, listAt, ownProperty, textAt } from '../../template/json.ts';
 import {
   activitiesIn,
@@ -11,7 +11,14 @@ import {
   terminationActivity,
 } from './describe.ts';
 import { countsTowardCapacity, type Group, type Member, withMembers } from './group.ts';
-import { withHeartbeat, withLifecycleResult, withoutHooks, withTerminating } from './lifecycle.ts';
+import {
+  withDeregistering,
+  withForcedDeletion,
+  withHeartbeat,
+  withLifecycleResult,
+  withoutHooks,
+  withTerminating,
+} from './lifecycle.ts';
 import type { GroupReconciler } from './reconciler.ts';
 import { hookOf, stringListIn, withHook, withSettings } from './settings.ts';
 
@@ -20,8 +27,15 @@ const PROCESSES = [
   ...['InstanceRefresh', 'ReplaceUnhealthy', 'ScheduledActions'],
 ];
 
-/** The subset of Amazon EC2 Auto Scaling that swarm clients use. */
-export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, clock: Clock): Service {
+/**
+ * The subset of Amazon EC2 Auto Scaling that swarm clients use.
+ * @param deregistrationMs how long a target group delays a requested termination
+ */
+export function autoScaling(
+  reconcilerOf: (caller: Caller) => GroupReconciler,
+  clock: Clock,
+  deregistrationMs = 0,
+): Service {
   const nameIn = (input: JsonMap): string => textAt(input, 'AutoScalingGroupName');
 
   /** Updates the group that a request names. */
@@ -188,10 +202,25 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
         throw validationError(
           `Currently, desiredSize equals minSize (${min}). Terminating instance without replacement will violate group's min size constraint. Either set shouldDecrementDesiredCapacity flag to false or lower group's min size.`,
         );
-      change({ AutoScalingGroupName: name }, caller, (group) =>
-        withTerminating({ ...group, desired: shouldDecrement ? desired - 1 : desired }, [id], clock.now()),
-      );
+      change({ AutoScalingGroupName: name }, caller, (group) => {
+        const resized = { ...group, desired: shouldDecrement ? desired - 1 : desired };
+        return deregistrationMs > 0 && group.balancers.targetGroups.length > 0 && member.state !== 'Standby'
+          ? withDeregistering(resized, id, clock.now() + deregistrationMs)
+          : withTerminating(resized, [id], clock.now());
+      });
       return { Activity: terminationActivity(...memberIn(input, caller)) };
+    },
+    DeleteAutoScalingGroup(input, caller) {
+      if (textAt(input, 'ForceDelete') !== 'true' && reconcilerOf(caller).get(nameIn(input))?.members.some(isListed))
+        throw new ServiceError(
+          'ResourceInUse',
+          'You cannot delete an AutoScalingGroup while there are instances in it.',
+        );
+      const group = reconcilerOf(caller).get(nameIn(input));
+      if (!group)
+        throw validationError(`AutoScalingGroup name not found - AutoScalingGroup '${nameIn(input)}' not found`);
+      reconcilerOf(caller).put(withForcedDeletion(group, clock.now()));
+      return {};
     },
     SetInstanceProtection: (input, caller) =>
       changeMembers(input, caller, (member) => ({

@@ -73,7 +73,8 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
       update: noUpdate,
       isGone: ({ returnValues: { ref } }, signal) => isGone(engine, `/networks/${ref}`, signal),
       async delete({ returnValues: { ref } }, signal) {
-        const removeNetworks = () => Promise.all([ref, probeNetworkOf(ref)].map((name) => remove(name, signal)));
+        // One at a time: Docker 20.10 has failed with "not found" when both ran at once.
+        const removeNetworks = async () => [await remove(probeNetworkOf(ref), signal), await remove(ref, signal)];
         const blockers = withProblemMessage(await tryEngineCall(ref, signal, removeNetworks));
         const containers = blockers.ok ? blockers.value.flat() : [];
         if (containers.length === 0) return withoutAttributes(blockers);

@@ -101,6 +101,36 @@ export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Servi
         .filter(filterIn(input, ZONE_FILTERS));
       return { availabilityZoneInfo };
     },
+    /** Every zone offers every type. */
+    DescribeInstanceTypeOfferings(input, { region }) {
+      const filter = listAt(input, 'Filter').find((each) => textAt(each, 'Name') === 'instance-type');
+      const types = stringListIn(jsonAt(filter ?? {}, 'Value')) ?? [];
+      const locationType = textAt(input, 'LocationType') || 'region';
+      const locations = locationType === 'region' ? [region] : zonesOf(region);
+      const offerings = types.flatMap((instanceType) =>
+        locations.map((location) => ({ instanceType, locationType, location })),
+      );
+      return { instanceTypeOfferingSet: offerings };
+    },
+    DescribeSubnets(input, caller) {
+      const ids = stringListIn(ownProperty(input, 'SubnetId')) ?? [];
+      const subnetSet = resourcesIn(caller)
+        .filter(
+          ({ type, returnValues }) =>
+            type === 'AWS::EC2::Subnet' && (ids.length === 0 || ids.includes(returnValues.ref)),
+        )
+        .map(({ returnValues, definition: { properties } }) => ({
+          subnetId: returnValues.ref,
+          vpcId: textAt(properties, 'VpcId'),
+          availabilityZone: textAt(properties, 'AvailabilityZone'),
+        }));
+      return { subnetSet };
+    },
+    RunInstances(input) {
+      if (textAt(input, 'DryRun') !== 'true')
+        throw new ServiceError('InvalidAction', 'ec2 RunInstances is emulated only as a dry run.');
+      throw new ServiceError('DryRunOperation', 'Request would have succeeded, but DryRun flag is set.', 412);
+    },
     async TerminateInstances(input, caller, signal) {
       const requested = instancesById(caller, stringListIn(ownProperty(input, 'InstanceId')) ?? []);
       const standalone = requested.find(({ group }) => group === null);
