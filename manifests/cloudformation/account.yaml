@@ -375,6 +375,8 @@ Resources:
                   - ec2:CreateTags
                   - ec2:DeleteTags
                   - ec2:Describe*
+                  # CreateLoadBalancer calls this with the caller's permissions.
+                  - ec2:GetSecurityGroupsForVpc
                   - ec2:RunInstances
                 Resource: "*"
                 Condition:
@@ -549,6 +551,19 @@ Resources:
                 Resource:
                   - !Sub "arn:${AWS::Partition}:iam::${AWS::AccountId}:role/skep/*"
                   - !Sub "arn:${AWS::Partition}:iam::${AWS::AccountId}:instance-profile/skep/*"
+              # CloudFormation reads a role or profile by name before creating it and in a rollback. IAM knows no path for one that does
+              # not exist, and authorizes the read against the name alone.
+              - Sid: SeeRolesByName
+                Effect: Allow
+                Action:
+                  - iam:GetRole
+                  - iam:GetInstanceProfile
+                  - iam:ListRolePolicies
+                  - iam:ListAttachedRolePolicies
+                  - iam:ListRoleTags
+                Resource:
+                  - !Sub "arn:${AWS::Partition}:iam::${AWS::AccountId}:role/skep-*"
+                  - !Sub "arn:${AWS::Partition}:iam::${AWS::AccountId}:instance-profile/skep-*"
               - Sid: GiveNodesTheirRole
                 Effect: Allow
                 Action: iam:PassRole
@@ -559,7 +574,7 @@ Resources:
 Outputs:
   # skep upgrades a stack with a lower version. Raise it, and ACCOUNT_VERSION in src/install/aws/stacks.ts, whenever a resource changes.
   Version:
-    Value: "2"
+    Value: "3"
   TableName:
     Value: !Ref TableName
   StackRole:

@@ -18,6 +18,10 @@ Parameters:
   InstanceType:
     Type: String
     Default: t3.small
+  Zones:
+    Type: String
+    Description: The zones of the three subnets, joined by commas. Never change it. Empty selects the region's first three zones
+    Default: ""
   Release:
     Type: String
     Description: The release of skep in the bucket, under releases/. While it is empty, there is no instance
@@ -35,6 +39,7 @@ Parameters:
 
 Conditions:
   HasRelease: !Not [!Equals [!Ref Release, ""]]
+  HasZones: !Not [!Equals [!Ref Zones, ""]]
   IsChina: !Equals [!Ref "AWS::Partition", aws-cn]
 
 # The role skep-stacks-REGION may change network resources that have the tag skep:cluster, a Name that starts with "skep ", or no Name.
@@ -67,7 +72,7 @@ Resources:
     Type: AWS::EC2::Subnet
     Properties:
       VpcId: !Ref Vpc
-      AvailabilityZone: !Select [0, !GetAZs ""]
+      AvailabilityZone: !Select [0, !If [HasZones, !Split [",", !Ref Zones], !GetAZs ""]]
       CidrBlock: 172.20.0.0/18
       MapPublicIpOnLaunch: true
       Tags: [{Key: Name, Value: !Ref "AWS::StackName"}]
@@ -78,7 +83,7 @@ Resources:
     Type: AWS::EC2::Subnet
     Properties:
       VpcId: !Ref Vpc
-      AvailabilityZone: !Select [1, !GetAZs ""]
+      AvailabilityZone: !Select [1, !If [HasZones, !Split [",", !Ref Zones], !GetAZs ""]]
       CidrBlock: 172.20.64.0/18
       MapPublicIpOnLaunch: true
       Tags: [{Key: Name, Value: !Ref "AWS::StackName"}]
@@ -89,7 +94,7 @@ Resources:
     Type: AWS::EC2::Subnet
     Properties:
       VpcId: !Ref Vpc
-      AvailabilityZone: !Select [2, !GetAZs ""]
+      AvailabilityZone: !Select [2, !If [HasZones, !Split [",", !Ref Zones], !GetAZs ""]]
       CidrBlock: 172.20.128.0/18
       MapPublicIpOnLaunch: true
       Tags: [{Key: Name, Value: !Ref "AWS::StackName"}]
@@ -201,6 +206,11 @@ Resources:
                 Effect: Allow
                 Action: [s3:GetObject, s3:PutObject]
                 Resource: !Sub "${Bucket.Arn}/files/*"
+              # Without this, S3 reports a missing object as 403, and the controller cannot tell that it was deleted.
+              - Sid: SeeMissingObjects
+                Effect: Allow
+                Action: s3:ListBucket
+                Resource: !GetAtt Bucket.Arn
               - Sid: SshKey
                 Effect: Allow
                 Action: ssm:GetParameter
@@ -275,6 +285,7 @@ Resources:
             echo '${ReleaseSha256}  /opt/skep.tgz' | sha256sum -c --quiet -
             mkdir /opt/skep-controller
             tar -xzf /opt/skep.tgz -C /opt/skep-controller --no-same-owner
+            chmod -R go+rX,go-w /opt/skep-controller
             rm /opt/skep.tgz
             mkdir -p /etc/skep
             cat >/etc/skep/environment <<END

@@ -41,6 +41,8 @@ export interface AgentOptions {
   readonly machine: MachineId;
   readonly arn: string;
   readonly address: string;
+  /** Undefined if the instance has no public address, or it is not known yet. */
+  publicAddress?(): string | undefined;
   /** The machine hash from the instance's tag. Undefined or null if there is no such tag. */
   readonly hash?: string | null;
   readonly table: Table;

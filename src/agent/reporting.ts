@@ -12,7 +12,19 @@ import type { NodeInbox } from './inbox.ts';
  * items.
  */
 export function createReporting(
-  { cluster, machine, arn, address, hash, table, node, leaving, random, clock }: AgentOptions,
+  {
+    cluster,
+    machine,
+    arn,
+    address,
+    publicAddress: readPublicAddress,
+    hash,
+    table,
+    node,
+    leaving,
+    random,
+    clock,
+  }: AgentOptions,
   state: AgentState,
 ): (inbox: NodeInbox, signal: AbortSignal) => Promise<void> {
   let last: { readonly look: number; readonly text: string } | null = null;
@@ -21,10 +33,12 @@ export function createReporting(
   return async ({ look }, signal) => {
     const engine = await node.engine(signal);
     state.engine = engine.ok ? engine.value : null;
+    const publicAddress = readPublicAddress?.();
     const baseReport: Report = {
       machine,
       look: look?.look ?? 0,
       address,
+      ...(publicAddress && { publicAddress }),
       engine: state.engine,
       request: state.request,
       leaving: leaving(),

@@ -62,6 +62,8 @@ export interface SharedState {
   readonly disk: Disk;
   /** The text of the leader's status files, by name. */
   statuses(): Promise<ReadonlyMap<string, string>>;
+  /** How far this computer's clock is ahead of the table's, in ms, as of the last response. */
+  clockLeadMs?(): number;
   /** The latest events, oldest first. */
   latest(query: {
     readonly cluster: string | null;

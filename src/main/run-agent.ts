@@ -3,6 +3,7 @@ import type { AgentTimes } from '../agent/agent-options.ts';
 import { GROUP_TAG, type Identity, readIdentity, readTag } from '../agent/identity.ts';
 import { createMetadata, type Metadata } from '../agent/metadata.ts';
 import { createLocalNode } from '../agent/own-node.ts';
+import { followPublicAddress } from '../agent/public-address.ts';
 import { createTermination } from '../agent/termination/termination.ts';
 import { runTaskGroup } from '../base/concurrency.ts';
 import type { EventSink } from '../base/events.ts';
@@ -60,9 +61,10 @@ export async function runSkepAgent(options: AgentRunOptions, deps: AgentRunDeps,
   };
   const common = { cluster, machine, table, clock, random, sink };
   const termination = createTermination({ ...common, metadata, findHook, observe: node.observe, engine: node.engine });
-  const agent = { ...common, arn, address, hash, node, leaving: termination.leaving, failpoint, times };
+  const { current: publicAddress, run: followAddress } = followPublicAddress(metadata, clock);
+  const agent = { ...common, arn, address, publicAddress, hash, node, leaving: termination.leaving, failpoint, times };
   try {
-    await runTaskGroup(signal, (inner) => [runAgent(agent, inner), termination.run(inner)]);
+    await runTaskGroup(signal, (inner) => [runAgent(agent, inner), termination.run(inner), followAddress(inner)]);
     return 0;
   } finally {
     engine.close();

@@ -5,12 +5,13 @@ import process from 'node:process';
 import { badInput, CliError } from '../base/exit.ts';
 import { SWARM_LEASE_TIMES } from '../controller/installed/times.ts';
 import { observe } from '../controller/observe.ts';
-import { bucketDestination } from '../install/aws/bucket-files.ts';
+import { bucketDestination, fileSetObject } from '../install/aws/bucket-files.ts';
 import { INSTANCE_FILES, type Leader } from '../install/aws/controller-state.ts';
 import { followFiles } from '../install/aws/follow-files.ts';
-import { isBusy } from '../install/aws/stacks.ts';
+import { watchReleases } from '../install/aws/watch-releases.ts';
 import { controllerStack, INSTANCE_LEASE_PLACE, INSTANCE_VARIABLE } from '../model/aws-controller.ts';
 import type { ClusterName } from '../model/ids.ts';
+import type { FileSet } from '../model/installed/file-set.ts';
 import { PUSHED_PATHS } from '../model/installed/routes.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { RunOptions } from '../model/run-options.ts';
@@ -40,16 +41,20 @@ export async function runOnInstance(options: RunOptions, deps: RunDeps, signal: 
   const account = await openAwsAccount(null, { ...deps, signal });
   const done = new AbortController();
   try {
-    const destination = bucketDestination(account.bucket(setting('SKEP_BUCKET')), clock);
-    const files = await followFiles({ source: destination, home, registry: setting('SKEP_REGISTRY'), clock });
+    const bucket = setting('SKEP_BUCKET');
+    const destination = bucketDestination(account.bucket(bucket), clock);
+    const restore = (set: FileSet) => fileSetObject(account.bucket(bucket)).put(set, null);
+    const releases = watchReleases({ account, cluster, bucket, table: setting('SKEP_TABLE'), clock });
+    const files = await followFiles({ source: destination, restore, home, registry: setting('SKEP_REGISTRY'), clock });
     void files.run(AbortSignal.any([signal, done.signal]));
 
     // boot.sh waits for this file. The signal precedes the election, because a rollback cannot undo what a leader wrote.
     const started = join(home, 'started');
     if (!existsSync(started)) {
-      const own = (await account.stacks()).get(stack);
+      const own = await account.stack(stack);
       if (own?.status === 'UPDATE_IN_PROGRESS') await assertCanManage(cluster, options, deps, signal);
-      if (own && isBusy(own)) await account.signalSuccess(stack, instance);
+      // Also if the stack seems idle: that read may be stale, and a needless signal is ignored.
+      await account.signalSuccess(stack, instance);
       await writeFile(started, '');
     }
 
@@ -80,9 +85,13 @@ export async function runOnInstance(options: RunOptions, deps: RunDeps, signal: 
         state: { ...state, fileLedger: undefined, lease: { ...state.lease, storeId: () => INSTANCE_LEASE_PLACE } },
         isInstalled: true,
         onlyCluster: cluster,
-        git: { ...git, notices: () => (files.notices().length > 0 ? files.notices() : git.notices()) },
+        git: {
+          ...git,
+          notices: () => [...releases.notices(), ...(files.notices().length > 0 ? files.notices() : git.notices())],
+        },
         activeFiles: files.active,
-        whileLeading: async (leading) => void (await Promise.all([git.run(leading), announce(leading)])),
+        whileLeading: async (leading) =>
+          void (await Promise.all([git.run(leading), announce(leading), releases.run(leading)])),
       };
     };
     return await runSkep(options, { ...deps, lease: SWARM_LEASE_TIMES, extend }, signal);

@@ -4,6 +4,7 @@ import type { Random } from '../base/random.ts';
 import type { SharedState } from '../cli/context.ts';
 import type { LocatedLease } from '../model/lease.ts';
 import { createDynamoDb } from '../providers/aws/dynamodb.ts';
+import { createServerClock } from '../providers/aws/server-clock.ts';
 import { createTableFiles, type TableFiles } from '../providers/aws/table/files.ts';
 import { readLatestEvents, writeHistoryEvent } from '../providers/aws/table/history.ts';
 import { createTableLease } from '../providers/aws/table/lease.ts';
@@ -43,6 +44,8 @@ export function openTableState(
   const client = createDynamoDb(location);
   // This client does not retry, because a late retry could renew a lease that its holder has already given up.
   const singleAttemptClient = createDynamoDb({ ...location, attempts: 1 });
+  const serverClock = createServerClock(clock);
+  serverClock.follow(client);
   const tableOptions = { name, writer, clock, random };
   const table = createTable({ ...tableOptions, client });
   const files = createTableFiles(table, owner);
@@ -57,6 +60,7 @@ export function openTableState(
     files,
     disk: createTableDisk(files),
     statuses: () => files.all(STATUS_FOLDER),
+    clockLeadMs: serverClock.leadMs,
     latest: (query) => readLatestEvents(table, owner, query),
     history(errorSink) {
       let queued = 0;

@@ -44,6 +44,10 @@ export interface Machine {
   readonly zone: string;
   /** Never changes. Null until the provider assigns one. */
   readonly address: string | null;
+  /** Its address on the internet, if the provider assigns one in addition to `address`. */
+  readonly publicAddress?: string;
+  /** Set while a load balancer sends it connections, which the provider stops only after the removal has been requested. */
+  readonly balancer?: 'registered' | 'deregistering';
   /** The machine hash (`v1:…`), fixed at creation. */
   readonly hash: string;
   readonly state: MachineState;

@@ -7,7 +7,7 @@ export const ASSUMPTIONS = {
   'suspended-processes': 'Auto Scaling terminates no node on its own',
   'encrypted-volumes': 'each node has one volume, which is encrypted and deleted with it',
   'permissions-boundary': "the nodes' roles have the permissions boundary",
-  'private-release': 'the release cannot be downloaded from outside the VPC',
+  'private-release': 'the release exists, and cannot be downloaded from outside the VPC',
   'ssh-access': 'this computer can log in to the instance',
   'own-report-only': "a node can write its own report, and no other node's",
   'mixed-batch': 'a batch read is denied if any of its keys is not allowed',

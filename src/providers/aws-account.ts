@@ -4,14 +4,22 @@
  */
 export interface AwsAccount {
   readonly region: string;
-  /** E.g. `account 123456789012`. Names the access key or the profile if the account has no stack yet. */
+  /** The account's twelve digits. Null if AWS does not tell. */
+  id(): Promise<string | null>;
+  /** The time on AWS's clock as of its last response, in ms since the epoch. Compare AWS's timestamps only with this. */
+  now(): number;
+  /** E.g. `account 123456789012`. Names the access key if the ID is unknown. */
   describe(): Promise<string>;
-  /** All stacks, by name. */
+  /** All stacks, by name. A listing is eventually consistent: one that lacks a stack does not prove its absence. */
   stacks(): Promise<ReadonlyMap<string, AwsStack>>;
+  /** Null if CloudFormation says that the stack does not exist. */
+  stack(name: string): Promise<AwsStack | null>;
+  /** The physical IDs of the stack's existing resources, by logical ID. Unlike outputs, they are reported in every state. */
+  resourcesOf(stack: AwsStack): Promise<Parameters>;
   /** Starts the creation. The stack has termination protection. */
-  createStack(name: string, template: string, parameters: Parameters): Promise<void>;
-  /** Starts the update, unless it would change nothing. Parameters that are not given keep their values. */
-  updateStack(stack: AwsStack, template: string, parameters: Parameters): Promise<void>;
+  createStack(name: string, template: string, parameters: Parameters, tags?: Parameters): Promise<void>;
+  /** Starts the update, or returns false if it would change nothing. Parameters that are not given keep their values. */
+  updateStack(stack: AwsStack, template: string, parameters: Parameters): Promise<boolean>;
   cancelUpdate(stack: AwsStack): Promise<void>;
   /** Disables termination protection, and starts the deletion. */
   deleteStack(stack: AwsStack): Promise<void>;
@@ -21,6 +29,9 @@ export interface AwsAccount {
   signalSuccess(stack: string, instance: string): Promise<void>;
   /** Those of the named Auto Scaling groups that exist. */
   groups(names: readonly string[]): Promise<readonly AwsGroup[]>;
+  /** Starts deleting a group with all its instances, despite their protection and hooks. Does nothing if it is gone. */
+  deleteGroup(name: string): Promise<void>;
+  readonly limits: AwsLimits;
   /** The value of an SSM parameter. */
   parameter(name: string): Promise<string>;
   bucket(name: string): AwsBucket;
@@ -35,13 +46,34 @@ export interface AwsStack {
   readonly id: string;
   readonly status: string;
   readonly parameters: Parameters;
-  readonly outputs: Readonly<Record<string, string>>;
-  readonly isProtected: boolean;
+  /** Null if CloudFormation did not report any, as during a rollback. */
+  readonly outputs: Parameters | null;
+  readonly tags: Parameters;
+  /** Null if CloudFormation did not report it. */
+  readonly isProtected: boolean | null;
+  /** When the latest operation started, in ms since the epoch. */
+  readonly changedAt?: number;
+}
+
+/** What EC2 would allow the account to launch. Nothing here changes the account. */
+export interface AwsLimits {
+  isOnFreePlan(): Promise<boolean>;
+  freePlanTypes(): Promise<readonly string[]>;
+  /** The quota for On-Demand instances of the standard families. */
+  vcpuQuota(): Promise<number>;
+  runningInstances(): Promise<readonly { readonly type: string; readonly isSpot: boolean }[]>;
+  /** Sorted by name. */
+  zonesOffering(type: string): Promise<readonly string[]>;
+  /** EC2's message if a dry run shows that the account is blocked or not verified yet. Otherwise null. */
+  launchRefusal(image: string, type: string): Promise<string | null>;
+  /** In the order of `ids`. */
+  zonesOfSubnets(ids: readonly string[]): Promise<readonly string[]>;
 }
 
 export interface AwsGroup {
   readonly name: string;
   readonly instances: readonly string[];
+  readonly desired: number;
   /** Set if the group lacks instances and its latest launch failed. `at` is in ms since the epoch. */
   readonly launchFailure: { readonly message: string; readonly at: number } | null;
 }
@@ -69,6 +101,8 @@ export interface AwsTable {
   readFile(owner: string, path: string): Promise<string | null>;
   /** @param text null removes the file */
   writeFile(owner: string, path: string, text: string | null): Promise<void>;
+  /** Call only once the cluster's stacks are gone, and its controller is stopped. */
+  deleteRecord(cluster: string): Promise<void>;
   /** Deletes the lease, state and history of `owner`, and what the nodes of its deleted cluster left behind. */
   forget(owner: string, cluster: string): Promise<void>;
   /** The names of all clusters with a record, and of all owners with a lease. */

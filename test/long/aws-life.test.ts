@@ -67,7 +67,7 @@ describe('a cluster that skep create launched on AWS', { timeout: 3 * LIMIT_MS }
   }
   const oneOf = async (role: InstanceRole): Promise<string> => (await instancesOf(role))[0] ?? '';
   const nodes = async () => [await instancesOf('manager'), await instancesOf('worker')];
-  const state = () => readControllerState(aws.account.table('skep'), 'prod', Date.now());
+  const state = () => readControllerState(aws.account.table('skep'), 'prod', Date.now);
   const until = (what: string, check: (status: ClusterStatus) => boolean | undefined) =>
     eventually(what, LIMIT_MS, async () => {
       await sleep(1_000);

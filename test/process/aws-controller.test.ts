@@ -8,16 +8,18 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { noFailpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
+import { fileSetObject } from '../../src/install/aws/bucket-files.ts';
+import { resourcesOf } from '../../src/install/aws/launcher.ts';
 import { openAwsAccount } from '../../src/providers/aws/launcher/open-account.ts';
-import { startRegion } from '../support/aws/region.ts';
+import { namesOnly, startRegion } from '../support/aws/region.ts';
 import { launcher } from '../support/real-cluster/controller-process.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 const STACK = 'skep-prod-Controller';
 
-/** The instances run nothing. The test starts the built controller for each instance of its group, as boot.sh does. */
+/** The region is strict, and its instances run nothing. The test starts the built controller for each instance of its group, as boot.sh does. */
 it("the controller on its instance creates the cluster's stacks, survives an upgrade, and deletes them for skep rm", async () => {
-  const region = await startRegion();
+  const region = await startRegion({ ...namesOnly(), strict: { operationMs: 1_000, deregistrationMs: 0 } });
   const directory = mkdtempSync(join(tmpdir(), 'skep-instance-'));
   const env = { AWS_ENDPOINT_URL: region.url, AWS_REGION: 'eu-west-3', AWS_EC2_METADATA_DISABLED: 'true' };
   for (const [name, value] of Object.entries({ ...env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }))
@@ -51,6 +53,7 @@ it("the controller on its instance creates the cluster's stacks, survives an upg
     execFileSync('tar', ['-czf', `${version}-linux-x64.tgz`, 'skep'], { cwd: directory, stdio: 'ignore' });
     return ['--archive', `${version}-linux-x64.tgz`];
   }
+  const bucketName = async () => (await resourcesOf(await account.stack(STACK), account)).Bucket ?? '';
   async function followGroup(): Promise<void> {
     for (; ; await sleep(500, null, { signal: stop.signal })) {
       const ids = (await account.groups([STACK]))[0]?.instances ?? [];
@@ -61,7 +64,7 @@ it("the controller on its instance creates the cluster's stacks, survives an upg
         const settings = {
           ...{ SKEP_CONTROLLER_OF: 'prod', SKEP_OWNER: STACK, SKEP_INSTANCE_ID: id, SKEP_REGISTRY: 'ecr.example' },
           ...{ SKEP_TABLE: 'skep', SKEP_STATE: 'dynamodb://skep', SKEP_SPECS: join(home, 'files/current/project') },
-          ...{ SKEP_BUCKET: (await account.stacks()).get(STACK)?.outputs.Bucket, SKEP_DELETION_GRACE: '1s' },
+          ...{ SKEP_BUCKET: await bucketName(), SKEP_DELETION_GRACE: '1s' },
           DOCKER_HOST: `unix://${home}/none.sock`,
         };
         controllers.set(id, start(home, ['run', '--web', 'off'], settings));
@@ -86,6 +89,12 @@ it("the controller on its instance creates the cluster's stacks, survives an upg
   const managers = async () => (await account.groups(['skep-prod-Pool-managers']))[0]?.instances;
   await expect.poll(managers, { timeout: 60_000 }).toHaveLength(1);
   const before = await managers();
+
+  const files = account.bucket(await bucketName());
+  const readSet = async () => (await fileSetObject(files).get())?.set;
+  const pushed = await readSet();
+  await files.remove('files/set.json');
+  await expect.poll(readSet, { timeout: 60_000 }).toEqual(pushed);
 
   await skep('install', 'prod', ...release('0.7.1'));
   expect([controllers.size, await managers()]).toEqual([2, before]);

@@ -41,13 +41,13 @@ describe('skep create --provider aws', () => {
     const line = `create prod --provider aws --managers 3 --size 2 --archive ${aws.release()}`;
     for (const ask of [async () => null, async () => 'y']) expect((await aws.run(line, { ask })).code).toBe(1);
     expect((await aws.run(line)).text).toMatchInlineSnapshot(`
-      "In the account of the access key test, region eu-west-3:
+      "In account 401372584012, region eu-west-3:
         1. create the stack skep-account, which all clusters share: the DynamoDB table skep and IAM policies
-        2. create the stack skep-prod-Controller: a VPC, a private bucket and an SSH key
+        2. create the stack skep-prod-Controller: a VPC in eu-west-3a, eu-west-3b, eu-west-3c, a private bucket and an SSH key
         3. write the spec to prod.yaml
         4. launch the controller, skep 0.7.0, on 1 × t3.small
         5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 28.5
-      About $198 a month at the us-east-1 list prices of December 2026, without traffic. Needs an EC2 quota of 14 vCPUs, including one instance that is being replaced.
+      About $198 a month at the us-east-1 list prices of December 2026, without traffic. Sustained load on a burstable type adds up to $0.05 per vCPU-hour. Needs an EC2 quota of 14 vCPUs, including one instance that is being replaced.
       You did not answer yes. Nothing was done. In a script, pass --yes-i-know prod.
       "
     `);
@@ -196,16 +196,16 @@ describe('skep create --provider aws', () => {
 
   it('upgrades an older account stack with its parameters, and leaves a newer one alone', async () => {
     for (const [outputs, version] of [
-      ['Old:', '2'],
+      ['Old:', '3'],
       ['Version: {Value: "9"}\n  Old:', '9'],
     ] as const) {
       const aws = await openEmptyAccount();
       const template = templateOf('account').replace('Version:\n', `${outputs}\n`);
       await aws.account.createStack('skep-account', template, { NodeActions: 'sqs:SendMessage' });
       await expect.poll(async () => (await aws.account.stacks()).get('skep-account')?.status).toBe('CREATE_COMPLETE');
-      expect((await aws.create()).text.includes('update the IAM policies')).toBe(version === '2');
+      expect((await aws.create()).text.includes('update the IAM policies')).toBe(version === '3');
       const stack = (await aws.account.stacks()).get('skep-account');
-      expect([stack?.outputs.Version, stack?.parameters.NodeActions]).toEqual([version, 'sqs:SendMessage']);
+      expect([stack?.outputs?.Version, stack?.parameters.NodeActions]).toEqual([version, 'sqs:SendMessage']);
     }
   });
 });

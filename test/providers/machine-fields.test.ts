@@ -52,7 +52,16 @@ const FIELDS: { readonly [Kind in ProviderKind]: Fields<Kind> } = {
       userData: { before: '#!/bin/sh', after: '#!/bin/sh' },
       enableCloudWatchLogs: true,
       network: { securityGroupIds: ['sg-0a1b2c3d'], cidr: NOT, vpcId: NOT, subnetIds: NOT, allow: NOT },
-      ...{ region: NOT, roleArn: NOT, externalId: NOT, access: NOT, balancer: NOT, tableName: NOT, tags: NOT },
+      ...{
+        region: NOT,
+        accountId: NOT,
+        roleArn: NOT,
+        externalId: NOT,
+        access: NOT,
+        balancer: NOT,
+        tableName: NOT,
+        tags: NOT,
+      },
       ...{
         templateVersion: NOT,
         nodePolicies: NOT,

@@ -41,7 +41,7 @@ describe('a cluster created by the first release', () => {
   it('stays unchanged, and gets engines that can join older managers with its first machine replacement', async () => {
     const base = desiredBase(ref(), OPTIONS);
     await make(base, 'base');
-    for (const pool of desiredPools(ref(), (await stackOf(base.name)).outputs, OPTIONS)) await make(pool, 'pool');
+    for (const pool of desiredPools(ref(), (await stackOf(base.name)).outputs ?? {}, OPTIONS)) await make(pool, 'pool');
     const before = await stackOf('skep-old-Pool-web');
 
     const subject = providerOn(aws);
@@ -60,7 +60,7 @@ describe('a cluster created by the first release', () => {
 
     const upgrade = { aws: { userData: { after: '#!/bin/sh\n' } } };
     await settle(subject, ref(upgrade));
-    expect((await stackOf('skep-old-Pool-web')).outputs.LaunchTemplateVersion).toBe('2');
+    expect((await stackOf('skep-old-Pool-web')).outputs?.LaunchTemplateVersion).toBe('2');
     const scripts = await booted(2, upgrade);
     expect([...scripts].sort()).toEqual(['', expect.stringContaining('GRPC_ENFORCE_ALPN_ENABLED=false')]);
   });

@@ -159,7 +159,7 @@ describe('a stack', () => {
       tags: { 'skep:cluster': 't' },
       isProtected: false,
     });
-    expect(stack.outputs.Queue).toContain(name);
+    expect(stack.outputs?.Queue).toContain(name);
     expect(differencesFrom(stack, desired(1))).toEqual([]);
   });
 
@@ -277,7 +277,7 @@ describe('a stack', () => {
     expect(await change(4)).toEqual({ ok: true });
     // The table is changed by then. What somebody makes of it cannot be changed back.
     await lateVpc();
-    const other = { TableName: made.outputs.Table, BillingMode: 'PAY_PER_REQUEST' };
+    const other = { TableName: made.outputs?.Table, BillingMode: 'PAY_PER_REQUEST' };
     await ask('dynamodb', JSON.stringify(other), 'UpdateTable');
     const failed = (await settled()) as Stack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['UPDATE_ROLLBACK_FAILED', 'person']);
@@ -322,7 +322,7 @@ describe('a stack', () => {
 
   it('that failed to delete waits for an operator, who can retry the deletion', async () => {
     const made = await make(1);
-    const SubnetId = await occupy(made.outputs.Vpc ?? '', '10.0.0.0/24');
+    const SubnetId = await occupy(made.outputs?.Vpc ?? '', '10.0.0.0/24');
     expect(SubnetId).not.toBe('');
     expect(await removeStack(client, made, signal)).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
@@ -378,7 +378,7 @@ describe('a change that would replace a resource', () => {
     expect(await changeStack(renamed(), made, { ...options, confirmed, term: 2 }, signal)).toEqual({ ok: true });
     const changed = await settled();
     expect(changed).toMatchObject({ status: 'UPDATE_COMPLETE', parameters: { Grace: 'no' } });
-    expect(changed?.outputs.Queue).not.toBe(made.outputs.Queue);
+    expect(changed?.outputs?.Queue).not.toBe(made.outputs?.Queue);
   });
 
   it('needs a new confirmation if the stack changed meanwhile, or after a rollback', async () => {

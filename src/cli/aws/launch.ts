@@ -1,10 +1,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { badInput, EXIT } from '../../base/exit.ts';
+import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { type Launched, launch } from '../../install/aws/launch.ts';
 import type { Launcher } from '../../install/aws/launcher.ts';
 import { agentVersionOf, type LaunchRequest, planLaunch } from '../../install/aws/plan-launch.ts';
+import { agentReleaseOf, releaseFault } from '../../install/aws/releases.ts';
 import { awaitFetch } from '../../install/aws/start-controller.ts';
 import { versionOfRelease } from '../../install/managers/release-source.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -69,6 +70,12 @@ export function installController(
       context,
       `The controller of ${cluster} runs skep ${release}${following ? `, and follows ${following}` : ''}.`,
     );
+    const needed = agentReleaseOf(launched.spec, launched.outputs.Bucket);
+    const fault = needed && (await releaseFault(account.bucket(launched.outputs.Bucket), needed));
+    if (fault)
+      throw new CliError(
+        `No node can be launched, because ${fault}. To use the installed release instead, which replaces the nodes one at a time: ${SKEP.updateAgent(cluster, agent)}`,
+      );
     const agents = agentVersionOf(launched.spec);
     if (agents !== null && minorOf(agents) !== minorOf(versionOfRelease(release)))
       print(
@@ -84,7 +91,7 @@ function targetOf(spec: LaunchRequest['spec'], region?: string) {
   const declared = spec.document.spec?.spec.aws?.region ?? null;
   if (region !== undefined && region !== declared)
     throw badInput(`${spec.document.name} is declared in the region ${declared}, which cannot change to ${region}.`);
-  return { cluster: spec.document.name ?? '', region: declared };
+  return { cluster: spec.document.name ?? '', region: declared, spec: spec.document.spec };
 }
 
 async function confirmAndLaunch(

@@ -1,13 +1,9 @@
-import { EXIT } from '../../base/exit.ts';
+import { badInput, EXIT } from '../../base/exit.ts';
 import { bucketDestination } from '../../install/aws/bucket-files.ts';
-import {
-  assertSameCluster,
-  findControllerStack,
-  type Launcher,
-  missingStackError,
-  outputsOf,
-} from '../../install/aws/launcher.ts';
+import { assertSameVpc } from '../../install/aws/identity.ts';
+import { findControllerStack, type Launcher, missingStackError, resourcesOf } from '../../install/aws/launcher.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { FileDestination } from '../../spec-files/delivery/destination.ts';
 import { pushFiles } from '../../spec-files/delivery/push.ts';
@@ -54,14 +50,17 @@ function withBucket<T>(
 ): Promise<T> {
   const { name, spec } = located.document;
   return withLauncher(
-    { cluster: name ?? '', region: spec?.spec.aws?.region ?? null },
+    { cluster: name ?? '', region: spec?.spec.aws?.region ?? null, spec },
     paths,
     context,
     async (launcher) => {
-      const outputs = outputsOf(await findControllerStack(launcher));
-      if (outputs === null) throw await missingStackError(launcher);
-      assertSameCluster(located, outputs);
-      return use(bucketDestination(launcher.account.bucket(outputs.Bucket), launcher.clock), launcher);
+      const { account } = launcher;
+      const stack = await findControllerStack(launcher);
+      const { Bucket, VpcId } = await resourcesOf(stack, account);
+      if (!Bucket || !VpcId || stack?.status.startsWith('DELETE')) throw await missingStackError(launcher);
+      if (!spec) throw badInput(`the spec of ${name} has errors: ${SKEP.validate(located.file.path)}`);
+      await assertSameVpc(spec, VpcId, account);
+      return use(bucketDestination(account.bucket(Bucket), launcher.clock), launcher);
     },
   );
 }

@@ -38,7 +38,7 @@ export function removeCluster(
 ): Promise<number> {
   if (flags.yesIKnow !== undefined && flags.yesIKnow !== cluster)
     throw badInput(`--yes-i-know ${flags.yesIKnow} does not match ${cluster}. Nothing was done.`);
-  return withLauncher({ cluster, region }, paths, context, async (launcher) => {
+  return withLauncher({ cluster, region, spec: located?.document.spec }, paths, context, async (launcher) => {
     const removal = await planRemoval(located, launcher);
     const where = `${await launcher.account.describe()}, region ${region}`;
     if (removal.hasStack && flags.yesIKnow === undefined) await confirm(removal, where, cluster, context);

@@ -18,9 +18,9 @@ export async function waitUntilReady(spec: ClusterSpec, timeoutMs: number, launc
   const { account, cluster, clock, signal, report } = launcher;
   const table = account.table(tableOf(spec).table);
   const target = { for: 'Ready', specHash: specHashOf(spec) } as const;
-  const [startedAt, deadline] = [clock.now(), clock.monotonic() + timeoutMs];
+  const [startedAt, deadline] = [account.now(), clock.monotonic() + timeoutMs];
   for (; ; await clock.sleep(POLL_MS, signal)) {
-    const { leader, status } = await readControllerState(table, cluster, clock.now());
+    const { leader, status } = await readControllerState(table, cluster, account.now);
     const result = evaluateWait(status, target);
     if (result.kind === 'done' && leader) return;
     const reason = result.kind === 'done' || !leader ? 'the controller is not responding' : result.reason;

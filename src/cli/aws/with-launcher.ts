@@ -1,5 +1,7 @@
 import { CliError, Interrupted } from '../../base/exit.ts';
+import { assertSameAccount } from '../../install/aws/identity.ts';
 import { findControllerStack, groupsOf, type Launcher } from '../../install/aws/launcher.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';
@@ -7,9 +9,16 @@ import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
 
-/** @param region null selects the default of the AWS configuration */
+interface Target {
+  readonly cluster: string;
+  /** Null selects the default of the AWS configuration. */
+  readonly region: string | null;
+  /** If the cluster has a spec. Credentials for another account than it names are refused. */
+  readonly spec?: ClusterSpec | null | undefined;
+}
+
 export async function withLauncher<T>(
-  { cluster, region }: { readonly cluster: string; readonly region: string | null },
+  { cluster, region, spec }: Target,
   paths: Paths,
   context: CliContext,
   use: (launcher: Launcher) => Promise<T>,
@@ -22,6 +31,7 @@ export async function withLauncher<T>(
     lastLine = text;
   }
   try {
+    if (spec) await assertSameAccount(spec, account);
     return await use({ cluster, account, paths, env, signal, clock, random, by: operatorOf(context), report });
   } finally {
     account.close();

@@ -54,6 +54,10 @@ export async function runAwsDemo({ directory, variables, archive }: DemoOptions,
   const { signal } = context;
   const confirmed = ['--yes-i-know', NAME];
   await mkdir(join(directory, 'clusters'), { recursive: true });
+  print(
+    context,
+    'Everything below is emulated on this computer. No AWS account is used, and the prices are not charged.',
+  );
   try {
     // Instances run on this machine's processor.
     const type = process.arch === 'arm64' ? ['--instance-type', 't4g.medium'] : [];

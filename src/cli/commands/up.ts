@@ -4,7 +4,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { allLocatedSpecs, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
-import { awsTimeoutOf, type LaunchFlags, withLaunchOptions } from '../aws/launch-flags.ts';
+import { awsTimeoutOf, hasAwsSettings, type LaunchFlags, withLaunchOptions } from '../aws/launch-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
@@ -68,6 +68,8 @@ async function resize(name: string, flags: Flags, paths: Paths, context: CliCont
   }
   if (flags.instanceType !== undefined && spec.spec.managers.machine?.instanceType !== flags.instanceType)
     throw badInput(`--instance-type applies only to a new cluster. For ${name}, set machine.instanceType in its spec.`);
+  if (!hasAwsSettings(spec, flags))
+    throw badInput(`--tag and --load-balancer apply only to a new cluster. For ${name}, edit spec.aws in its spec.`);
   if (flags.size !== undefined) assertNotAutoscaled(spec, flags.size);
   const changes = flags.size === undefined ? [] : [sizeChange(spec, flags.size)];
   const { spec: updatedSpec, lines } = await changeSpec(located, changes);

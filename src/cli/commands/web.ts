@@ -32,6 +32,7 @@ export const addWeb: AddCommand = ({ program, context, action }) => {
         return withServers(name, paths, context, async (opened) =>
           openWebTunnel(await webOnManagers(opened, context), flags.port, context),
         );
+      await (await import('../aws/own-cluster.ts')).checkOwnCluster(document.spec, context);
       const owner = controllerStack(document.spec.metadata.name);
       const provider = await context.provider('aws', owner, pathsOnInstance(paths, document.spec));
       try {

@@ -12,7 +12,7 @@ import { printable } from '../../report/printable.ts';
 import { type Draft, draftSpec, type NewSpecOptions } from '../../spec-files/new-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
-import type { LaunchFlags } from '../aws/launch-flags.ts';
+import { hasAwsSettings, type LaunchFlags } from '../aws/launch-flags.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady } from './sync.ts';
@@ -30,19 +30,28 @@ export async function createCluster(
   const [existing] = specsNamed(await readSpecDirectory(paths.specs), options.name);
   const draft = await draftSpec({ ...options, instanceType: flags.instanceType }, paths, context.cwd);
   const isLaunch = isDraftForAws(draft.text);
-  if (existing && !(isLaunch && isRepeated(draft, existing))) {
+  if (existing && !(isLaunch && isRepeated(draft, existing, flags))) {
     const remedy = isLaunch
-      ? `, with other settings. To use these, put them into that file and repeat this command. Anything that was created is billed until you run ${SKEP.rm(options.name)}`
+      ? `, with other settings. To use these, put them into that file, and send it with ${SKEP.push(options.name)}. Anything that was created is billed until you run ${SKEP.rm(options.name)}`
       : '';
     throw badInput(`${options.name} is already declared in ${describeSpecLocation(existing)}${remedy}`);
   }
   if (isLaunch) {
     if (!existing && existsSync(draft.path)) throw badInput(`${draft.shown} already exists. Nothing was written.`);
     const { launchCluster } = await import('../aws/launch.ts');
-    return launchCluster(existing ?? draft, { ...flags, timeout: flags.awsTimeout ?? flags.timeout }, paths, context);
+    const aws = {
+      ...(flags.loadBalancer && { balancer: { follow: true as const } }),
+      ...(flags.tag && { tags: flags.tag }),
+    };
+    return launchCluster(
+      existing ?? { ...draft, aws },
+      { ...flags, timeout: flags.awsTimeout ?? flags.timeout },
+      paths,
+      context,
+    );
   }
-  if (flags.region !== undefined || flags.archive !== undefined)
-    throw badInput('--region and --archive apply only to --provider aws, without spec.aws');
+  if (flags.region !== undefined || flags.archive !== undefined || flags.tag || flags.loadBalancer)
+    throw badInput('--region, --archive, --tag and --load-balancer apply only to --provider aws, without spec.aws');
   const { path } = draft;
   const spec = await saveSpec({ ...draft, before: null, after: draft.text });
   const { provider, managers, workers } = spec.spec;
@@ -57,8 +66,8 @@ export async function createCluster(
 }
 
 /** Whether an earlier run of the same command wrote this spec. The command then continues where that one stopped. */
-function isRepeated(draft: Draft, { document: { spec } }: LocatedSpec): boolean {
-  if (!spec?.spec.aws || !runsOnInstance(spec)) return false;
+function isRepeated(draft: Draft, { document: { spec } }: LocatedSpec, flags: LaunchFlags): boolean {
+  if (!spec?.spec.aws || !runsOnInstance(spec) || !hasAwsSettings(spec, flags)) return false;
   const wanted = checkSpec(draft.shown, previewDraft(draft, spec.spec.aws.region), draft.name);
   return isSameJson({ ...wanted.spec, aws: null }, { ...spec.spec, aws: null });
 }

@@ -1,4 +1,5 @@
 import { describeError } from '../../base/events.ts';
+import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { type Copy, describeAbsence, findCopies } from '../../install/managers/find-copies.ts';
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
@@ -36,16 +37,25 @@ export async function statusSourceOf(
 ): Promise<StatusSource> {
   if (runsOnInstance(document.spec)) {
     const { table, region } = tableOf(document.spec);
-    const source = tableSource(
-      await context.sharedState(table, controllerStack(name), region),
-      `${table} in ${region}`,
+    const { checkOwnCluster } = await import('../aws/own-cluster.ts');
+    const refusal = await checkOwnCluster(document.spec, context).then(
+      () => null,
+      (error: unknown) => (error instanceof CliError ? error.message : Promise.reject(error)),
     );
+    if (refusal !== null) return { cluster: name, fetch: async () => refusal, close: async () => {} };
+    const shared = await context.sharedState(table, controllerStack(name), region);
+    const source = tableSource(shared, `${table} in ${region}`);
     return {
       ...source,
       cluster: name,
       async fetch() {
-        const fetched = await source.fetch();
-        if (typeof fetched === 'string' || isAlive(fetched.controller, context.clock.now())) return fetched;
+        const stored = await source.fetch();
+        if (typeof stored === 'string') return `${stored}. Check that your credentials are for the cluster's account.`;
+        const fetched = {
+          ...stored,
+          controller: stored.controller && shifted(stored.controller, shared.clockLeadMs?.() ?? 0),
+        };
+        if (isAlive(fetched.controller, context.clock.now())) return fetched;
         const warning = fetched.controller
           ? `The controller of ${name} is not running, so nothing heals the cluster. ${startControllerAdvice(fetched.controller)}`
           : `The controller of ${name} has not written to the table ${table} in ${region} yet. Check that your credentials are for the cluster's account, and that its creation has finished.`;
@@ -116,9 +126,8 @@ function withCurrentLeader(cluster: string, { files, report }: Copy): Copy['file
 
 /** The copy's heartbeat, on this computer's clock. */
 function controllerOf({ files, clockLagMs }: Copy): ControllerFile | null {
-  const shift = (value: unknown): ControllerFile => {
-    const file = value as ControllerFile;
-    return { ...file, beatAt: isoTime(Date.parse(file.beatAt) + clockLagMs) };
-  };
-  return parseJson({ parse: shift }, files['_controller.json'] ?? '');
+  return parseJson({ parse: (value) => shifted(value as ControllerFile, clockLagMs) }, files['_controller.json'] ?? '');
 }
+
+const shifted = (file: ControllerFile, ms: number): ControllerFile =>
+  ms === 0 ? file : { ...file, beatAt: isoTime(Date.parse(file.beatAt) + ms) };

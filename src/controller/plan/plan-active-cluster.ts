@@ -223,8 +223,10 @@ const uniqueHolds = (holds: readonly Hold[]): Hold[] => [
   ...new Map(holds.map((hold) => [`${hold.reason} ${hold.what}`, hold])).values(),
 ];
 
-const infrastructureDrift = ({ differences }: SharedInfrastructure): readonly Drift[] =>
-  differences.map((difference) => ({ what: 'infrastructure', difference, answer: 'corrected', count: 0 }));
+const infrastructureDrift = ({ differences, stuck }: SharedInfrastructure): readonly Drift[] => {
+  const answer = stuck ? 'not corrected while the infrastructure is held' : 'corrected';
+  return differences.map((difference) => ({ what: 'infrastructure', difference, answer, count: 0 }));
+};
 
 /** Polling interval for a booting machine. Hints provide low latency, and polling provides reliability. */
 const BOOT_RECHECK_MS = 400;

@@ -1,5 +1,5 @@
 import type { Desired } from '../../model/desired.ts';
-import type { Observed } from '../../model/observed.ts';
+import type { Machine, Observed } from '../../model/observed.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { type Publication, publicationsOf } from '../../model/swarm/published-ports.ts';
@@ -13,6 +13,7 @@ export function endpointsOf(desired: Desired | null, observed: Observed): string
   const probed = portsStatusOf(observed);
   const swarm = swarmResult.ok ? swarmResult.value : null;
   const published = publicationsOf(swarm?.services ?? []);
+  const machines = infrastructure.ok ? infrastructure.value.machines : [];
   const ports = infrastructure.ok ? infrastructure.value.ports : undefined;
   const followed = (ports?.open ?? []).map((text) => {
     const [port = ''] = text.split('@');
@@ -23,7 +24,9 @@ export function endpointsOf(desired: Desired | null, observed: Observed): string
     ...traitsOf(desired.spec).publishedPorts(desired.spec).map(formatDeclaredPort),
     ...(ports?.declared ?? []).map((text) => `${ports?.at}:${text}`),
     ...followed,
-    ...(swarm ? published.flatMap((publication) => nodeEndpointsOf(publication, swarm, desired, probed)) : []),
+    ...(swarm
+      ? published.flatMap((publication) => nodeEndpointsOf(publication, swarm, desired, probed, machines))
+      : []),
   ];
 }
 
@@ -43,6 +46,7 @@ function nodeEndpointsOf(
   { members, services, tasks }: SwarmView,
   { spec }: Desired,
   probed: NonNullable<ClusterStatus['ports']>,
+  machines: readonly Machine[],
 ): readonly string[] {
   const { directAddress } = traitsOf(spec);
   // In host mode, only nodes with a task serve the port. Otherwise all nodes do.
@@ -60,11 +64,18 @@ function nodeEndpointsOf(
     if (results.some(({ answering }) => answering.includes(node))) return 'answering';
     return results.some(({ failing }) => failing.some((entry) => entry.node === node)) ? 'failing' : 'unknown';
   };
-  const [answering, failing, unknown] = (['answering', 'failing', 'unknown'] as const).map((result) =>
-    serving
-      .flatMap(({ hostname, address }) =>
-        resultOf(hostname) === result ? (directAddress(spec, hostname, address) ?? []) : [],
-      )
+  const isOpen = spec.spec.aws?.network.allow.some(({ port, protocol }) => `${port}/${protocol}` === publication.port);
+  const endpoints = serving.flatMap(({ hostname, address }) => {
+    const result = resultOf(hostname);
+    const direct = directAddress(spec, hostname, address);
+    if (direct !== null) return [{ address: direct, result }];
+    const publicAddress = isOpen ? machines.find(({ id }) => id === hostname)?.publicAddress : undefined;
+    // Probes use the private address, so their success does not verify the public one.
+    return publicAddress ? [{ address: publicAddress, result: result === 'failing' ? result : 'unknown' }] : [];
+  });
+  const [answering, failing, unknown] = (['answering', 'failing', 'unknown'] as const).map((wanted) =>
+    endpoints
+      .flatMap(({ address, result }) => (result === wanted ? address : []))
       .sort()
       .join(', '),
   );

@@ -89,6 +89,7 @@ function nodeStatus(node: Node, { record, looked, runs, signs, network }: NodeSt
     state,
     ...(state === 'unknown' && member?.state === 'down' && { down: true as const }),
     address: machine.address,
+    ...(machine.publicAddress && { publicAddress: machine.publicAddress }),
     engine: machine.engine?.version || member?.engineVersion || null,
     outdated: pool !== null && isOutdated(machine, pool, record),
     tasks: 0,

@@ -24,8 +24,15 @@ export interface ControllerState {
   readonly status: StatusFile | null;
 }
 
-/** What the controller has last written to the table. */
-export async function readControllerState(table: AwsTable, cluster: string, now: number): Promise<ControllerState> {
+/**
+ * What the controller has last written to the table.
+ * @param now AWS's clock, which the reads set
+ */
+export async function readControllerState(
+  table: AwsTable,
+  cluster: string,
+  now: () => number,
+): Promise<ControllerState> {
   const paths = [INSTANCE_FILES.leader, 'status/_controller.json', `status/${cluster}.json`];
   const [leaderText, heartbeatText, statusText] = await Promise.all(
     paths.map((path) => table.readFile(controllerStack(cluster), path)),
@@ -34,7 +41,7 @@ export async function readControllerState(table: AwsTable, cluster: string, now:
   const heartbeat = JSON.parse(heartbeatText ?? 'null') as ControllerFile | null;
   const status: unknown = JSON.parse(statusText ?? 'null');
   return {
-    leader: leader && heartbeat && isAlive(heartbeat, now) ? { ...leader, heartbeat } : null,
+    leader: leader && heartbeat && isAlive(heartbeat, now()) ? { ...leader, heartbeat } : null,
     status: isStatusFile(status) ? status : null,
   };
 }

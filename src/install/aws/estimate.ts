@@ -7,6 +7,7 @@ export interface Instances {
   readonly count: number;
   readonly type: string;
   readonly diskGiB: number;
+  readonly isSpot?: boolean;
 }
 
 /** On-demand prices for Linux in us-east-1, in US dollars. */
@@ -20,6 +21,9 @@ const LARGE: Readonly<Record<string, number>> = {
 };
 const DISK_PER_GIB_MONTH = 0.08;
 const PUBLIC_IPV4_PER_HOUR = 0.005;
+const BALANCER_PER_HOUR = 0.0225;
+/** What a burstable instance pays for each vCPU-hour above its baseline. */
+const CPU_CREDIT = 0.05;
 const HOURS_PER_MONTH = 730;
 
 const SIZES: Readonly<Record<string, number>> = { nano: 1 / 16, micro: 1 / 8, small: 1 / 4, medium: 1 / 2, large: 1 };
@@ -31,7 +35,7 @@ function sizeOf(type: string): number {
 }
 
 /** A `large` has two vCPUs, and so do the smaller burstable types. */
-const vcpusOf = (type: string): number => Math.max(/^t[34]/.test(type) ? 2 : 1, 2 * sizeOf(type));
+export const vcpusOf = (type: string): number => Math.max(/^t[34]/.test(type) ? 2 : 1, 2 * sizeOf(type));
 const hourlyPriceOf = (type: string): number => (LARGE[type.split('.')[0] ?? ''] ?? Number.NaN) * sizeOf(type);
 
 /** The nodes that a spec starts with. */
@@ -40,6 +44,7 @@ export const nodesOf = ({ spec }: ClusterSpec): readonly Instances[] =>
     count: minCountOf(count),
     type: machine?.instanceType ?? 't3.medium',
     diskGiB: machine?.disk.sizeGiB ?? 20,
+    ...(machine && 'spot' in machine && machine.spot && { isSpot: true }),
   }));
 
 /** E.g. `3 × t3.medium, 2 × m6i.large`. */
@@ -58,18 +63,23 @@ export function assertKnownSizes(all: readonly Instances[]): void {
     );
 }
 
-/** The monthly cost and the vCPU quota of these instances, with their disks and public addresses. */
-export function describeEstimate(all: readonly Instances[]): string {
+/** The monthly cost and the vCPU quota of these instances, with their disks and public addresses. The controller comes first. */
+export function describeEstimate(all: readonly Instances[], hasBalancer = false): string {
   const sum = (each: (instances: Instances) => number): number =>
     all.reduce((total, instances) => total + instances.count * (each(instances) || 0), 0);
   const monthly =
     sum(({ type }) => hourlyPriceOf(type) * HOURS_PER_MONTH) +
-    sum(({ diskGiB }) => diskGiB * DISK_PER_GIB_MONTH + PUBLIC_IPV4_PER_HOUR * HOURS_PER_MONTH);
+    sum(({ diskGiB }) => diskGiB * DISK_PER_GIB_MONTH + PUBLIC_IPV4_PER_HOUR * HOURS_PER_MONTH) +
+    // A load balancer has a public address in each zone.
+    (hasBalancer ? (BALANCER_PER_HOUR + 3 * PUBLIC_IPV4_PER_HOUR) * HOURS_PER_MONTH : 0);
   const unknown = describeInstances(all.filter(({ type }) => Number.isNaN(hourlyPriceOf(type))));
   const surge = Math.max(...all.map(({ type }) => vcpusOf(type) || 0));
   const atLeast = all.some(({ type }) => Number.isNaN(vcpusOf(type))) ? 'more than ' : '';
   return [
     `About $${Math.round(monthly)} a month at the us-east-1 list prices of ${PRICES_DATE}, without traffic.`,
+    ...(all.slice(1).some(({ type, count }) => count > 0 && /^t\d/.test(type))
+      ? [`Sustained load on a burstable type adds up to $${CPU_CREDIT} per vCPU-hour.`]
+      : []),
     ...(unknown ? [`Not included: ${unknown}, whose price skep does not know.`] : []),
     `Needs an EC2 quota of ${atLeast}${sum(({ type }) => vcpusOf(type)) + surge} vCPUs, including one instance that is being replaced.`,
   ].join(' ');

@@ -38,14 +38,28 @@ const specIn = (text: string): { provider?: unknown; aws?: unknown; engine?: { v
 type Outputs = Pick<ControllerOutputs, 'TableName' | 'VpcId' | 'SubnetIds' | 'NodeSecurityGroup' | 'KeyName'>;
 type Agent = { readonly source: string; readonly sha256: string };
 
+/** A draft without `spec.aws`, and the fields of `spec.aws` that the command's flags set. */
+export interface AwsDraft extends Draft {
+  readonly aws?: { readonly tags?: Readonly<Record<string, string>>; readonly balancer?: { readonly follow: true } };
+}
+
+interface Provided {
+  readonly region: string;
+  readonly accountId: string | null;
+  readonly image: string;
+  readonly outputs: Outputs;
+  readonly agent: Agent;
+}
+
 /** Adds what the controller's stack provides. */
 export function completeDraft(
-  { name, text }: Draft,
-  { region, image, outputs, agent }: { region: string; image: string; outputs: Outputs; agent: Agent },
+  { name, text, aws: fromFlags }: AwsDraft,
+  { region, accountId, image, outputs, agent }: Provided,
 ): string {
   const { TableName, VpcId, SubnetIds, NodeSecurityGroup, KeyName } = outputs;
   const aws = {
     region,
+    ...(accountId && { accountId }),
     templateVersion: 2,
     ...(TableName !== DEFAULT_TABLE && { tableName: TableName }),
     image: { ssm: image },
@@ -53,6 +67,7 @@ export function completeDraft(
     access: { ssh: { user: INSTANCE_USER } },
     network: { vpcId: VpcId, subnetIds: SubnetIds.split(','), securityGroupIds: [NodeSecurityGroup] },
     agent,
+    ...fromFlags,
   };
   return changeText(text, name, [
     ...(specIn(text).engine?.version ? [] : [{ path: 'spec.engine.version', value: ENGINE_VERSION }]),
@@ -62,11 +77,11 @@ export function completeDraft(
 }
 
 /** Validates a draft before anything is created, with placeholders for what does not exist yet. */
-export function previewDraft(draft: Draft, region: string): string {
+export function previewDraft(draft: AwsDraft, region: string): string {
   const [VpcId, SubnetIds, NodeSecurityGroup] = ['vpc-00000000', 'subnet-00000000', 'sg-00000000'] as const;
   const outputs = { TableName: DEFAULT_TABLE, VpcId, SubnetIds, NodeSecurityGroup, KeyName: 'key' };
   const agent = { source: 'https://example.com/skep.tgz', sha256: 'f'.repeat(64) };
-  const text = completeDraft(draft, { region, image: PLATFORMS.x64.image, outputs, agent });
+  const text = completeDraft(draft, { region, accountId: null, image: PLATFORMS.x64.image, outputs, agent });
   checkSpec(draft.shown, text, draft.name);
   return text;
 }

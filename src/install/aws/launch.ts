@@ -2,6 +2,7 @@ import { CliError } from '../../base/exit.ts';
 import { type ControllerOutputs, controllerStack } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { headOf } from '../../model/installed/file-set.ts';
+import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import {
   collectClusterFiles,
   describeChanges,
@@ -13,14 +14,15 @@ import { rememberPush } from '../../spec-files/delivery/last-push.ts';
 import { planFiles, publishPlannedFiles } from '../../spec-files/delivery/plan-files.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { versionOfRelease } from '../managers/release-source.ts';
 import { bucketDestination } from './bucket-files.ts';
 import { completeDraft } from './launch-spec.ts';
-import { type Launcher, outputsOf } from './launcher.ts';
+import { type Launcher, missingStackError, outputsOf } from './launcher.ts';
 import { type LaunchPlan, locate } from './plan-launch.ts';
-import { ensureAccountStack, ensureStack, templateOf } from './stacks.ts';
-import { awaitLeader, startController } from './start-controller.ts';
+import { uploadRelease } from './releases.ts';
+import { ensureAccountStack, ensureStack, requireOutputs, settle, templateOf } from './stacks.ts';
+import { awaitLeader, startController, watchLaunch } from './start-controller.ts';
 import { forgetRegion, rememberRegion } from './unfinished.ts';
-import { uploadRelease } from './upload-release.ts';
 
 export interface Launched {
   readonly spec: ClusterSpec;
@@ -34,13 +36,29 @@ export interface Launched {
 /** Carries out a plan, and resolves once the controller runs with its files. Every step is safe to repeat. */
 export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Launched> {
   const { account, cluster, paths, clock, by, report } = launcher;
-  const { request, version, platform } = plan;
+  const { request, version, platform, zones, tags } = plan;
   if (!('document' in request.spec)) await rememberRegion(cluster, account.region, paths);
-  const { TableName = '', ControllerPolicy = '' } = (await ensureAccountStack(plan.table, launcher)).outputs;
-  const parameters = { ClusterName: cluster, TableName, ControllerPolicy, InstanceType: platform.controllerType };
-  const stack = await ensureStack(controllerStack(cluster), templateOf('controller'), async () => parameters, launcher);
+  const { TableName = '', ControllerPolicy = '' } = await ensureAccountStack(plan.table, tags, launcher);
+  // The template has three subnets. With fewer zones, the spec lists only the first of each zone.
+  const Zones = zones ? [0, 1, 2].map((i) => zones[i % zones.length]).join(',') : '';
+  const parameters = {
+    ClusterName: cluster,
+    TableName,
+    ControllerPolicy,
+    InstanceType: platform.controllerType,
+    Zones,
+  };
+  const name = controllerStack(cluster);
+  const found = await ensureStack(
+    name,
+    { template: templateOf('controller'), parameters: async () => parameters, tags },
+    launcher,
+  );
+  const stack = found.outputs ? found : await settle(name, launcher, watchLaunch(launcher));
+  if (stack === null) throw await missingStackError(launcher);
+  requireOutputs(stack);
   const outputs = outputsOf(stack);
-  if (outputs === null) throw new CliError(`The stack ${stack.name} was not created by skep.`);
+  if (outputs === null) throw new CliError(`The stack ${name} was not created by skep.`);
   const [bucket, table] = [account.bucket(outputs.Bucket), account.table(outputs.TableName)];
 
   const { Release = '', ReleaseSha256 = '', ImageId = '' } = stack.parameters;
@@ -56,7 +74,12 @@ export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Laun
 
   let [located, planned] = [request.spec, plan.files];
   if (!('document' in located)) {
-    const text = completeDraft(located, { region: account.region, image: platform.image, outputs, agent });
+    const zoneCount = stack.parameters.Zones ? new Set(stack.parameters.Zones.split(',')).size : undefined;
+    const SubnetIds = outputs.SubnetIds.split(',').slice(0, zoneCount).join(',');
+    // An older controller, from `--archive`, would reject the field.
+    const accountId = isNewerMinor('0.8', versionOfRelease(wanted.Release)) ? null : await account.id();
+    const provided = { region: account.region, accountId, image: platform.image, agent };
+    const text = completeDraft(located, { ...provided, outputs: { ...outputs, SubnetIds } });
     await saveSpec({ ...located, before: null, after: text });
     located = locate(located, text);
     planned = await planFiles({ located, pushed: null, settings: request.settings.files, git: null }, paths, launcher);
@@ -68,7 +91,7 @@ export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Laun
   if (planned)
     await publishPlannedFiles(destination, { cluster, planned, isFirst: plan.isFirstPush, by }, paths, launcher);
   else if (plan.estimate !== null) await rememberIfOwn(located, destination, launcher);
-  await startController(wanted, table, launcher);
+  await startController({ wanted, lacksGroup: plan.lacksGroup }, table, launcher);
   const sequence = (await destination.read())?.sequence ?? 0;
   await awaitLeader(table, launcher, ({ files }) => files >= sequence);
   return { spec: located.document.spec as ClusterSpec, outputs, agent, release: wanted.Release };

@@ -1,11 +1,11 @@
 import { CliError } from '../../base/exit.ts';
-import { controllerStack } from '../../model/aws-controller.ts';
+import { controllerStack, FILE_SET_KEY } from '../../model/aws-controller.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
 import { isNewerMinor, minorOf } from '../../model/installed/writer-version.ts';
-import type { AwsStack } from '../../providers/aws-account.ts';
+import type { AwsBucket, AwsStack, AwsTable } from '../../providers/aws-account.ts';
 import { hostKeyStep } from '../../spec-files/delivery/git/source.ts';
 import { type FilesRequest, type PlannedFiles, planFiles } from '../../spec-files/delivery/plan-files.ts';
 import { assertSopsKey } from '../../spec-files/delivery/push.ts';
@@ -14,14 +14,25 @@ import type { Draft } from '../../spec-files/new-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { findRelease, type Release, versionOfRelease } from '../managers/release-source.ts';
 import { bucketDestination } from './bucket-files.ts';
+import { checkAccount } from './check-account.ts';
+import { readControllerState } from './controller-state.ts';
 import { assertKnownSizes, describeEstimate, describeInstances, nodesOf } from './estimate.ts';
-import { DEFAULT_TABLE, type Platform, platformOf, previewDraft } from './launch-spec.ts';
-import { assertSameCluster, clusterStacksIn, type Launcher, missingStackError, outputsOf } from './launcher.ts';
-import { ACCOUNT_STACK, ACCOUNT_VERSION, accountVersionOf, isCreated } from './stacks.ts';
+import { assertSameVpc } from './identity.ts';
+import { type AwsDraft, DEFAULT_TABLE, type Platform, platformOf, previewDraft } from './launch-spec.ts';
+import {
+  clusterStacksIn,
+  findControllerStack,
+  type Launcher,
+  missingStackError,
+  POLL_MS,
+  resourcesOf,
+} from './launcher.ts';
+import { releaseKey } from './releases.ts';
+import { ACCOUNT_STACK, ACCOUNT_VERSION, accountVersionOf, isCreated, settle } from './stacks.ts';
 
 export interface LaunchRequest {
   /** A draft is completed and saved once the controller's stack exists. */
-  readonly spec: Draft | LocatedSpec;
+  readonly spec: AwsDraft | LocatedSpec;
   /** Whether a running controller is replaced by this version of skep, on the current image. */
   readonly upgrades: boolean;
   /** The values of `--archive`, absolute. */
@@ -42,6 +53,12 @@ export interface LaunchPlan {
   readonly platform: Platform;
   /** Null keeps what the stack has. */
   readonly version: { readonly release: Release; readonly image: string } | null;
+  /** The zones of a new cluster. Null leaves the choice to the template. */
+  readonly zones: readonly string[] | null;
+  /** For stacks that are yet to be created. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** The controller's stack exists, but its Auto Scaling group must be created again. */
+  readonly lacksGroup: boolean;
   /** Null if the controller has its files, and no flag changes them. */
   readonly files: PlannedFiles | null;
   readonly isFirstPush: boolean;
@@ -51,23 +68,29 @@ const CONTROLLER_DISK_GIB = 10;
 
 /** Compares the account with the request, and refuses what cannot succeed. Changes nothing. */
 export async function planLaunch(request: LaunchRequest, launcher: Launcher): Promise<LaunchPlan> {
-  const { account, cluster, paths, clock, env } = launcher;
+  const { account, cluster, paths, env } = launcher;
   const located =
     'document' in request.spec ? request.spec : locate(request.spec, previewDraft(request.spec, account.region));
   const spec = located.document.spec as ClusterSpec;
   const platform = platformOf(spec);
-  const stacks = await account.stacks();
-  const [shared, own] = [stacks.get(ACCOUNT_STACK), stacks.get(controllerStack(cluster))];
-  const table = shared?.outputs.TableName ?? (env.SKEP_TABLE || DEFAULT_TABLE);
-  const outputs = outputsOf(own);
-  if (own?.status.startsWith('DELETE'))
-    throw new CliError(`${cluster} is being deleted. To finish that first: ${SKEP.rm(cluster)}`);
-  const current = outputs && (await bucketDestination(account.bucket(outputs.Bucket), clock).read());
+  const [shared, own] = [await settle(ACCOUNT_STACK, launcher), await findControllerStack(launcher)];
+  const table = shared?.parameters.TableName ?? (env.SKEP_TABLE || DEFAULT_TABLE);
+  const { Bucket, VpcId } = await resourcesOf(own, account);
   const record = (await account.table(table).exists()) ? await account.table(table).record(cluster) : null;
+  if (own?.status.startsWith('DELETE'))
+    throw record
+      ? await missingStackError(launcher)
+      : new CliError(`${cluster} is being deleted. To finish that first: ${SKEP.rm(cluster)}`);
   if ('document' in request.spec) {
-    if (!outputs) throw await missingStackError(launcher);
-    assertSameCluster(located, outputs);
-  } else if (current || record || clusterStacksIn(stacks, cluster).length > 0)
+    if (!Bucket || !VpcId) throw await missingStackError(launcher);
+    await assertSameVpc(spec, VpcId, account);
+  }
+  const bucket = Bucket ? account.bucket(Bucket) : null;
+  const current = bucket && (await readFileSet(bucket, record && account.table(table), launcher));
+  if (
+    !('document' in request.spec) &&
+    (current || record || clusterStacksIn(await account.stacks(), cluster).length > 0)
+  )
     throw new CliError(
       `A cluster named ${cluster} already exists in ${await account.describe()}, region ${account.region}, but its spec is not in ${paths.specs}. Use the directory with its spec, or choose another name.`,
     );
@@ -86,22 +109,70 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
   const version = isInstalled && !request.upgrades ? null : await findVersion(request, platform, launcher);
   if (version) assertCompatible(version.release, installed, record?.text ?? null, spec);
   const controller = { count: 1, type: platform.controllerType, diskGiB: CONTROLLER_DISK_GIB };
+  const isNew = installed === null && record === null;
+  const chosen = (isCreated(own) && own.parameters.Zones && [...new Set(own.parameters.Zones.split(','))]) || null;
+  const newCluster = isNew && version && { controller, nodes: nodesOf(spec), image: version.image, zones: chosen };
+  const { zones, notes } = newCluster ? await checkAccount(newCluster, account) : { zones: null, notes: [] };
+  const lacksGroup = isInstalled && (await hasNoControllerGroup(launcher));
+  const lacksRelease = !isNew && version && bucket && (await bucket.sha256Of(releaseKey(version.release.id))) === null;
   const steps = [
     ...accountSteps(shared, table),
-    !isCreated(own) && `create the stack ${controllerStack(cluster)}: a VPC, a private bucket and an SSH key`,
+    !isCreated(own) &&
+      `create the stack ${controllerStack(cluster)}: a VPC${zones ? ` in ${zones.join(', ')}` : ''}, a private bucket and an SSH key`,
     !('document' in request.spec) && `write the spec to ${located.file.shown}`,
+    record && !current && LOST_FILES_STEP,
     ...settings.descriptions.map((description) => `send ${description} to the controller`),
     git && files?.git && `deploy every commit of the branch ${files.git.branch} of ${files.git.url}`,
     git && files?.git && hostKeyStep(files.git),
-    ...(installed === null
-      ? [
-          `launch the controller, skep ${version?.release.version}, on ${describeInstances([controller])}`,
-          `launch the nodes, ${describeInstances(nodesOf(spec))}, with Debian 13 and Docker ${spec.spec.engine.version}`,
-        ]
-      : [version && own && upgradeStep(own, version)]),
+    lacksRelease &&
+      version.release.id === installed &&
+      `upload skep ${installed} again, because the bucket has lost it. If its checksum differs, replace the controller's instance`,
+    (installed === null || lacksGroup) &&
+      `launch the controller, skep ${version?.release.version ?? versionOfRelease(installed ?? '')}, on ${describeInstances([controller])}`,
+    isNew &&
+      `launch the nodes, ${describeInstances(nodesOf(spec))}, with Debian 13 and Docker ${spec.spec.engine.version}`,
+    isNew && spec.spec.aws?.balancer && 'create a public load balancer once a service publishes a port',
+    installed !== null && !lacksGroup && version && own && upgradeStep(own, version),
   ].filter((step) => typeof step === 'string');
-  const estimate = installed === null ? describeEstimate([controller, ...nodesOf(spec)]) : null;
-  return { request, steps, estimate, table, platform, version, files, isFirstPush: pushed === null };
+  const cost = describeEstimate([controller, ...nodesOf(spec)], spec.spec.aws?.balancer !== undefined);
+  const estimate = isNew ? [cost, ...notes].join('\n') : null;
+  const tags = { ...spec.metadata.labels, ...spec.spec.aws?.tags };
+  return {
+    request,
+    steps,
+    estimate,
+    table,
+    platform,
+    version,
+    zones,
+    tags,
+    lacksGroup,
+    files,
+    isFirstPush: pushed === null,
+  };
+}
+
+const LOST_FILES_STEP = `send the files in this directory, because ${FILE_SET_KEY} was deleted and no controller has restored it. The notify file, the git source, the keys and the registry logins are lost, unless this command's options provide them again`;
+
+/** A controller restores a deleted file set at its next poll, after five seconds. */
+const RESTORE_POLLS = 7;
+
+/** @param table null if the cluster never had a controller */
+async function readFileSet(bucket: AwsBucket, table: AwsTable | null, launcher: Launcher) {
+  const { account, cluster, clock, signal, report } = launcher;
+  for (let polls = 0; ; polls++) {
+    const set = await bucketDestination(bucket, clock).read();
+    if (set || !table || polls === RESTORE_POLLS) return set;
+    if (!(await readControllerState(table, cluster, account.now)).leader) return null;
+    report(`waiting for the controller to restore ${FILE_SET_KEY}`);
+    await clock.sleep(POLL_MS, signal);
+  }
+}
+
+/** Whether someone deleted the controller's group, or scaled it to zero. Two reads must agree. */
+async function hasNoControllerGroup({ account, cluster, clock, signal }: Launcher): Promise<boolean> {
+  const isMissing = async () => !(await account.groups([controllerStack(cluster)])).some(({ desired }) => desired > 0);
+  return (await isMissing()) && clock.sleep(POLL_MS, signal).then(isMissing);
 }
 
 /** The spec in a text that may not have been saved. */
@@ -120,7 +191,7 @@ async function findVersion({ archives, work }: LaunchRequest, { target, image }:
   };
 }
 
-function accountSteps(stack: AwsStack | undefined, table: string): readonly string[] {
+function accountSteps(stack: AwsStack | null, table: string): readonly string[] {
   if (!isCreated(stack))
     return [
       `create the stack ${ACCOUNT_STACK}, which all clusters share: the DynamoDB table ${table} and IAM policies`,

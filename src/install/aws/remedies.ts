@@ -1,8 +1,20 @@
+import { SKEP } from '../../model/commands.ts';
+
+export const VCPU_REMEDY =
+  'In the Service Quotas console, request a higher value for the EC2 quota "Running On-Demand Standard instances" (L-1216C47A), or declare fewer nodes.';
+export const VERIFICATION_REMEDY =
+  'AWS verifies a new account or region within minutes or hours, and sends an email when it has. Try again then.';
+
 /** What to do about an error of EC2 or CloudFormation. Neither has error codes in these messages. */
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [/vCPU (limit|capacity)|VcpuLimitExceeded/i, VCPU_REMEDY],
   [
-    /vCPU (limit|capacity)|VcpuLimitExceeded/i,
-    'In the Service Quotas console, request a higher value for the EC2 quota "Running On-Demand Standard instances" (L-1216C47A), or declare fewer nodes.',
+    /PendingVerification|account is currently being verified|resources in this region is being validated/i,
+    VERIFICATION_REMEDY,
+  ],
+  [
+    /skep-stacks-[\w-]+\/AWSCloudFormation is not authorized/,
+    `CloudFormation's role in the stack skep-account lacks a permission. ${SKEP.install('NAME')} updates that stack, and its parameter StackPolicies grants further permissions.`,
   ],
   [
     /eligible for Free Tier/i,

@@ -3,12 +3,10 @@ import { join } from 'node:path';
 import { CliError } from '../../base/exit.ts';
 import { realDisk } from '../../controller/store/disk.ts';
 import { enqueueIntent } from '../../controller/store/inbox.ts';
-import { type ControllerOutputs, controllerStack, FILE_SET_KEY } from '../../model/aws-controller.ts';
-import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { controllerStack, FILE_SET_KEY } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { layerDigest } from '../../model/installed/file-set.ts';
-import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import { PUSHED_PATHS } from '../../model/installed/routes.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
@@ -16,24 +14,25 @@ import type { AwsBucket, AwsTable } from '../../providers/aws-account.ts';
 import { filterFiles, isProjectPath } from '../../spec-files/delivery/cluster-files.ts';
 import { dropDocument } from '../../spec-files/drop-document.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import { fileSetObject } from './bucket-files.ts';
+import { DELETION_MARKER, fileSetObject, UnreadableFileSet } from './bucket-files.ts';
 import { readControllerState } from './controller-state.ts';
+import { assertSameVpc, deployedSpecOf } from './identity.ts';
 import { DEFAULT_TABLE } from './launch-spec.ts';
 import {
-  assertSameCluster,
   clusterStacksIn,
+  findControllerStack,
   type Launcher,
   missingStackError,
-  outputsOf,
   POLL_MS,
+  resourcesOf,
 } from './launcher.ts';
-import { ACCOUNT_STACK, deleteStack, settle } from './stacks.ts';
-import { describeMissingController } from './start-controller.ts';
+import { deleteNodesDirectly, ownNodeStacks } from './remove-nodes.ts';
+import { ACCOUNT_STACK, deleteStack, isCreated, settle } from './stacks.ts';
 import { rememberRegion } from './unfinished.ts';
 
 export interface Removal {
   readonly located: LocatedSpec | null;
-  /** False if only the controller's items in the table may remain. */
+  /** False if only the controller's items in the table may remain: neither its stack nor one of the nodes exists. */
   readonly hasStack: boolean;
   readonly table: string;
   /** The last status, for the prompt. */
@@ -44,35 +43,43 @@ const isSkepObject = (key: string): boolean => key === FILE_SET_KEY || /^release
 
 /** Refuses a deletion that must not happen. Changes nothing. */
 export async function planRemoval(located: LocatedSpec | null, launcher: Launcher): Promise<Removal> {
-  const { account, cluster, clock, env } = launcher;
-  const stacks = await account.stacks();
-  const stack = stacks.get(controllerStack(cluster));
-  const outputs = outputsOf(stack);
-  const name = outputs?.TableName ?? stacks.get(ACCOUNT_STACK)?.outputs.TableName ?? (env.SKEP_TABLE || DEFAULT_TABLE);
+  const { account, cluster, env } = launcher;
+  const stack = await findControllerStack(launcher);
+  const { Bucket, VpcId } = await resourcesOf(stack, account);
+  const name =
+    (stack ?? (await account.stack(ACCOUNT_STACK)))?.parameters.TableName ?? (env.SKEP_TABLE || DEFAULT_TABLE);
+  const table = account.table(name);
+  const hasTable = await table.exists();
+  const record = hasTable ? await table.record(cluster) : null;
+  const nodeStacks = await ownNodeStacks(launcher);
+  const deployed = record?.owner === controllerStack(cluster) ? deployedSpecOf(record) : null;
+  const hasStack = stack !== null || nodeStacks.length > 0 || deployed !== null;
   // The spec is removed before the stack, so this is not an interrupted deletion.
-  if (located && !stack) throw await missingStackError(launcher);
-  const removal = { located, hasStack: stack !== undefined, table: name, status: null };
-  if (!outputs) return removal;
+  if (located && !hasStack) throw await missingStackError(launcher);
 
   const local = located?.document.spec;
-  if (located) assertSameCluster(located, outputs);
-  const table = account.table(name);
-  const record = await table.record(cluster);
-  const deployed = record && (JSON.parse(record.text) as { readonly spec: ClusterSpec }).spec;
-  if ([local, deployed].some((spec) => spec?.spec.deletionPolicy === 'Retain'))
-    throw new CliError(
-      `The deletionPolicy of ${cluster} is Retain, so nothing was deleted. To allow the deletion, deploy this change first: ${SKEP.update(cluster, 'spec.deletionPolicy', 'Confirm')}`,
-    );
-  await ownObjectsIn(account.bucket(outputs.Bucket), outputs);
-  const { status } = await readControllerState(table, cluster, clock.now());
-  if (status?.status.phase === 'Paused')
+  const vpc =
+    VpcId ??
+    deployed?.spec.aws?.network.vpcId ??
+    nodeStacks.find(({ parameters }) => parameters.VpcId)?.parameters.VpcId;
+  if (local && vpc) await assertSameVpc(local, vpc, account);
+  if ([local, deployed].some((spec) => spec?.spec.deletionPolicy === 'Retain')) {
+    const remedy = isCreated(stack)
+      ? `To allow the deletion, deploy this change first: ${SKEP.update(cluster, 'spec.deletionPolicy', 'Confirm')}`
+      : 'No controller can change that any more: see "Delete the cluster" in docs/guides/aws.md.';
+    throw new CliError(`The deletionPolicy of ${cluster} is Retain, so nothing was deleted. ${remedy}`);
+  }
+  if (Bucket) await ownObjectsIn(Bucket, launcher);
+  const { status = null } = hasTable && hasStack ? await readControllerState(table, cluster, account.now) : {};
+  // Without its stack, the controller can never resume the cluster.
+  if (status?.status.phase === 'Paused' && isCreated(stack))
     throw new CliError(`${cluster} is paused, so its controller would not delete it: ${status.status.because}`);
-  return { ...removal, status };
+  return { located, hasStack, table: name, status };
 }
 
 /** Rejects if the bucket also has objects that skep did not create, such as a backup repository. */
-async function ownObjectsIn(bucket: AwsBucket, { Bucket }: ControllerOutputs): Promise<readonly string[]> {
-  const keys = await bucket.keys();
+async function ownObjectsIn(Bucket: string, { account }: Launcher): Promise<readonly string[]> {
+  const keys = await account.bucket(Bucket).keys();
   const foreign = keys.find((key) => !isSkepObject(key));
   if (foreign === undefined) return keys;
   throw new CliError(
@@ -81,42 +88,62 @@ async function ownObjectsIn(bucket: AwsBucket, { Bucket }: ControllerOutputs): P
 }
 
 /** Deletes the cluster, and then its controller. Every step is safe to repeat. */
-export async function remove({ located, table }: Removal, timeoutMs: number, launcher: Launcher): Promise<void> {
+export async function remove(
+  { located, table, hasStack }: Removal,
+  timeoutMs: number,
+  launcher: Launcher,
+): Promise<void> {
   const { account, cluster, paths, report } = launcher;
   const name = controllerStack(cluster);
   await rememberRegion(cluster, account.region, paths);
   const stack = await settle(name, launcher);
-  const outputs = outputsOf(stack);
-  if (outputs && stack?.status !== 'DELETE_FAILED') await deleteNodes(outputs, timeoutMs, launcher);
+  if (stack !== null && !hasStack) throw new CliError(`The stack ${name} appeared meanwhile, so nothing was deleted.`);
+  const { Bucket } = await resourcesOf(stack, account);
+  const deadline = launcher.clock.monotonic() + timeoutMs;
+  const mayHaveController = isCreated(stack) && Bucket !== undefined;
+  const isDeleted =
+    mayHaveController && (await askController(account.bucket(Bucket), account.table(table), deadline, launcher));
+  if (hasStack && !isDeleted) await deleteNodesDirectly(account.table(table), deadline, launcher);
   // The copy of its last status would describe a running cluster, and make a repeated command look misrouted.
   await rm(join(paths.status, `${cluster}.json`), { force: true });
   if (located) {
     await dropDocument(located);
     report(`removed the spec from ${located.file.shown}`);
   }
-  if (outputs) {
-    const bucket = account.bucket(outputs.Bucket);
-    for (const key of await ownObjectsIn(bucket, outputs)) await bucket.remove(key);
-  }
+  if (Bucket) for (const key of await ownObjectsIn(Bucket, launcher)) await account.bucket(Bucket).remove(key);
   await deleteStack(name, launcher);
   if (await account.table(table).exists()) await account.table(table).forget(name, cluster);
 }
 
-/** Has the controller delete the cluster's stacks, which it cannot do once its own is gone. */
-async function deleteNodes(outputs: ControllerOutputs, timeoutMs: number, launcher: Launcher): Promise<void> {
+/** A controller that restarts, or whose instance is being replaced, usually reports again within this time. */
+const CONTROLLER_PATIENCE_MS = 120_000;
+
+/** Has the controller delete the cluster's stacks. Returns false if no controller responds. */
+async function askController(
+  bucket: AwsBucket,
+  table: AwsTable,
+  deadline: number,
+  launcher: Launcher,
+): Promise<boolean> {
   const { account, cluster, clock, signal, report } = launcher;
-  const table = account.table(outputs.TableName);
-  const deadline = clock.monotonic() + timeoutMs;
+  let respondedAt = clock.monotonic();
   let isConfirmed = false;
   // Two polls must agree, because a reconciliation that started with the old files may still create the record.
   for (let emptyPolls = 0; ; await clock.sleep(POLL_MS, signal)) {
-    const sequence = await withdrawSpec(account.bucket(outputs.Bucket), launcher);
-    const { leader, status } = await readControllerState(table, cluster, clock.now());
+    const { leader, status } = await readControllerState(table, cluster, account.now);
+    const sequence = await withdrawSpec(bucket, leader?.files ?? null, launcher);
     const isOwn = (await table.record(cluster))?.owner === controllerStack(cluster);
     const stacks = clusterStacksIn(await account.stacks(), cluster);
     const hasSeenRemoval = leader !== null && leader.files >= sequence;
     emptyPolls = !isOwn && stacks.length === 0 && (leader === null || hasSeenRemoval) ? emptyPolls + 1 : 0;
-    if (emptyPolls === 2) return;
+    if (emptyPolls === 2) return true;
+    if (leader !== null) respondedAt = clock.monotonic();
+    else if (emptyPolls === 0) {
+      const hasInstance = (await account.groups([controllerStack(cluster)])).some(
+        ({ instances }) => instances.length > 0,
+      );
+      if (!hasInstance || clock.monotonic() >= Math.min(deadline, respondedAt + CONTROLLER_PATIENCE_MS)) return false;
+    }
     // A confirmation that arrives while the controller still has the spec would be dropped.
     if (isOwn && !isConfirmed && hasSeenRemoval && status?.status.specHash === null) {
       await confirmDeletion(table, launcher);
@@ -128,29 +155,31 @@ async function deleteNodes(outputs: ControllerOutputs, timeoutMs: number, launch
     if (emptyPolls === 0) report(hasStarted ? progress : 'waiting for the controller to start the deletion');
     if (status?.status.phase === 'Orphaned' && hasSeenRemoval)
       throw new CliError(`${cluster} was retained: ${progress}.`);
-    if (clock.monotonic() < deadline || emptyPolls > 0) continue;
-    throw new CliError(
-      leader ? `${cluster} is not deleted yet: ${progress}.` : await describeMissingController(table, cluster),
-    );
+    if (leader !== null && emptyPolls === 0 && clock.monotonic() >= deadline)
+      throw new CliError(`${cluster} is not deleted yet: ${progress}.`);
   }
 }
 
 /**
  * Replaces the controller's files, in one write, by a set that has neither the spec nor a git repository. Returns the
  * sequence of that set.
+ * @param active the sequence of the set that a running controller has, or null
  */
-async function withdrawSpec(bucket: AwsBucket, { clock, by }: Launcher): Promise<number> {
+async function withdrawSpec(bucket: AwsBucket, active: number | null, { clock, by }: Launcher): Promise<number> {
   const object = fileSetObject(bucket);
   for (;;) {
-    const { set, etag = null } = (await object.get()) ?? {};
-    if (!set) return 0;
+    const stored = await object.get().catch((error: unknown) => {
+      if (error instanceof UnreadableFileSet) return { set: null, etag: error.etag };
+      throw error;
+    });
+    if (stored === null && active === null) return 0;
+    const set = stored?.set ?? { sequence: active ?? 0, git: null, pushed: null };
     const settings = filterFiles(set.pushed?.files ?? {}, (path) => !isProjectPath(path) && path !== PUSHED_PATHS.git);
-    // The controller does not trust a specs directory that has vanished.
-    const files = { ...settings, [`${FILE_SET_PATHS.project}/.deleted`]: '' };
+    const files = { ...settings, [DELETION_MARKER]: '' };
     const digest = layerDigest(files);
     if (set.git === null && set.pushed?.digest === digest) return set.sequence;
     const pushed = { files, digest, commit: null, by, at: clock.now() };
-    await object.put({ sequence: set.sequence + 1, git: null, pushed }, etag);
+    await object.put({ sequence: set.sequence + 1, git: null, pushed }, stored?.etag ?? null);
   }
 }
 
@@ -169,7 +198,8 @@ function confirmDeletion(table: AwsTable, { cluster, clock, random, by }: Launch
 
 /** The stacks, clusters and controllers that still need the account stack. Null if it and the table are gone. */
 export async function usersOfAccountStack(table: string, { account }: Launcher): Promise<readonly string[] | null> {
-  const names = [...(await account.stacks()).keys()];
+  // Two listings, because one may be stale.
+  const names = [...(await account.stacks()).keys(), ...(await account.stacks()).keys()];
   const hasTable = await account.table(table).exists();
   if (!hasTable && !names.includes(ACCOUNT_STACK)) return null;
   const stacks = names.filter((name) => /^skep-[a-z0-9-]+-(Controller$|Base$|Balancer$|Pool-)/.test(name));

@@ -3,9 +3,9 @@ import { controllerStack } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { AwsStack, AwsTable } from '../../providers/aws-account.ts';
 import { type ControllerState, INSTANCE_FILES, readControllerState } from './controller-state.ts';
-import { type Launcher, missingStackError, POLL_MS } from './launcher.ts';
+import { type Launcher, missingStackError, outputsOf, POLL_MS } from './launcher.ts';
 import { remedyFor, withRemedy } from './remedies.ts';
-import { settle, stackError, templateOf } from './stacks.ts';
+import { settle, stackError, templateOf, updateStack } from './stacks.ts';
 
 /** The parameters of the controller's stack that select what its instance runs. */
 export type ControllerVersion = Readonly<Record<'Release' | 'ReleaseSha256' | 'ImageId', string>>;
@@ -14,22 +14,53 @@ export type ControllerVersion = Readonly<Record<'Release' | 'ReleaseSha256' | 'I
 const TAKEOVER_TIMEOUT_MS = 5 * 60_000;
 
 /**
+ * Cancels the stack's update once EC2 refuses to launch the controller. CloudFormation would wait for many minutes while
+ * Auto Scaling retries a launch that cannot succeed.
+ */
+export function watchLaunch({ account }: Launcher) {
+  const startedAt = account.now();
+  let refusal: string | null = null;
+  return {
+    refusal: (): string | null => refusal,
+    async watch(stack: AwsStack): Promise<void> {
+      if (stack.status !== 'UPDATE_IN_PROGRESS') return;
+      const failure = (await account.groups([stack.name]))[0]?.launchFailure;
+      if (!failure || failure.at < startedAt || remedyFor(failure.message) === null) return;
+      refusal = failure.message;
+      await account.cancelUpdate(stack);
+    },
+  };
+}
+
+/**
+ * The parameter that fixes the zones of a stack which took them from `Fn::GetAZs`. Every update evaluates that function
+ * again, and another result would replace the subnets. Empty if the zones are fixed already, or EC2 does not tell.
+ */
+async function currentZonesOf(stack: AwsStack, { account }: Launcher): Promise<{ readonly Zones?: string }> {
+  const subnets = outputsOf(stack)?.SubnetIds.split(',');
+  if (stack.parameters.Zones || !subnets) return {};
+  return account.limits.zonesOfSubnets(subnets).then(
+    (zones) => ({ Zones: zones.join(',') }),
+    (error: unknown) => (error instanceof CliError ? {} : Promise.reject(error)),
+  );
+}
+
+/**
  * Launches or replaces the controller's instance, and waits until it leads. If the new instance fails, CloudFormation
  * rolls the stack back, and the previous release continues.
+ * @param lacksGroup the stack's group was deleted or emptied outside CloudFormation
  */
-export async function startController(wanted: ControllerVersion, table: AwsTable, launcher: Launcher): Promise<void> {
-  const { account, cluster, clock } = launcher;
+export async function startController(
+  { wanted, lacksGroup }: { readonly wanted: ControllerVersion; readonly lacksGroup: boolean },
+  table: AwsTable,
+  launcher: Launcher,
+): Promise<void> {
+  const { account, cluster } = launcher;
   const name = controllerStack(cluster);
-  const startedAt = clock.now();
-  let refusal: string | null = null;
-
-  /** CloudFormation would wait for many minutes while Auto Scaling retries a launch that cannot succeed. */
-  async function cancelIfRefused(stack: AwsStack): Promise<void> {
-    if (stack.status !== 'UPDATE_IN_PROGRESS') return;
-    const failure = (await account.groups([name]))[0]?.launchFailure;
-    if (!failure || failure.at < startedAt || remedyFor(failure.message) === null) return;
-    refusal = failure.message;
-    await account.cancelUpdate(stack);
+  const { watch, refusal } = watchLaunch(launcher);
+  async function update(stack: AwsStack, values: Partial<ControllerVersion>): Promise<AwsStack | null> {
+    const parameters = { ...values, ...(await currentZonesOf(stack, launcher)) };
+    return updateStack(stack, { template: templateOf('controller'), parameters, watch }, launcher);
   }
   /** A heartbeat is not enough: a release may crash in its first reconciliation. */
   const hasTakenOver: LeaderCheck = async ({ instance, heartbeat }, status) => {
@@ -40,17 +71,21 @@ export async function startController(wanted: ControllerVersion, table: AwsTable
     /^UPDATE_(ROLLBACK_)?COMPLETE$/.test(stack?.status ?? '') &&
     Object.entries(wanted).every(([key, value]) => stack?.parameters[key] === value);
 
-  let stack = await settle(name, launcher, cancelIfRefused);
+  let stack = await settle(name, launcher, { watch });
+  if (stack !== null && lacksGroup) {
+    // CloudFormation does not notice the loss. Without a release, the template has no group, so the next update adds one.
+    stack = await update(stack, { Release: '' });
+    if (stack?.parameters.Release) throw await stackError(name, 'updated', launcher);
+  }
   if (stack === null) throw await missingStackError(launcher);
   const installed = stack.parameters.Release;
-  if (!isWanted(stack) && refusal === null) {
+  if (!isWanted(stack) && refusal() === null) {
     await table.writeFile(name, INSTANCE_FILES.bootFailure, null);
-    await account.updateStack(stack, templateOf('controller'), wanted);
-    stack = await settle(name, launcher, cancelIfRefused);
+    stack = await update(stack, wanted);
   }
   if (!isWanted(stack)) {
-    const cause = refusal
-      ? withRemedy(`EC2 refused to launch the controller's instance: ${refusal}`)
+    const cause = refusal()
+      ? withRemedy(`EC2 refused to launch the controller's instance: ${refusal()}`)
       : ((await describeBootFailure(table, cluster)) ?? (await stackError(name, 'updated', launcher)).message);
     const previous = stack?.status === 'UPDATE_ROLLBACK_COMPLETE' && stack.parameters.Release;
     if (!previous) throw new CliError(cause);
@@ -76,11 +111,11 @@ type LeaderCheck = (
 /** Waits until a running controller satisfies `isReady`. */
 export async function awaitLeader(
   table: AwsTable,
-  { cluster, clock, signal, report }: Launcher,
+  { account, cluster, clock, signal, report }: Launcher,
   isReady: LeaderCheck,
 ): Promise<void> {
   for (const deadline = clock.monotonic() + TAKEOVER_TIMEOUT_MS; clock.monotonic() < deadline; ) {
-    const { leader, status } = await readControllerState(table, cluster, clock.now());
+    const { leader, status } = await readControllerState(table, cluster, account.now);
     if (leader && (await isReady(leader, status))) return;
     report('waiting for the controller');
     await clock.sleep(POLL_MS, signal);
@@ -92,8 +127,11 @@ export async function awaitLeader(
 const FETCH_TIMEOUT_MS = 90_000;
 
 /** Waits until the controller has fetched the repository since this call, and returns the branch and its commit. */
-export async function awaitFetch(table: AwsTable, { cluster, clock, signal, report }: Launcher): Promise<string> {
-  const read = () => readControllerState(table, cluster, clock.now());
+export async function awaitFetch(
+  table: AwsTable,
+  { account, cluster, clock, signal, report }: Launcher,
+): Promise<string> {
+  const read = () => readControllerState(table, cluster, account.now);
   const before = (await read()).leader?.heartbeat.git?.fetchedAt;
   for (const deadline = clock.monotonic() + FETCH_TIMEOUT_MS; ; await clock.sleep(POLL_MS, signal)) {
     const { leader, status } = await read();
@@ -111,7 +149,7 @@ export async function awaitFetch(table: AwsTable, { cluster, clock, signal, repo
 }
 
 export async function describeMissingController(table: AwsTable, cluster: string): Promise<string> {
-  const advice = `The controller of ${cluster} is not responding. To replace it, terminate the instance of the Auto Scaling group ${controllerStack(cluster)} in the EC2 console.`;
+  const advice = `The controller of ${cluster} is not responding. To replace it, terminate the instance of the Auto Scaling group ${controllerStack(cluster)} in the EC2 console. If that group is gone or empty, run: ${SKEP.install(cluster)}`;
   return [advice, (await describeBootFailure(table, cluster)) ?? []].flat().join('\n');
 }
 

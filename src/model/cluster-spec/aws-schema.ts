@@ -36,6 +36,12 @@ export const awsSchema = z.strictObject({
     .regex(/^[a-z]{2,4}(-[a-z]+)+-\d$/, 'a region such as eu-west-3')
     .meta({ examples: ['eu-west-3'] })
     .describe('The region that skep itself uses (AWS_REGION). Cannot change'),
+  accountId: z
+    .string()
+    .regex(/^\d{12}$/, 'twelve digits in quotes')
+    .meta({ examples: ['123456789012'] })
+    .optional()
+    .describe("The cluster's account. skep refuses credentials, or a roleArn, of any other account"),
   roleArn: z
     .string()
     .regex(/^arn:aws[a-z-]*:iam::\d{12}:role\/[\w+=,.@/-]{1,512}$/, 'the ARN of a role')

@@ -159,6 +159,7 @@ const NOTICE_ROWS = {
   StandbyUnavailable: { ...WARNING, title: 'Standby controller unavailable' },
   ControllerDisk: { ...WARNING, title: 'A controller cannot write to its disk' },
   NoHeartbeat: { ...ADVICE, title: 'No heartbeat monitor' },
+  BucketObjectMissing: { ...ERROR, title: "The controller's bucket lacks a release or the cluster's files" },
   ControllerTask: { ...WARNING, title: 'Controller has a problem' },
   ReceiverFailing: { ...WARNING, title: 'A notification receiver or heartbeat fails' },
 } as const satisfies Record<string, CatalogRow> & Record<NetworkNotice, CatalogRow>;

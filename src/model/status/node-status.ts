@@ -27,6 +27,10 @@ export const nodeStatusSchema = z.strictObject({
     ])
     .describe('leader: a ready manager that is the Raft leader'),
   address: z.string().nullable().describe("Address in the cluster's own network"),
+  publicAddress: z
+    .string()
+    .optional()
+    .describe('On aws: its address on the internet; if absent: none, or not reported'),
   engine: z.string().nullable().describe('Version of its Docker engine'),
   outdated: z.boolean().describe('Created from an outdated spec'),
   tasks: z.int().describe('Tasks running on the node'),

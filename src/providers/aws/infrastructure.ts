@@ -1,17 +1,17 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
-import { ok, type Result } from '../../base/result.ts';
+import { fail, ok, type Result } from '../../base/result.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Machine, SharedInfrastructure } from '../../model/observed.ts';
 import { type AsyncResult, type Problem, refused } from '../../model/problem.ts';
 import type { Infrastructure } from '../infrastructure.ts';
 import type { ClusterRef } from '../refs.ts';
-import { poolLimitsOf } from './autoscaling/capacity.ts';
+import { capacityFor, poolLimitsOf } from './autoscaling/capacity.ts';
 import { growGroup } from './autoscaling/resize.ts';
 import { clearMinSize } from './autoscaling/restore.ts';
 import { createBalancer } from './balancer/balancer.ts';
 import { balancerOf, viewPorts } from './balancer/view.ts';
 import { removeStack } from './cloudformation/remove.ts';
-import { actionForStatus, isCreateFailed } from './cloudformation/stack-status.ts';
+import { actionForStatus, describeWait, isCreateFailed } from './cloudformation/stack-status.ts';
 import { createMachinesObserver, type MachinesOptions } from './machines.ts';
 import { ACCOUNT_STACK, isPoolStack } from './names.ts';
 import { createBoundGroups } from './own-template/bound-groups.ts';
@@ -51,6 +51,9 @@ export interface AwsInfrastructureOptions extends StackOptions, ValuesOptions, M
   ) => AsyncResult;
 }
 
+/** Auto Scaling gives up after a day of failed launches, so an older failure explains no missing instance. */
+const MAX_LAUNCH_FAILURE_AGE_MS = 86_400_000;
+
 /** A cluster's observed stacks. */
 interface ExistingStacks {
   readonly sweep: Sweep;
@@ -77,6 +80,8 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
   /** The last observed machine hash, by machine ID. */
   const hashes = new Map<string, string>();
   const refusals = new Map<string, Refusal>();
+  /** When this process last raised each group's capacity. Launches that failed earlier belong to another request. */
+  const raisedAt = new Map<string, number>();
 
   /**
    * Finds a cluster's existing stacks. Rejects a cluster in another region, because skep would not find it and would
@@ -94,6 +99,11 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     const swept = await options.sweep(signal);
     if (!swept.ok) return swept;
     const sweep = swept.value;
+    // The sweep used the cluster's role, if it has one. An account without any stack has nothing to mistake for the cluster.
+    const declared = ref.spec.spec.aws?.accountId;
+    const actual = declared && [...sweep.stacks.values()][0]?.id.split(':')[4];
+    if (actual && declared !== actual)
+      return refused(`skep's credentials are for the account ${actual}, not ${declared}`, 'spec.aws.accountId');
     const stacks = stacksOf(ref, sweep, owner);
     if (!hasCustomTemplate(ref)) return ok({ sweep, stacks });
     return callAws('the groups', signal, async () => {
@@ -135,7 +145,10 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     const found = await find(ref, signal);
     if (!found.ok) return found;
     const { sweep } = found.value;
-    const role = sweep.stacks.get(ACCOUNT_STACK)?.outputs.StackRole;
+    const shared = sweep.stacks.get(ACCOUNT_STACK);
+    if (shared?.outputs === null)
+      return fail({ kind: 'unreachable', what: 'the stack role', detail: describeWait(shared) });
+    const role = shared?.outputs.StackRole;
     if (!role)
       return refused(
         `the stack ${ACCOUNT_STACK} does not exist in this account and region: to create it, see docs/guides/aws-manual.md`,
@@ -223,9 +236,11 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       const found = await find(ref, signal);
       if (!found.ok) return found;
       const poolGroup = found.value.stacks.flatMap(({ groups }) => groups).find((candidate) => candidate.pool === pool);
-      return poolGroup
-        ? growGroup(autoscaling, poolGroup.group, { machines: count, limits: poolLimitsOf(ref.spec, pool) }, signal)
-        : refused(`pool ${pool} has no Auto Scaling group yet`);
+      if (!poolGroup) return refused(`pool ${pool} has no Auto Scaling group yet`);
+      const { group } = poolGroup;
+      if (group.desired < capacityFor(group, count)) raisedAt.set(group.name, clock.now());
+      const since = raisedAt.get(group.name) ?? clock.now() - MAX_LAUNCH_FAILURE_AGE_MS;
+      return growGroup(autoscaling, group, { machines: count, limits: poolLimitsOf(ref.spec, pool), since }, signal);
     },
 
     async removeMachine(ref, machine, signal) {

@@ -56,6 +56,7 @@ export function viewMachine(
     pool,
     zone,
     address: report?.address ?? null,
+    ...(report?.publicAddress && { publicAddress: report.publicAddress }),
     hash: hashOf(version, stack) ?? report?.hash ?? `v1:lt-${version ?? 'none'}`,
     state: !isInService || mayBoot ? 'booting' : 'running',
     neverStarted: false,
@@ -79,7 +80,7 @@ function detailOf(isNotReporting: boolean, failure: BootFailure | null): string 
  * the agent can tell.
  */
 const hashOf = (version: string | null, { outputs }: Stack): string | null =>
-  version !== null && version === outputs.LaunchTemplateVersion ? (outputs.MachineHash ?? '') : null;
+  version !== null && version === outputs?.LaunchTemplateVersion ? (outputs.MachineHash ?? null) : null;
 
 export interface MachinesOptions {
   readonly autoscaling: AutoScalingClient;
@@ -141,7 +142,10 @@ export function createMachinesObserver({ autoscaling, poller, bootFailures, cloc
           // agent, so a missing report is not a failure.
           const overrides = bound && { hash: bound.machineHash, ...(report === null && { state: 'unknown' as const }) };
           const standby = instance.isStandby && { standby: { release: AWS_CLI.exitStandby(group.name, instance.id) } };
-          machines.push({ ...machine, ...overrides, ...standby });
+          // A custom template may lack the hook that holds a terminating instance during its drain.
+          const isRegistered = !bound && !isTerminating && !instance.isStandby && group.targetGroups.length > 0;
+          const balancer = instance.isDeregistering ? 'deregistering' : isRegistered && 'registered';
+          machines.push({ ...machine, ...overrides, ...standby, ...(balancer && { balancer }) });
         }
       }
       return machines.sort((a, b) => (a.id < b.id ? -1 : 1));

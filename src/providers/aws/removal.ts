@@ -20,6 +20,9 @@ export interface RemovalOptions {
  * Makes an instance leave its swarm, so that nothing waits for it, then terminates it. The lifecycle hook holds the
  * instance until its agent completes the hook. If the agent or engine is unreachable, skep completes the hook here. An
  * instance that is already held is not terminated again, because that would shrink the group twice.
+ *
+ * Behind a load balancer the order is reversed, because leaving closes the routing mesh. The termination deregisters the
+ * instance, and a later call makes it leave once the deregistration delay has passed.
  */
 export async function removeInstance(
   { autoscaling, poller, leave }: RemovalOptions,
@@ -33,6 +36,9 @@ export async function removeInstance(
   // The instance may have entered Standby after the removal was planned.
   if (!ref.isGoing && activeGroup?.instances.find(isMachine)?.isStandby)
     return refused(`${machine} is in Standby, so skep does not terminate it`);
+  if (!ref.isGoing && activeGroup?.targetGroups.length)
+    return terminateInstance(autoscaling, activeGroup, machine, signal);
+  if (terminatingGroup?.terminating.find(isMachine)?.isDeregistering) return ok(undefined);
   const last = await poller.last(ref.cluster, machine, signal);
   if (!last.ok) return last;
   const { report, isBehind, isUnresponsive } = last.value;

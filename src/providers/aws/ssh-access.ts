@@ -1,13 +1,14 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { ok } from '../../base/result.ts';
+import { fail, ok } from '../../base/result.ts';
 import { controllerStack, runsOnInstance } from '../../model/aws-controller.ts';
 import { type AsyncResult, refused } from '../../model/problem.ts';
 import type { ClusterDocument } from '../refs.ts';
 import { sshFile } from '../remote/ssh/ssh-file.ts';
 import { unlessAborted } from '../remote/ssh/unless-aborted.ts';
 import type { Account } from './account.ts';
+import { describeWait } from './cloudformation/stack-status.ts';
 
 /** How ssh logs in to a cluster's instances. */
 export interface SshLogin {
@@ -53,9 +54,11 @@ export function createSshAccess({ specs, isOnInstance, account }: SshAccessOptio
   async function fetchKey(stack: string, signal: AbortSignal): AsyncResult<string> {
     const sweep = await account.sweep(signal);
     if (!sweep.ok) return sweep;
-    const keyPair = sweep.value.stacks.get(stack)?.outputs.KeyPairId;
+    const found = sweep.value.stacks.get(stack);
+    if (!found) return refused(`the stack ${stack}, which has the SSH key, does not exist in this account and region`);
+    const keyPair = found.outputs?.KeyPairId;
     if (!keyPair)
-      return refused(`the stack ${stack}, which has the SSH key, does not exist in this account and region`);
+      return fail({ kind: 'unreachable', what: 'the SSH key', detail: `${describeWait(found)}. Try again later` });
     const key = await account.secret(`/ec2/keypair/${keyPair}`, signal);
     if (!key.ok) return key;
     directory ??= mkdtemp(join(tmpdir(), 'skep-key-'));

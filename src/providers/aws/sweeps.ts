@@ -5,11 +5,14 @@ import { withTimeout } from '../../base/limit.ts';
 import type { Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 import { type Group, listGroups } from './autoscaling/groups.ts';
-import { listStacks, type Stack } from './cloudformation/stacks.ts';
+import { listStacks, readStack, type Stack } from './cloudformation/stacks.ts';
 import { isPoolStack } from './names.ts';
 import { callAws } from './problems.ts';
 
-/** A snapshot of all stacks and pool groups in the account and region. */
+/**
+ * A snapshot of all stacks and pool groups in the account and region. AWS's listings are eventually consistent, so
+ * whatever has disappeared from them was read a second time.
+ */
 export interface Sweep {
   readonly stacks: ReadonlyMap<string, Stack>;
   readonly groups: ReadonlyMap<string, Group>;
@@ -36,10 +39,28 @@ export function createSweeps({ cloudformation, autoscaling, clock }: SweepsOptio
   let running: Promise<unknown> = Promise.resolve();
   let next: Promise<Sweep> | null = null;
 
+  let previous: Sweep | null = null;
+
   async function sweep(signal: AbortSignal): Promise<Sweep> {
-    const stacks = await listStacks(cloudformation, signal);
-    const groups = await listGroups(autoscaling, [...stacks.keys()].filter(isPoolStack), signal);
-    return { stacks, groups };
+    // The first listing of a process has no predecessor to be compared with.
+    const known = previous?.stacks ?? (await listStacks(cloudformation, signal));
+    const stacks = await confirmStacks(cloudformation, await listStacks(cloudformation, signal), known, signal);
+    const pools = [...stacks.values()].filter(({ name }) => isPoolStack(name));
+    const listed = await listGroups(
+      autoscaling,
+      pools.map(({ name }) => name),
+      signal,
+    );
+    const doubted = pools.filter((stack) =>
+      isGroupInDoubt(stack, listed.get(stack.name), previous?.groups.get(stack.name)),
+    );
+    const reread = await listGroups(
+      autoscaling,
+      doubted.map(({ name }) => name),
+      signal,
+    );
+    previous = { stacks, groups: new Map([...listed, ...reread]) };
+    return previous;
   }
 
   async function startSweep(): Promise<Sweep> {
@@ -61,4 +82,35 @@ export function createSweeps({ cloudformation, autoscaling, clock }: SweepsOptio
     },
     close: () => closing.abort(new Error('closed')),
   };
+}
+
+/** Reads each of skep's stacks by its ID if the listing says less about it than the previous one did. */
+async function confirmStacks(
+  client: CloudFormationClient,
+  listed: Sweep['stacks'],
+  known: Sweep['stacks'],
+  signal: AbortSignal,
+): Promise<Sweep['stacks']> {
+  const stacks = new Map(listed);
+  for (const before of known.values()) {
+    const now = listed.get(before.name);
+    if (!before.name.startsWith('skep-') || (now && !hasRegressed(before, now))) continue;
+    const stack = await readStack(client, before.id, signal);
+    if (stack) stacks.set(stack.name, stack);
+    else if (now?.id === before.id) stacks.delete(before.name);
+  }
+  return stacks;
+}
+
+const hasRegressed = (before: Stack, now: Stack): boolean =>
+  (now.changedAt ?? 0) < (before.changedAt ?? 0) ||
+  (['tags', 'parameters'] as const).some(
+    (field) => Object.keys(now[field]).length === 0 && Object.keys(before[field]).length > 0,
+  );
+
+/** Whether the listing lacks the group of a stack that has one, or an instance that was not yet terminating. */
+function isGroupInDoubt({ status }: Stack, now: Group | undefined, before: Group | undefined): boolean {
+  if (!now) return before !== undefined || /^(CREATE_COMPLETE|UPDATE_|DELETE_FAILED)/.test(status);
+  const ids = new Set([...now.instances, ...now.terminating].map(({ id }) => id));
+  return before ? before.instances.some(({ id }) => !ids.has(id)) : now.instances.length === 0 && now.desired > 0;
 }

@@ -19,6 +19,12 @@ async function laptop(owner: string, env: CliContext['env'] = {}) {
   const network = { isDown: false };
   const harness = await createCliHarness({
     env,
+    // The controller's stack, for the check that this is the spec's cluster.
+    awsAccount: async () =>
+      ({
+        stack: async () => ({ status: 'UPDATE_COMPLETE', outputs: { Bucket: 'bucket', VpcId: 'vpc-12345678' } }),
+        close() {},
+      }) as never,
     async sharedState(name, id, region) {
       opened.add(`${name} ${id} ${region}`);
       const own = createTableFiles(table, id);

@@ -5,9 +5,11 @@ import type { NodeId } from '../../../src/model/ids.ts';
 import type { TrackedFault } from '../../../src/model/network/watch.ts';
 import type { PortStatus } from '../../../src/model/network.ts';
 import type { ServiceView, TaskView } from '../../../src/model/swarm/swarm-view.ts';
+import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { aFault, YOUNG } from '../../support/network/faults.ts';
 import {
   aDesired,
+  aMachine,
   aMember,
   anInfrastructure,
   anObserved,
@@ -35,6 +37,14 @@ function observed(services: readonly ServiceView[], tasks: readonly Partial<Task
 
 describe('service endpoints', () => {
   const web = aService('web', { ports: ['80/tcp'] });
+
+  it('are the public addresses on AWS, for a port that the network allows', () => {
+    const machines = [aMachine('a', { publicAddress: '203.0.113.9' }), aMachine('b')];
+    const seen = { ...observed([web]), infrastructure: { ok: true, value: anInfrastructure(machines) } as const };
+    const allowing = (port: number) =>
+      endpointsOf({ ...aDesired(), spec: anAwsSpec({ network: { allow: [{ port, from: ['0.0.0.0/0'] }] } }) }, seen);
+    expect([allowing(80), allowing(81)]).toEqual([['80 (web) on 203.0.113.9 (not verified)'], []]);
+  });
 
   it('are on localhost for a local cluster, declared ports first', () => {
     const all = endpointsOf(aDesired({ spec: LOCAL }), observed([web]));

@@ -11,7 +11,8 @@ import type { CliContext } from '../../../src/cli/context.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import { fileSetObject } from '../../../src/install/aws/bucket-files.ts';
 import { INSTANCE_FILES } from '../../../src/install/aws/controller-state.ts';
-import { outputsOf, POLL_MS } from '../../../src/install/aws/launcher.ts';
+import { outputsOf, POLL_MS, resourcesOf } from '../../../src/install/aws/launcher.ts';
+import type { Strictness } from '../../../src/local-aws/strict.ts';
 import { openTableState } from '../../../src/main/table-state.ts';
 import { controllerStack } from '../../../src/model/aws-controller.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
@@ -21,7 +22,7 @@ import type { AwsAccount } from '../../../src/providers/aws-account.ts';
 import { decodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { createCliHarness, createOutput } from '../../cli/support/cli-context.ts';
 import { aStatus } from '../../cli/support/status-builder.ts';
-import { startRegion } from '../../support/aws/region.ts';
+import { namesOnly, startRegion } from '../../support/aws/region.ts';
 
 /** Real time, with a short poll interval. */
 export const clock: Clock = {
@@ -39,16 +40,25 @@ interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock'>> 
  * An empty account on the emulator, whose instances run nothing, and a directory in which to type commands. A script
  * plays the controller; test/real/aws-demo.test.ts runs the real one.
  */
-export async function openEmptyAccount() {
-  const [region, harness] = await Promise.all([startRegion(), createCliHarness()]);
+export async function openEmptyAccount(strict?: Strictness) {
+  /** Responses that replace the emulator's, by action. */
+  const responses = new Map<string, (body: string) => Response | undefined>();
+  async function intercept(request: Request): Promise<Response | undefined> {
+    if (responses.size === 0 || request.method !== 'POST') return;
+    const body = await request.clone().text();
+    const action = request.headers.get('x-amz-target')?.split('.')[1] ?? new URLSearchParams(body).get('Action');
+    return responses.get(action ?? '')?.(body);
+  }
+  const machines = { ...namesOnly(), ...(strict && { strict }) };
+  const [region, harness] = await Promise.all([startRegion(machines, intercept), createCliHarness()]);
   const env = { AWS_ENDPOINT_URL: region.url, AWS_REGION: 'eu-west-3', AWS_EC2_METADATA_DISABLED: 'true' };
   for (const [name, value] of Object.entries({ ...env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }))
     vi.stubEnv(name, value);
   const stop = new AbortController();
-  const open = (name: string | null, failpoint = noFailpoint) =>
-    openAwsAccount(name, { clock, random: systemRandom, failpoint, version: '0.7.0', signal: stop.signal });
+  const open = (name: string | null, failpoint = noFailpoint, own = clock) =>
+    openAwsAccount(name, { clock: own, random: systemRandom, failpoint, version: '0.7.0', signal: stop.signal });
   const account = await open(null);
-  const dynamodb = new DynamoDBClient({});
+  const dynamodb = new DynamoDBClient({ region: env.AWS_REGION });
   const instances = { areBooting: false };
   await account.stacks(); // resolves the credentials before a test changes them
   const controllers = playControllers(account, dynamodb, instances, stop.signal);
@@ -77,11 +87,11 @@ export async function openEmptyAccount() {
   async function run(line: string, { failpoint, patch, ...more }: RunOptions = {}) {
     const output = createOutput();
     const awsAccount: CliContext['awsAccount'] = async (name) => {
-      const opened = await open(name, failpoint);
+      const opened = await open(name, failpoint, more.clock);
       return { ...opened, ...patch?.(opened) };
     };
     const sharedState: CliContext['sharedState'] = async (table, owner) =>
-      openTableState(table, owner, { clock: systemClock, random: systemRandom, version: '0.7.0' });
+      openTableState(table, owner, { clock: more.clock ?? systemClock, random: systemRandom, version: '0.7.0' });
     const context = { ...harness.context, clock, awsAccount, sharedState, stdout: output, stderr: output, ...more };
     const code = await runCli(line.replace(/^skep /, '').split(' '), context);
     return { code, text: output.text() };
@@ -92,12 +102,13 @@ export async function openEmptyAccount() {
     account,
     close,
     instances,
+    responses,
     release,
     run,
     create: (name = 'prod', more = '', options: RunOptions = {}) =>
       run(`create ${name} --provider aws --archive ${release()} --yes-i-know ${name}${more && ` ${more}`}`, options),
     stackNames: async () => [...(await account.stacks()).keys()].sort(),
-    outputs: async (name = 'prod') => outputsOf((await account.stacks()).get(controllerStack(name))),
+    outputs: async (name = 'prod') => outputsOf(await account.stack(controllerStack(name))),
     /** The keys of all items in the table. */
     items: async () =>
       ((await dynamodb.send(new ScanCommand({ TableName: 'skep' }))).Items ?? []).map(
@@ -149,8 +160,10 @@ async function playControllers(
   }
   try {
     for (; ; await sleep(60, null, { signal }))
-      for (const { name, parameters, outputs, status } of (await account.stacks()).values())
-        if (outputs.Bucket && status.startsWith('UPDATE')) await play(name, parameters, outputs.Bucket, status);
+      for (const stack of (await account.stacks()).values()) {
+        const { Bucket } = stack.status.startsWith('UPDATE') ? await resourcesOf(stack, account) : {};
+        if (Bucket) await play(stack.name, stack.parameters, Bucket, stack.status);
+      }
   } catch (error) {
     if (!signal.aborted) throw error;
   }

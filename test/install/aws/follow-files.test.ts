@@ -13,7 +13,7 @@ async function aBucket() {
   const home = await mkdtemp(join(tmpdir(), 'skep-instance-'));
   onTestFinished(() => removeFolder(home));
   const clock = createFakeClock(0);
-  const bucket: { set: FileSet | null; isDown: boolean } = { set: null, isDown: false };
+  const bucket: { set: FileSet | null; isDown: boolean; isReadOnly?: true } = { set: null, isDown: false };
   const get = async () =>
     bucket.isDown ? Promise.reject(new Error('S3 is down')) : bucket.set && { set: bucket.set, etag: '' };
   async function put(set: FileSet): Promise<boolean> {
@@ -25,7 +25,14 @@ async function aBucket() {
     bucket,
     push: (path: string, text: string) =>
       source.publish({ layer: 'pushed', files: { [path]: encodeFile(text) }, commit: null, by: 'ada' }),
-    start: () => followFiles({ source, home, registry: 'ecr.example', clock }),
+    start: () =>
+      followFiles({
+        source,
+        restore: (set) => (bucket.isReadOnly ? Promise.reject(new Error('denied')) : put(set)),
+        home,
+        registry: 'ecr.example',
+        clock,
+      }),
     read: (path: string) => readFile(join(home, path), 'utf8'),
   };
 }
@@ -49,4 +56,23 @@ it("adds the helper for the account's ECR registry to the pushed logins", async 
   await push('docker/config.json', JSON.stringify({ auths }));
   await start();
   expect(JSON.parse(await read('docker/config.json'))).toEqual({ auths, credHelpers: { 'ecr.example': 'ecr-login' } });
+});
+
+it('restores a deleted file set with its settings, and reports an error while it cannot', async () => {
+  const { bucket, push, start } = await aBucket();
+  await push('notify', 'https://example.com/hook');
+  const { set } = bucket;
+  await start();
+  bucket.set = null;
+  expect([(await start()).notices(), bucket.set]).toEqual([[], set]);
+  Object.assign(bucket, { set: null, isReadOnly: true });
+  expect((await start()).notices()).toMatchObject([{ kind: 'BucketObjectMissing' }]);
+});
+
+it('does not refill the bucket that skep rm has emptied', async () => {
+  const { bucket, push, start } = await aBucket();
+  await push('project/.deleted', '');
+  await start();
+  bucket.set = null;
+  expect([(await start()).notices(), bucket.set]).toEqual([[], null]);
 });

@@ -59,10 +59,10 @@ async function check(isRight: boolean, options: Partial<AccountCheckOptions> = {
 }
 
 describe("the self-test's checks of the account", () => {
-  it('pass in an account as the templates create it, and ask for the release without credentials', async () => {
+  it('pass in an account as the templates create it, and ask for the release with and without credentials', async () => {
     const { results, authorizations } = await check(true);
     expect(results.map(({ outcome }) => outcome)).toEqual(Array(6).fill('passed'));
-    expect(authorizations).toEqual([null]);
+    expect(authorizations).toEqual([expect.any(String), null]);
   });
 
   it('name what is wrong', async () => {

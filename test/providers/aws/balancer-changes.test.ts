@@ -48,7 +48,7 @@ type Sweep = ReturnType<typeof withPorts>['sweep'];
 async function follow(sweep: Sweep, ports: readonly string[], events: readonly object[] = [], of = ref) {
   const asked: string[] = [];
   const answers: Readonly<Record<string, object>> = {
-    DescribeChangeSetCommand: { Status: 'CREATE_COMPLETE', ExecutionStatus: 'AVAILABLE' },
+    DescribeChangeSetCommand: { Status: 'CREATE_COMPLETE', ExecutionStatus: 'AVAILABLE', Changes: [] },
     GetTemplateSummaryCommand: { Parameters: [{ ParameterKey: 'VpcId' }] },
     DescribeStackResourcesCommand: { StackResources: [{ PhysicalResourceId: 'vpc-1' }] },
     DescribeStackEventsCommand: { StackEvents: events },

@@ -59,7 +59,7 @@ async function change(
     sent.filter((c): c is typeof c & T => c instanceof kind);
   return { result: await changing, sent, of };
 }
-const READY = { Status: 'CREATE_COMPLETE', ExecutionStatus: 'AVAILABLE' };
+const READY = { Status: 'CREATE_COMPLETE', ExecutionStatus: 'AVAILABLE', Changes: [] };
 const replacing = (LogicalResourceId: string, Replacement: string) => ({
   ResourceChange: { LogicalResourceId, ResourceType: 'AWS::EC2::VPC', Replacement },
 });

@@ -63,6 +63,11 @@ describe('the reported launch failure', () => {
     ['a failure among successful launches', [at(9, 'Successful'), at(9, 'Failed')], 'Failed at 9'],
     ['absent after a later successful launch', [at(9, 'Successful'), at(5, 'Failed')], null],
     ['absent if only a termination was canceled', [at(9, 'Cancelled', terminated)], null],
+    [
+      'absent if a scale-in was canceled',
+      [at(9, 'Cancelled', { Description: 'Could not scale to desired capacity' })],
+      null,
+    ],
     ['absent while the first launch is in progress', [at(9, 'InProgress')], null],
   ])('is %s', async (_, activities, why) => {
     const { client, groupOf } = scaling({}, activities);
@@ -71,6 +76,12 @@ describe('the reported launch failure', () => {
       why === null ? { ok: true } : { ok: false, problem },
     );
   });
+});
+
+it('a launch that failed before the capacity was raised is not reported', async () => {
+  const failed = { Description: 'Launching a new EC2 instance', StatusCode: 'Failed', StartTime: new Date(0) };
+  const { client, groupOf } = scaling({}, [failed as Activity]);
+  expect(await resizeGroup(client, await groupOf(), 3, signal, 3_600_000)).toEqual({ ok: true });
 });
 
 describe('suspended launches', () => {

@@ -62,7 +62,7 @@ describe('the loss that a change causes', () => {
   it('is nothing if a resource is updated in place, added, or conditionally replaced because of a reference', () => {
     const changes = [
       change('AWS::EC2::VPC', { Replacement: 'False' }),
-      change('AWS::EC2::VPC', { Replacement: 'Conditional' }),
+      change('AWS::EC2::VPC', { Replacement: 'Conditional', Details: [target('A', 'Always', 'ResourceReference')] }),
       change('AWS::EC2::VPC', { Action: 'Add', Replacement: undefined }),
     ];
     expect(destructiveEffectsOf(set(...changes), own)).toEqual([]);
@@ -89,6 +89,15 @@ describe('the loss that a change causes', () => {
     expect([replaces(maybe(...direct), own), replaces(maybe(...referring), own), replaces(group, overrides)]).toEqual([
       ...[true, false, false],
     ]);
+  });
+
+  it.each<[string, Partial<ResourceChange>]>([
+    ['AWS::CloudFormation::Stack', { Replacement: 'False' }],
+    ['AWS::CloudFormation::Stack', { Action: 'Remove', Replacement: undefined }],
+    ['AWS::KMS::Key', { Action: 'Remove', Replacement: undefined }],
+    ['AWS::RDS::DBInstance', { Replacement: 'Conditional' }],
+  ])('is presumed if the change set does not rule it out: %s %j', (type, over) => {
+    expect(heldChangeOf(set(change(type, over)), own, stack)).not.toBeNull();
   });
 
   it('includes stateful resources that are removed from a custom template, but not from a shipped template', () => {

@@ -57,7 +57,7 @@ async function pool(onStackFailure: string, status: StackStatus) {
   const { client, asked } = cloud();
   const ref = { cluster: 'one' as ClusterName, spec: anAwsSpec({ onStackFailure }), path: 'one.yaml', term: 1 };
   const base = asMade(desiredBase(ref, OPTIONS), 'CREATE_COMPLETE');
-  const [desired] = desiredPools(ref, base.outputs, OPTIONS);
+  const [desired] = desiredPools(ref, {}, OPTIONS);
   if (!desired) throw new Error('no pool');
   const stacks = new Map([base, asMade(desired, status)].map((stack) => [stack.name, stack]));
   const plans = planStacks(ref, { stacks, groups: new Map([[POOL, group]]) }, OPTIONS);

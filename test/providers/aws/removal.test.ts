@@ -12,6 +12,7 @@ const MACHINE = 'i-0000000000000000a' as MachineId;
 async function asked(
   where: 'there' | 'held',
   word: { readonly isBehind: boolean; readonly isUnresponsive: boolean; readonly swarm?: 'active' | 'inactive' },
+  balancer?: { readonly isDeregistering?: true },
 ): Promise<readonly string[]> {
   const said: string[] = [];
   const autoscaling = {
@@ -21,9 +22,10 @@ async function asked(
   const looks = { last: async () => ok({ ...word, report: { engine } }) } as unknown as AgentPoller;
   const group = {
     name: 'g',
+    targetGroups: balancer ? ['arn'] : [],
     instances: [],
     terminating: [],
-    [where === 'there' ? 'instances' : 'terminating']: [{ id: MACHINE }],
+    [where === 'there' ? 'instances' : 'terminating']: [{ id: MACHINE, ...balancer }],
   };
   const leave = async () => {
     said.push('leave');
@@ -47,6 +49,14 @@ describe('an instance that is removed', () => {
   it('leaves its swarm first if it is reachable', async () => {
     expect(await asked('there', { isBehind: false, isUnresponsive: false })).toEqual(['leave', TERMINATE]);
     expect(await asked('there', { isBehind: false, isUnresponsive: false, swarm: 'inactive' })).toEqual([TERMINATE]);
+  });
+
+  it('leaves only after its deregistration if it is behind a load balancer', async () => {
+    const alive = { isBehind: false, isUnresponsive: false };
+    const dead = { isBehind: true, isUnresponsive: true };
+    expect(await asked('there', alive, {})).toEqual([TERMINATE]);
+    for (const word of [alive, dead]) expect(await asked('held', word, { isDeregistering: true })).toEqual([]);
+    expect(await asked('held', alive, {})).toEqual(['leave']);
   });
 
   it('is not waited for if it missed the last poll', async () => {

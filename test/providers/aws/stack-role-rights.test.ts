@@ -19,6 +19,23 @@ describe('the CloudFormation stack role', () => {
     },
   );
 
+  it('reads, but cannot change, roles and profiles by a name without a path, as IAM sees those that do not exist yet', async () => {
+    const [role, profile] = [
+      `${ROLE}/skep-prod-Base-ManagerRole-1A`,
+      ROLE.replace('role', 'instance-profile/skep-prod-Base-P'),
+    ];
+    expect([await may('iam:GetRole', role), await may('iam:GetInstanceProfile', profile)]).toEqual([true, true]);
+    expect(await may('iam:GetRole', `${ROLE}/admin`)).toBe(false);
+    for (const action of ['iam:DeleteRole', 'iam:DeleteRolePolicy', 'iam:UpdateAssumeRolePolicy'])
+      expect(await may(action, `${ROLE}/skep-stacks-eu-west-3`)).toBe(false);
+  });
+
+  it('allows the read that CreateLoadBalancer makes for its caller, but none that returns a secret', async () => {
+    const arn = 'arn:aws:ec2:eu-west-3:123456789012';
+    expect(await may('ec2:GetSecurityGroupsForVpc', `${arn}:vpc/vpc-0a1b2c3d`)).toBe(true);
+    expect(await may('ec2:GetPasswordData', `${arn}:instance/i-0a1b2c3d`)).toBe(false);
+  });
+
   it('cannot remove or change a permissions boundary', async () => {
     const within = { 'iam:PermissionsBoundary': BOUNDARY };
     expect(await may('iam:DeleteRolePermissionsBoundary', `${ROLE}/skep/one`, within)).toBe(false);

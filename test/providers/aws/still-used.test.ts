@@ -31,7 +31,7 @@ function differences(
   const made = (kind: 'instances' | 'terminating') =>
     (machines[kind] ?? []).map((how, i) => {
       const id = `${kind}-${i}`;
-      const hash = how === 'with' ? stacks.get(WEB)?.outputs.MachineHash : wanted?.parameters.MachineHash;
+      const hash = how === 'with' ? stacks.get(WEB)?.outputs?.MachineHash : wanted?.parameters.MachineHash;
       if (how !== 'unknown') hashes.set(id, hash ?? '');
       return { id };
     });

@@ -35,7 +35,8 @@ describe('a sweep', () => {
     const { calls, sweeps } = subject(398);
     const looks = await Promise.all(Array.from({ length: 200 }, () => sweeps.read(signal)));
     expect(looks.every(({ ok }) => ok)).toBe(true);
-    expect(calls.map(({ name, names }) => names ?? name)).toEqual(['stacks', 'stacks', 100, 100, 100, 98]);
+    // The first sweep of a process lists the stacks twice.
+    expect(calls.map(({ name, names }) => names ?? name)).toEqual([...Array(4).fill('stacks'), 100, 100, 100, 98]);
     const [first] = looks;
     expect(first?.ok && [first.value.stacks.size, first.value.groups.size]).toEqual([400, 398]);
   });
@@ -44,12 +45,12 @@ describe('a sweep', () => {
     const { clock, calls, sweeps } = subject(2);
     const first = await sweeps.read(signal);
     const [second, third] = [sweeps.read(signal), sweeps.read(signal)];
-    expect(calls).toHaveLength(3);
+    expect(calls).toHaveLength(5);
     await clock.step(1_999);
-    expect(calls).toHaveLength(3);
+    expect(calls).toHaveLength(5);
     await clock.step(1);
     const answers = await Promise.all([second, third]);
-    expect(calls).toHaveLength(6);
+    expect(calls).toHaveLength(8);
     const values = [first, ...answers].map((each) => each.ok && each.value);
     expect(values[1]).toBe(values[2]);
     expect(values[0]).not.toBe(values[1]);

@@ -26,6 +26,7 @@ import { planRestart } from '../rollout/restarts.ts';
 import { planInPlaceUpgrade } from '../rollout/upgrade-in-place.ts';
 import { setNode } from '../set-node.ts';
 import { type LiveSituation, operatorHold, type PartialPlan } from '../situation.ts';
+import { deregistrationWait, planDeregistration } from './deregistration.ts';
 import { isRoleOnlyManager, removeRoleOnlyManager } from './managers.ts';
 
 /** Polling interval while waiting to start a drain, which takes seconds. */
@@ -103,8 +104,8 @@ function planLeaving(
   const dataHold =
     pool.localData === 'Protect' ? localDataHold(node, swarm, intent, situation.record.recoveredAt) : null;
   /** Local data is checked again at the end of a drain, since a task may have written some in the meantime. */
-  const remove = (reason: string): Step | Hold =>
-    dataHold ?? { kind: 'remove-machine', machine: machine.id, why: reason };
+  const remove = (reason: string): Step | Hold | Wait =>
+    dataHold ?? deregistrationWait(machine) ?? { kind: 'remove-machine', machine: machine.id, why: reason };
   const engineWait: Wait = { what: describeUnreachableEngine(machine), recheckMs: UNREACHABLE_RECHECK_MS };
   if (machine.state === 'unknown')
     return { what: `${machine.id} could not be observed`, recheckMs: UNREACHABLE_RECHECK_MS };
@@ -169,7 +170,9 @@ function planLeaving(
         servicesAwaitedOn(member, swarm).length > 0;
       const what = `the swarm does not list all its nodes yet; then ${machine.id} is drained`;
       if (isTaskCountUnknown) return { what, recheckMs: DRAIN_RECHECK_MS };
-      return mayStart ? drain.step : { what: `${machine.id} is drained next`, recheckMs: DRAIN_RECHECK_MS };
+      if (!mayStart) return { what: `${machine.id} is drained next`, recheckMs: DRAIN_RECHECK_MS };
+      const deregister = () => remove(`${why}; it is drained once the load balancer has deregistered it`);
+      return (isUrgent ? null : planDeregistration(drain.step, { machine, member, swarm }, deregister)) ?? drain.step;
     }
     case 'held':
       return drain.hold;

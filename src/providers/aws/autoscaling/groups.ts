@@ -47,6 +47,11 @@ export interface GroupInstance {
   readonly isHealthy: boolean;
   /** True if an operator put the instance in Standby. It keeps running, and does not count toward `desired`. */
   readonly isStandby?: true;
+  /**
+   * True while Auto Scaling deregisters a terminating instance from its target groups, and waits for their delay. The
+   * lifecycle hook starts only afterwards.
+   */
+  readonly isDeregistering?: true;
 }
 
 /** Maximum names per DescribeAutoScalingGroups call (API reference: 50, or 100 with MaxRecords). */
@@ -103,14 +108,18 @@ const suspendedIn = ({ SuspendedProcesses = [] }: AutoScalingGroup, predicate: (
     name && predicate(SuspensionReason) ? name : [],
   );
 
-const instancesIn = ({ Instances = [] }: AutoScalingGroup, predicate: (state: string) => boolean): GroupInstance[] =>
+const instancesIn = (
+  { Instances = [], TargetGroupARNs = [] }: AutoScalingGroup,
+  predicate: (state: string) => boolean,
+): GroupInstance[] =>
   Instances.flatMap((instance): GroupInstance[] => {
     const { InstanceId: id, AvailabilityZone: zone = '', LaunchTemplate, LifecycleState: state = '' } = instance;
     if (!id || !predicate(state)) return [];
     const isHealthy = instance.HealthStatus !== 'Unhealthy';
     const standby = COUNTED.test(state) || LEAVING.test(state) ? {} : { isStandby: true as const };
+    const deregistering = state === 'Terminating' && TargetGroupARNs.length > 0 && { isDeregistering: true as const };
     const version = LaunchTemplate?.Version ?? null;
-    return [{ id, zone, version, isInService: !state.startsWith('Pending'), isHealthy, ...standby }];
+    return [{ id, zone, version, isInService: !state.startsWith('Pending'), isHealthy, ...standby, ...deregistering }];
   });
 
 const settingsOf = (group: AutoScalingGroup): GroupSettings => ({

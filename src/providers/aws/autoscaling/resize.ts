@@ -15,12 +15,14 @@ import { resumeProcesses, suspendProcesses } from './processes.ts';
 /**
  * Suspends the processes that conflict with skep, then sets the desired capacity to `count`. All instances have
  * scale-in protection, so a low or stale count terminates none.
+ * @param since launches that failed before this time, in ms since the epoch, are not reported
  */
 export async function resizeGroup(
   client: AutoScalingClient,
   group: Group,
   count: number,
   signal: AbortSignal,
+  since = 0,
 ): AsyncResult {
   const suspended = await suspendProcesses(client, group, signal);
   if (!suspended.ok) return suspended;
@@ -28,7 +30,7 @@ export async function resizeGroup(
   if (!resumed.ok) return resumed;
   const AutoScalingGroupName = group.name;
   // The capacity is already set, so check for a failed launch.
-  if (group.desired === count) return checkLastLaunch(client, group, signal);
+  if (group.desired === count) return checkLastLaunch(client, group, since, signal);
   return callAws(`the group ${group.name}`, signal, async () => {
     const command = new SetDesiredCapacityCommand({ AutoScalingGroupName, DesiredCapacity: count });
     await client.send(command, { abortSignal: signal });
@@ -39,11 +41,11 @@ export async function resizeGroup(
 export async function growGroup(
   client: AutoScalingClient,
   group: Group,
-  { machines, limits }: { readonly machines: number; readonly limits: PoolLimits },
+  { machines, limits, since }: { readonly machines: number; readonly limits: PoolLimits; readonly since?: number },
   signal: AbortSignal,
 ): AsyncResult {
   const allowed = Math.min(machines, limits.withReplacements);
-  const resized = await resizeGroup(client, group, capacityFor(group, allowed), signal);
+  const resized = await resizeGroup(client, group, capacityFor(group, allowed), signal, since);
   if (!resized.ok || allowed === machines) return resized;
   return refused(
     `${group.name} needs ${machines} instances, but the spec allows ${allowed}, including surge and replacements: skep launches more once replaced nodes are removed`,
@@ -75,12 +77,19 @@ export function terminateInstance(
 const MAX_ACTIVITIES = 20;
 /** Launches within this window count as one batch, in which one may fail although another succeeded. */
 const LAUNCH_BATCH_WINDOW_MS = 60_000;
+/** How far this computer's clock may be ahead of the times in activities. */
+const CLOCK_TOLERANCE_MS = 60_000;
 
 /**
  * Fails with Auto Scaling's message if the latest launch failed, e.g. because a zone lacks the instance type. A retry
  * may already be running.
  */
-async function checkLastLaunch(client: AutoScalingClient, group: Group, signal: AbortSignal): AsyncResult {
+async function checkLastLaunch(
+  client: AutoScalingClient,
+  group: Group,
+  since: number,
+  signal: AbortSignal,
+): AsyncResult {
   const { name, desired } = group;
   if (countedInstances(group) >= desired) return ok(undefined);
   const command = new DescribeScalingActivitiesCommand({ AutoScalingGroupName: name, MaxRecords: MAX_ACTIVITIES });
@@ -89,11 +98,12 @@ async function checkLastLaunch(client: AutoScalingClient, group: Group, signal: 
   // Activities are sorted newest first.
   const last = (...codes: readonly string[]): Activity | undefined =>
     response.value.Activities?.find(
-      ({ StatusCode = '', Description = '' }) => codes.includes(StatusCode) && !Description.startsWith('Terminating'),
+      ({ StatusCode = '', Description = '' }) => codes.includes(StatusCode) && Description.startsWith('Launching'),
     );
   const startTimeOf = (launch: Activity | undefined): number => launch?.StartTime?.getTime() ?? 0;
   // `Cancelled`: EC2 accepted the launch, but the instance did not start (API reference, DescribeScalingActivities).
   const failed = last('Failed', 'Cancelled');
-  if (!failed || startTimeOf(failed) < startTimeOf(last('Successful')) - LAUNCH_BATCH_WINDOW_MS) return ok(undefined);
+  const oldest = Math.max(since - CLOCK_TOLERANCE_MS, startTimeOf(last('Successful')) - LAUNCH_BATCH_WINDOW_MS);
+  if (!failed || startTimeOf(failed) < oldest) return ok(undefined);
   return fail({ kind: 'no-capacity', what: `${name}: ${failed.StatusMessage ?? failed.Cause ?? 'a launch failed'}` });
 }

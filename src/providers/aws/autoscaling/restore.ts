@@ -19,14 +19,17 @@ const NAMES: Readonly<Record<keyof GroupSettings, string>> = {
   launchTemplateVersion: 'the launch template version',
 };
 
-/** The group's expected settings, from skep's template and the stack's parameters and outputs. */
-const expectedSettingsOf = ({ parameters, outputs }: Stack): GroupSettings => ({
+/**
+ * The group's expected settings, from skep's template and the stack's parameters and outputs. A setting that the stack
+ * does not report is left as it is.
+ */
+const expectedSettingsOf = ({ parameters, outputs }: Stack, actual: GroupSettings): GroupSettings => ({
   minSize: 0,
   healthCheckType: 'EC2',
   protectsNewInstances: true,
-  maxSize: Number(parameters.MaxSize),
-  subnets: (parameters.Subnets ?? '').split(',').sort(),
-  launchTemplateVersion: outputs.LaunchTemplateVersion ?? '',
+  maxSize: Number(parameters.MaxSize ?? actual.maxSize),
+  subnets: parameters.Subnets?.split(',').sort() ?? actual.subnets,
+  launchTemplateVersion: outputs?.LaunchTemplateVersion ?? actual.launchTemplateVersion,
 });
 
 /**
@@ -34,7 +37,7 @@ const expectedSettingsOf = ({ parameters, outputs }: Stack): GroupSettings => ({
  * group.
  */
 export const settingDifferences = ({ name, settings }: Group, stack: Stack): readonly string[] => {
-  const expected = expectedSettingsOf(stack);
+  const expected = expectedSettingsOf(stack, settings);
   return (Object.keys(NAMES) as (keyof GroupSettings)[])
     .filter((key) => `${settings[key]}` !== `${expected[key]}`)
     .map((key) => `${name}: ${NAMES[key]} is ${settings[key]}, but its stack specifies ${expected[key]}`);
@@ -46,7 +49,7 @@ export const settingDifferences = ({ name, settings }: Group, stack: Stack): rea
  * "Control launch template usage").
  */
 export const hasLaunchTemplateDrift = ({ settings }: Group, stack: Stack): boolean =>
-  settings.launchTemplateVersion !== expectedSettingsOf(stack).launchTemplateVersion;
+  settings.launchTemplateVersion !== expectedSettingsOf(stack, settings).launchTemplateVersion;
 
 /** Restores all settings but the launch template. */
 export async function restoreSettings(
@@ -55,7 +58,7 @@ export async function restoreSettings(
   stack: Stack,
   signal: AbortSignal,
 ): AsyncResult {
-  const { launchTemplateVersion: _, ...expected } = expectedSettingsOf(stack);
+  const { launchTemplateVersion: _, ...expected } = expectedSettingsOf(stack, group.settings);
   const { launchTemplateVersion: __, ...actual } = group.settings;
   if (JSON.stringify(actual) === JSON.stringify({ ...actual, ...expected })) return ok(undefined);
   const { minSize: MinSize, maxSize: MaxSize, healthCheckType: HealthCheckType } = expected;

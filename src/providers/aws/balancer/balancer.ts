@@ -8,7 +8,7 @@ import type { ClusterRef } from '../../refs.ts';
 import { setTargets } from '../autoscaling/targets.ts';
 import { changeStack } from '../cloudformation/change.ts';
 import { changeName, type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
-import { lastFailure } from '../cloudformation/failure.ts';
+import { lastFailure, oldAccountRemediation } from '../cloudformation/failure.ts';
 import { removeStack } from '../cloudformation/remove.ts';
 import { actionForStatus, isCreateFailed, stackRemediation } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
@@ -16,7 +16,17 @@ import { baseStack } from '../names.ts';
 import { callAws } from '../problems.ts';
 import { termOf } from '../swarm/swarm-options.ts';
 import type { Sweep } from '../sweeps.ts';
-import { balancerOf, type DesiredBalancer, desiredBalancer, groupsOf, isOwnedBy, targetsIn } from './view.ts';
+import {
+  attachedTargetGroups,
+  awaitedStackOf,
+  balancerOf,
+  type DesiredBalancer,
+  desiredBalancer,
+  groupsOf,
+  isBalancerWanted,
+  isOwnedBy,
+  targetsIn,
+} from './view.ts';
 
 /** Elastic Load Balancing's quota for one network load balancer. */
 const MAX_LISTENERS = 50;
@@ -43,10 +53,10 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
     isRetained: (name: string) => boolean,
     signal: AbortSignal,
   ): AsyncResult {
-    const existing = targetsIn(balancerOf(ref, sweep));
-    const managed = [...existing.values()];
+    const existing = targetsIn(balancerOf(ref, sweep)?.outputs ?? {});
     const retained = [...existing].flatMap(([name, arn]) => (isRetained(name) ? [arn] : []));
     for (const { group, isTarget } of groupsOf(ref, sweep)) {
+      const managed = [...existing.values(), ...attachedTargetGroups(ref, group)];
       const result = await setTargets(autoscaling, group, { managed, desired: isTarget ? retained : [] }, signal);
       if (!result.ok) return result;
     }
@@ -94,8 +104,9 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
       signal: AbortSignal,
     ): AsyncResult {
       const stack = balancerOf(ref, sweep);
+      if (!isBalancerWanted(ref, sweep, ports)) return close(ref, sweep, signal);
       const desired = desiredBalancer(ref, sweep, ports, owner);
-      if (desired === null) return close(ref, sweep, signal);
+      if (desired === null) return ok(undefined);
       const { name, listeners } = desired;
       if (stack && !isOwnedBy(stack, ref, owner))
         return refused(`the stack ${name} already exists and has a different owner`);
@@ -104,12 +115,19 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
           `a load balancer supports at most ${MAX_LISTENERS} ports, but ${listeners.length} are published`,
         );
       const action = stack ? actionForStatus(stack.status) : 'make';
-      if (action === 'wait') return ok(undefined);
+      if (awaitedStackOf(ref, sweep)) return ok(undefined);
       if (stack && action === 'person')
         return refused(`the stack is ${stack.status}: ${stackRemediation(stack.status, name)}`);
       const failed = stack ? await callAws(name, signal, () => failureOf(desired, stack, signal)) : ok(null);
       if (!failed.ok) return failed;
-      if (failed.value) return refused(`${failed.value}; skep retries this change after ten minutes`);
+      if (failed.value) {
+        const parts = [
+          failed.value,
+          oldAccountRemediation(failed.value) ?? [],
+          'skep retries this change after ten minutes',
+        ];
+        return refused(parts.flat().join('; '));
+      }
       if (stack && action === 'recreate') return removeStack(cloudformation, stack, signal);
 
       const template: { Resources: object } = JSON.parse(desired.template);

@@ -3,8 +3,8 @@ import type { PortsView } from '../../../model/observed.ts';
 import type { ClusterRef } from '../../refs.ts';
 import type { Group } from '../autoscaling/groups.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
-import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import { actionForStatus, currentOutputsOf, describeWait, isCreateFailed } from '../cloudformation/stack-status.ts';
+import type { Outputs, Stack } from '../cloudformation/stacks.ts';
 import { balancerStack, baseStack, poolOf, poolStack, TAG, tagsOf, targetsPrefix } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';
 import { balancerTemplate, FIRST_RECORD, type Listener, listenersOf, recordName } from './template.ts';
@@ -21,18 +21,43 @@ export const isOwnedBy = ({ tags }: Stack, { cluster }: ClusterRef, owner: strin
   tags[TAG.owner] === owner && tags[TAG.cluster] === cluster;
 
 /** The load balancer's target groups, keyed by logical ID. */
-export const targetsIn = (stack: Stack | null): ReadonlyMap<string, string> =>
-  new Map(Object.entries(stack?.outputs ?? {}).filter(([key]) => key.startsWith('Targets')));
+export const targetsIn = (outputs: Outputs): ReadonlyMap<string, string> =>
+  new Map(Object.entries(outputs).filter(([key]) => key.startsWith('Targets')));
+
+/** Those of the group's target groups that belong to the cluster's load balancer, judging by their names. */
+export const attachedTargetGroups = ({ cluster }: ClusterRef, { targetGroups }: Group): readonly string[] =>
+  targetGroups.filter((arn) => arn.includes(`:targetgroup/${targetsPrefix(cluster)}`));
 
 /**
  * The cluster's target groups that the group is still attached to, although they are deleted or their stack is being
- * deleted manually. These block all launches.
+ * deleted manually. These block all launches. Empty while it is unknown which target groups exist.
  */
-export function deletedTargetGroups(ref: ClusterRef, sweep: Sweep, { targetGroups }: Group): readonly string[] {
+export function deletedTargetGroups(ref: ClusterRef, sweep: Sweep, group: Group): readonly string[] {
   const stack = balancerOf(ref, sweep);
-  const existing = [...targetsIn(stack?.status.startsWith('DELETE_') ? null : stack).values()];
-  const prefix = `:targetgroup/${targetsPrefix(ref.cluster)}`;
-  return targetGroups.filter((arn) => arn.includes(prefix) && !existing.includes(arn));
+  const attached = attachedTargetGroups(ref, group);
+  if (!stack || stack.status.startsWith('DELETE_') || isCreateFailed(stack.status)) return attached;
+  const outputs = currentOutputsOf(stack);
+  return outputs ? attached.filter((arn) => !Object.values(outputs).includes(arn)) : [];
+}
+
+/**
+ * Whether the spec asks for a load balancer. Only this decides about its deletion. None is created without ports, but
+ * an existing one is retained, so that its address survives removing and redeploying a Docker stack.
+ */
+export function isBalancerWanted(ref: ClusterRef, sweep: Sweep, publishedPorts: readonly string[]): boolean {
+  const declared = ref.spec.spec.aws?.balancer;
+  if (!declared) return false;
+  return listenersOf(declared, publishedPorts).length > 0 || (declared.follow && balancerOf(ref, sweep) !== null);
+}
+
+/** The stack whose operation or outputs skep awaits before it changes the load balancer, or null. */
+export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): Stack | null {
+  const [stack, base] = [balancerOf(ref, sweep), sweep.stacks.get(baseStack(ref.cluster))];
+  const action = stack && actionForStatus(stack.status);
+  if (action === 'wait') return stack;
+  if (!ref.spec.spec.aws?.balancer) return null;
+  if (action === 'change' && stack?.outputs === null) return stack;
+  return base && currentOutputsOf(base) === null ? base : null;
 }
 
 export interface DesiredBalancer extends DesiredStack {
@@ -45,7 +70,7 @@ export interface DesiredBalancer extends DesiredStack {
 }
 
 /**
- * Returns null if the cluster needs no load balancer, or if the base stack has no subnet outputs yet.
+ * Returns null if the cluster needs no load balancer, or while the base stack's subnets are unknown.
  * @param publishedPorts the published service ports, as in `PortsView.open`
  */
 export function desiredBalancer(
@@ -56,13 +81,9 @@ export function desiredBalancer(
 ): DesiredBalancer | null {
   const declared = ref.spec.spec.aws?.balancer;
   const base = sweep.stacks.get(baseStack(ref.cluster));
-  const { Subnets = '', WorkerSecurityGroups = '' } = base?.outputs ?? {};
-  const listeners = declared ? listenersOf(declared, publishedPorts) : [];
-  // Do not create a load balancer without ports. Retain an existing one, so that its address survives removing and
-  // redeploying a Docker stack.
-  const existing = balancerOf(ref, sweep);
-  const isNeeded = listeners.length > 0 || (declared?.follow && existing !== null);
-  if (!declared || !isNeeded || Subnets === '') return null;
+  const { Subnets, WorkerSecurityGroups } = currentOutputsOf(base) ?? {};
+  if (!declared || !Subnets || !WorkerSecurityGroups || !isBalancerWanted(ref, sweep, publishedPorts)) return null;
+  const listeners = listenersOf(declared, publishedPorts);
   const [nodes = ''] = WorkerSecurityGroups.split(',');
   const subnets = declared.subnetIds.length > 0 ? declared.subnetIds : Subnets.split(',');
   const withRecord = (record: string): DesiredStack => {
@@ -77,7 +98,7 @@ export function desiredBalancer(
     };
   };
   const moved = declared.dns && withRecord(recordName(declared.dns));
-  const isMoved = existing !== null && 'Record' in existing.outputs;
+  const isMoved = balancerOf(ref, sweep)?.outputs?.Record !== undefined;
   return moved && isMoved ? { ...moved, listeners, moved: null } : { ...withRecord(FIRST_RECORD), listeners, moved };
 }
 
@@ -101,29 +122,30 @@ export function viewPorts(ref: ClusterRef, sweep: Sweep, owner: string): PortsVi
   const stack = balancerOf(ref, sweep);
   if (!stack && !balancer) return undefined;
   const exists = stack !== null && !isCreateFailed(stack.status);
-  const outputs = Object.entries(exists ? stack.outputs : {});
+  const outputs = Object.entries((exists && stack.outputs) || {});
   const open = outputs.flatMap(([key, value]) => (key.startsWith('Follows') ? value.split(' ') : [])).sort();
-  const declared = exists ? (balancer?.listeners ?? []).map(({ port, to }) => `${port} -> ${to}`) : [];
-  const difference = differenceOf(ref, sweep, open, owner);
+  const declared = outputs.length > 0 ? (balancer?.listeners ?? []).map(({ port, to }) => `${port} -> ${to}`) : [];
+  const awaited = awaitedStackOf(ref, sweep);
+  const difference = awaited && awaited.outputs === null ? null : differenceOf(ref, sweep, open, owner);
   return {
-    at: exists ? (stack.outputs.Address ?? null) : null,
+    at: exists ? (stack.outputs?.Address ?? null) : null,
     open,
     closed: [],
     ...(declared.length > 0 && { declared }),
     ...(difference && { difference }),
-    ...(stack && actionForStatus(stack.status) === 'wait' && { underWay: `${stack.name} is ${stack.status}` }),
+    ...(awaited && { underWay: describeWait(awaited) }),
   };
 }
 
 function differenceOf(ref: ClusterRef, sweep: Sweep, open: readonly string[], owner: string): string | null {
   const stack = balancerOf(ref, sweep);
   const desired = desiredBalancer(ref, sweep, open, owner);
-  if (!desired) return stack ? `${stack.name} is no longer declared` : null;
+  if (!desired) return stack && !isBalancerWanted(ref, sweep, open) ? `${stack.name} is no longer declared` : null;
   if (!stack) return `${desired.name}: the stack does not exist yet`;
   const [difference] = differencesFrom(stack, desired);
   if (difference)
     return stack.tags[TAG.template] === desired.tags[TAG.template] ? difference : `${stack.name} differs from the spec`;
-  const managed = [...targetsIn(stack).values()];
+  const managed = [...targetsIn(currentOutputsOf(stack) ?? {}).values()];
   const misattached = groupsOf(ref, sweep).find(({ group, isTarget }) =>
     managed.some((arn) => group.targetGroups.includes(arn) !== isTarget),
   );

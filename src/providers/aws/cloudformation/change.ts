@@ -60,6 +60,12 @@ export async function changeStack(
       const dropped = await changeSet.drop();
       return dropped.ok ? fail({ kind: 'conflict', what: description }) : dropped;
     }
+    if (stack !== null && described.value.Changes === undefined)
+      return fail({
+        kind: 'unreachable',
+        what: description,
+        detail: 'CloudFormation did not list the pending changes',
+      });
     const held = heldChangeOf(described.value, desired, stack);
     if (held && !confirmed.includes(held.digest)) return ok('held');
     const executed = await changeSet.execute(

@@ -1,4 +1,6 @@
 import { type CloudFormationClient, DescribeStackEventsCommand, type StackEvent } from '@aws-sdk/client-cloudformation';
+import { SKEP } from '../../../model/commands.ts';
+import { ACCOUNT_STACK } from '../names.ts';
 import type { Stack } from './stacks.ts';
 
 /** How the last operation on a stack failed. */
@@ -44,7 +46,9 @@ export async function lastFailure(
       // Events are sorted newest first.
       const { ResourceStatus = '' } = event;
       if (isDeletionStarted && first === null && ResourceStatus !== 'DELETE_FAILED') return null;
-      if (ResourceStatus.endsWith('_FAILED')) first = event;
+      // A missing export or an invalid output fails no resource. Only the start of the rollback has the reason then.
+      const isRollback = ResourceStatus.endsWith('ROLLBACK_IN_PROGRESS') && !startStatuses.has(ResourceStatus);
+      if (ResourceStatus.endsWith('_FAILED') || (isRollback && event.PhysicalResourceId === stackId)) first = event;
       if (event.PhysicalResourceId !== stackId || !startStatuses.has(ResourceStatus)) continue;
       if (first || ResourceStatus !== 'DELETE_IN_PROGRESS') return first && failureOf(first, stackId);
       isDeletionStarted = true;
@@ -69,6 +73,12 @@ export const blockingFailure = (
 /** @param failure the result of `blockingFailure` */
 export const describeFailed = ({ status }: Stack, failure: Failure | null): string =>
   failure ? `the stack is ${status}: ${failure.cause}` : `the stack is ${status}`;
+
+/** Null unless the stack role was denied a read that the current account template allows. */
+export const oldAccountRemediation = (cause: string): string | null =>
+  /iam:Get(Role|InstanceProfile)\b|ec2:GetSecurityGroupsForVpc/.test(cause)
+    ? `the stack ${ACCOUNT_STACK} is outdated: ${SKEP.install('NAME')} updates it, or, for a controller that you run yourself, deploy it again as in docs/guides/aws-manual.md`
+    : null;
 
 const failureOf = (
   {

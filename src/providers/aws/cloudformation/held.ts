@@ -26,8 +26,21 @@ const LOSSES: readonly (readonly [RegExp, string])[] = [
   [/^AWS::(EC2::EIP|ElasticLoadBalancing(V2)?::LoadBalancer)$/, 'its address'],
 ];
 
+/** Resource types that a template recreates completely. Removing any other type is held. */
+const STATELESS: readonly RegExp[] = [
+  /^AWS::IAM::(Role|Policy|ManagedPolicy|RolePolicy|InstanceProfile)$/,
+  /^AWS::EC2::(SecurityGroup(Ingress|Egress)?|Route|RouteTable|SubnetRouteTableAssociation)$/,
+  /^AWS::ElasticLoadBalancingV2::(Listener(Rule|Certificate)?|TargetGroup)$/,
+  /^AWS::AutoScaling::(LifecycleHook|ScalingPolicy|ScheduledAction)$/,
+  /^AWS::(Route53::RecordSet(Group)?|CloudWatch::(Alarm|Dashboard)|Events::Rule|Lambda::(Function|Permission))$/,
+  /^AWS::CloudFormation::WaitCondition(Handle)?$/,
+];
+const NESTED_STACK = 'AWS::CloudFormation::Stack';
+
 const lossOf = ({ ResourceType = '' }: ResourceChange): string | null =>
   LOSSES.find(([type]) => type.test(ResourceType))?.[1] ?? null;
+const isStateless = ({ ResourceType = '' }: ResourceChange): boolean =>
+  STATELESS.some((type) => type.test(ResourceType));
 
 /** CloudFormation also reports `Conditional` for resources that only reference a resource which is updated in place. */
 const REFERRING: readonly (string | undefined)[] = ['ResourceReference', 'ResourceAttribute'];
@@ -44,11 +57,13 @@ const replacementPropertiesOf = ({ Replacement, Details = [] }: ResourceChange):
 
 /**
  * Whether the change replaces the resource. A conditional replacement counts only for custom templates: in the built-in
- * ones, changing a group's subnets is known to preserve the group and its instances.
+ * ones, changing a group's subnets is known to preserve the group and its instances. Without details, it may replace.
  */
 const isReplaced = (change: ResourceChange, { customTemplate }: DesiredStack): boolean =>
   change.Replacement === 'True' ||
-  (customTemplate !== undefined && change.Replacement === 'Conditional' && replacementPropertiesOf(change).length > 0);
+  (customTemplate !== undefined &&
+    change.Replacement === 'Conditional' &&
+    (!change.Details?.length || replacementPropertiesOf(change).length > 0));
 
 const LAUNCH_RESOURCE_TYPES = ['AWS::AutoScaling::LaunchConfiguration', 'AWS::EC2::LaunchTemplate'];
 
@@ -77,8 +92,10 @@ export function destructiveEffectsOf(
       const verb = change.Replacement === 'True' ? 'replace' : 'possibly replace';
       return [`${verb} ${name}${causeOf(change)}: this loses ${describeLoss(change, loss)}`];
     }
-    if (desired.customTemplate && change.Action === 'Remove' && loss)
+    if (desired.customTemplate && change.Action === 'Remove' && !isStateless(change))
       return [`remove ${name}: this loses ${describeLoss(change, loss)}`];
+    if (change.ResourceType === NESTED_STACK && change.Action !== 'Add')
+      return [`update ${name}: the change set does not show what that replaces or removes in the nested stack`];
     return [];
   });
 }
@@ -156,18 +173,18 @@ export async function findHeld(
   }
 }
 
-/** Reads the change set, including all pages of changes. Rejects with SDK errors. */
+/** Reads the change set, including all pages of changes. `Changes` is undefined if no page has that field. Rejects with SDK errors. */
 export async function describeChangeSet(
   client: CloudFormationClient,
   { name: ChangeSetName, stack: StackName }: { readonly name: string; readonly stack: string },
   signal: AbortSignal,
 ): Promise<DescribeChangeSetCommandOutput> {
-  const Changes: NonNullable<DescribeChangeSetCommandOutput['Changes']> = [];
+  let Changes: DescribeChangeSetCommandOutput['Changes'];
   let NextToken: string | undefined;
   for (;;) {
     const command = new DescribeChangeSetCommand({ StackName, ChangeSetName, ...(NextToken ? { NextToken } : {}) });
     const page = await client.send(command, { abortSignal: signal });
-    Changes.push(...(page.Changes ?? []));
+    if (page.Changes) Changes = [...(Changes ?? []), ...page.Changes];
     if (!page.NextToken) return { ...page, Changes };
     NextToken = page.NextToken;
   }

@@ -18,7 +18,7 @@ export function removeStack(
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   return callAws(`the stack ${name}`, signal, async () => {
-    if (isProtected) await setProtection(client, name, false, signal);
+    if (isProtected !== false) await setProtection(client, name, false, signal);
     await client.send(new DeleteStackCommand({ StackName: id }), { abortSignal: signal });
   });
 }

@@ -1,6 +1,7 @@
 import type { StackStatus } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
 import { isPoolStack } from '../names.ts';
+import type { Outputs, Stack } from './stacks.ts';
 
 /**
  * The action for a declared stack. A stack that is no longer declared is deleted, unless the action is `wait`.
@@ -53,6 +54,16 @@ export const STACK_ACTIONS: Readonly<Record<StackStatus, StackAction>> = {
 export const actionForStatus = (status: StackStatus, keepsFailure = false): StackAction =>
   keepsFailure && status === 'CREATE_FAILED' ? 'person' : (STACK_ACTIONS[status] ?? 'person');
 
+/** The outputs, if they describe the stack's current resources. Null means unknown, and never justifies a change. */
+export const currentOutputsOf = (stack: Stack | null | undefined): Outputs | null =>
+  stack && STACK_ACTIONS[stack.status] === 'change' ? stack.outputs : null;
+
+/** Why skep waits for a stack. */
+export const describeWait = ({ name, status }: Stack): string =>
+  STACK_ACTIONS[status] === 'change'
+    ? `CloudFormation has not reported the outputs of ${name}`
+    : `${name} is ${status}`;
+
 /** Whether creating the stack failed. Its resources are unused, so skep deletes them with the stack. */
 export const isCreateFailed = (status: StackStatus): boolean => STACK_ACTIONS[status] === 'recreate';
 
@@ -73,7 +84,7 @@ export function stackRemediation(status: StackStatus, stack: string, resource?: 
     case 'DELETE_FAILED':
       // CloudFormation times out waiting for instances with scale-in protection.
       return isPoolStack(stack)
-        ? `${AWS_CLI.deleteGroup(stack)}, which terminates its machines, then ${AWS_CLI.deleteStack(stack)}`
+        ? `${AWS_CLI.deleteGroup(stack)}, which terminates its machines and deletes their local volumes${stack.endsWith('-Pool-managers') ? ", and with them the swarm's state" : ''}, then ${AWS_CLI.deleteStack(stack)}`
         : `${AWS_CLI.deleteStack(stack)}, which terminates its machines`;
     default:
       return `see the stack ${stack} in the CloudFormation console`;

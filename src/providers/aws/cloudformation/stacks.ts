@@ -5,6 +5,8 @@ import {
   type StackStatus,
 } from '@aws-sdk/client-cloudformation';
 
+export type Outputs = Readonly<Record<string, string>>;
+
 /** A stack as CloudFormation describes it. */
 export interface Stack {
   readonly name: string;
@@ -12,10 +14,16 @@ export interface Stack {
   readonly id: string;
   readonly status: StackStatus;
   readonly parameters: Readonly<Record<string, string>>;
-  readonly outputs: Readonly<Record<string, string>>;
+  /**
+   * Null if CloudFormation did not report any, which says nothing about the stack's resources. It omits them during a
+   * rollback, and may during any other operation. Unless the stack is complete, they may describe its previous state.
+   */
+  readonly outputs: Outputs | null;
   readonly tags: Readonly<Record<string, string>>;
-  /** Whether termination protection is enabled. */
-  readonly isProtected: boolean;
+  /** Whether termination protection is enabled. Null if CloudFormation did not report it. */
+  readonly isProtected: boolean | null;
+  /** When the latest operation started, in ms since the epoch. */
+  readonly changedAt?: number;
 }
 
 /** Lists the stacks of the account and region, keyed by name. CloudFormation returns up to 100 per page. */
@@ -36,16 +44,39 @@ export async function listStacks(
   return stacks;
 }
 
+/** Reads one stack by its name or ARN. Null if CloudFormation says that it does not exist. Rejects with SDK errors. */
+export async function readStack(
+  client: CloudFormationClient,
+  StackName: string,
+  abortSignal: AbortSignal,
+): Promise<Stack | null> {
+  const response = await client
+    .send(new DescribeStacksCommand({ StackName }), { abortSignal })
+    .catch((error: Error) => {
+      if (error.name === 'ValidationError' && /does not exist/.test(error.message)) return null;
+      throw error;
+    });
+  if (response === null) return null;
+  const [described] = response.Stacks ?? [];
+  if (!described) throw new Error(`CloudFormation neither described the stack ${StackName} nor denied that it exists`);
+  const stack = stackOf(described);
+  return stack.status === 'DELETE_COMPLETE' ? null : stack;
+}
+
 function stackOf(stack: SdkStack): Stack {
   const pairs = (list: readonly (readonly [string | undefined, string | undefined])[]) =>
     Object.fromEntries(list.flatMap(([key, value]) => (key === undefined ? [] : [[key, value ?? '']])));
+  const { StackName: name, StackId: id, StackStatus: status } = stack;
+  if (!name || !id || !status) throw new Error('CloudFormation described a stack without its name, ID or status');
+  const times = [stack.CreationTime, stack.LastUpdatedTime, stack.DeletionTime];
   return {
-    name: stack.StackName ?? '',
-    id: stack.StackId ?? '',
-    status: stack.StackStatus ?? 'DELETE_COMPLETE',
+    name,
+    id,
+    status,
     parameters: pairs((stack.Parameters ?? []).map((p) => [p.ParameterKey, p.ParameterValue])),
-    outputs: pairs((stack.Outputs ?? []).map((o) => [o.OutputKey, o.OutputValue])),
+    outputs: stack.Outputs?.length ? pairs(stack.Outputs.map((o) => [o.OutputKey, o.OutputValue])) : null,
     tags: pairs((stack.Tags ?? []).map((t) => [t.Key, t.Value])),
-    isProtected: stack.EnableTerminationProtection ?? false,
+    isProtected: stack.EnableTerminationProtection ?? null,
+    changedAt: Math.max(...times.map((time) => time?.getTime() ?? 0)),
   };
 }

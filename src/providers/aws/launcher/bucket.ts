@@ -24,8 +24,11 @@ export function openBucket(Bucket: string, s3: S3Client, uploads: S3Client, { re
     write(Key, Body, etag, sha256) {
       const condition = etag === null ? { IfNoneMatch: '*' } : { IfMatch: etag };
       const put = new PutObjectCommand({ Bucket, Key, Body, ...condition, ...(sha256 && { Metadata: { sha256 } }) });
+      // If-Match on a deleted object is 404.
       return write(`write ${url(Key)}`, (options) =>
-        uploads.send(put, options).then(() => true, on(['PreconditionFailed', 'ConditionalRequestConflict'], false)),
+        uploads
+          .send(put, options)
+          .then(() => true, on(['PreconditionFailed', 'ConditionalRequestConflict', 'NoSuchKey'], false)),
       );
     },
     sha256Of: (Key) =>

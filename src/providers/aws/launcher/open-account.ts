@@ -1,6 +1,8 @@
+import process from 'node:process';
 import {
   AutoScalingClient,
   type AutoScalingGroup,
+  DeleteAutoScalingGroupCommand,
   DescribeAutoScalingGroupsCommand,
   DescribeScalingActivitiesCommand,
 } from '@aws-sdk/client-auto-scaling';
@@ -9,6 +11,7 @@ import {
   CloudFormationClient,
   CreateStackCommand,
   DeleteStackCommand,
+  DescribeStackResourcesCommand,
   SignalResourceCommand,
   UpdateStackCommand,
   UpdateTerminationProtectionCommand,
@@ -20,13 +23,17 @@ import { badInput } from '../../../base/exit.ts';
 import type { AwsAccount, AwsGroup } from '../../aws-account.ts';
 import { NO_CHANGES } from '../cloudformation/change-set.ts';
 import { lastFailure } from '../cloudformation/failure.ts';
-import { listStacks } from '../cloudformation/stacks.ts';
+import { listStacks, readStack } from '../cloudformation/stacks.ts';
 import { suppressNodeVersionWarning } from '../node-support.ts';
+import { createServerClock } from '../server-clock.ts';
 import { openBucket } from './bucket.ts';
+import { openLimits } from './limits.ts';
 import { createSession, on, type SessionOptions } from './session.ts';
+import { createSignedCalls, textAt } from './signed-call.ts';
 import { openStateTable } from './state-table.ts';
 
 const UPLOAD_TIMEOUT_MS = 30 * 60_000;
+const ABSENT_RESOURCE = /^(DELETE_COMPLETE|CREATE_(FAILED|IN_PROGRESS))$/;
 const CAPABILITIES = ['CAPABILITY_NAMED_IAM' as const];
 
 /**
@@ -47,8 +54,25 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
   const asList = (parameters: Readonly<Record<string, string>>) =>
     Object.entries(parameters).map(([ParameterKey, ParameterValue]) => ({ ParameterKey, ParameterValue }));
 
+  const serverClock = createServerClock(session.clock);
+  for (const client of [cloudformation, autoscaling, dynamodb]) serverClock.follow(client);
+  const now = (): number => session.clock.now() - serverClock.leadMs();
+  const calls = createSignedCalls(cloudformation, region, now);
+
+  let accountId: string | undefined;
+  async function id(): Promise<string | null> {
+    // STS needs no permission. If it is unreachable, or rejects a skewed clock, the ARN of any stack has the ID too.
+    accountId ??= await calls.query('sts', 'GetCallerIdentity', {}, signal).then(
+      (response) => textAt(response, 'GetCallerIdentityResult', 'Account'),
+      () => undefined,
+    );
+    accountId ??= [...(await stacks()).values()][0]?.id.split(':')[4];
+    return accountId ?? null;
+  }
+
   async function groupOf({ AutoScalingGroupName, Instances = [], DesiredCapacity = 0 }: AutoScalingGroup) {
-    const group = { name: AutoScalingGroupName ?? '', instances: Instances.map(({ InstanceId = '' }) => InstanceId) };
+    const instances = Instances.map(({ InstanceId = '' }) => InstanceId);
+    const group = { name: AutoScalingGroupName ?? '', instances, desired: DesiredCapacity };
     if (Instances.length >= DesiredCapacity) return { ...group, launchFailure: null };
     const describe = new DescribeScalingActivitiesCommand({ AutoScalingGroupName, MaxRecords: 1 });
     const { Activities: [latest] = [] } = await autoscaling.send(describe, { abortSignal: signal });
@@ -59,17 +83,37 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
   return {
     region,
     stacks,
+    id,
+    now,
     async describe() {
-      const [first] = (await stacks()).values();
-      const { accountId = first?.id.split(':')[4], accessKeyId } = await cloudformation.config.credentials();
-      return accountId ? `account ${accountId}` : `the account of the access key ${accessKeyId}`;
+      const accountId = await id();
+      return accountId
+        ? `account ${accountId}`
+        : `the account of the access key ${(await cloudformation.config.credentials()).accessKeyId}`;
     },
-    createStack: (StackName, TemplateBody, parameters) =>
+    stack: (name) => read(`read the stack ${name}`, () => readStack(cloudformation, name, signal)),
+    resourcesOf: ({ id: StackName, name }) =>
+      read(`list the resources of the stack ${name}`, async (options) => {
+        const { StackResources } = await cloudformation.send(new DescribeStackResourcesCommand({ StackName }), options);
+        if (!StackResources) throw new Error('the response has no list');
+        return Object.fromEntries(
+          StackResources.flatMap(({ LogicalResourceId, PhysicalResourceId, ResourceStatus = '' }) =>
+            PhysicalResourceId && !ABSENT_RESOURCE.test(ResourceStatus)
+              ? [[LogicalResourceId, PhysicalResourceId]]
+              : [],
+          ),
+        );
+      }),
+    createStack: (StackName, TemplateBody, parameters, tags = {}) =>
       write(`create the stack ${StackName}`, async (options) => {
         const input = { StackName, TemplateBody, Parameters: asList(parameters), Capabilities: CAPABILITIES };
+        const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
         // The SDK repeats a request whose response was lost.
         await cloudformation
-          .send(new CreateStackCommand({ ...input, EnableTerminationProtection: true }), options)
+          .send(
+            new CreateStackCommand({ ...input, ...(Tags.length > 0 && { Tags }), EnableTerminationProtection: true }),
+            options,
+          )
           .catch(on(['AlreadyExistsException'], null));
       }),
     updateStack: (stack, TemplateBody, parameters) =>
@@ -80,9 +124,10 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
           ...kept.map((ParameterKey) => ({ ParameterKey, UsePreviousValue: true })),
         ];
         const input = { StackName: stack.id, TemplateBody, Parameters, Capabilities: CAPABILITIES };
-        await cloudformation.send(new UpdateStackCommand(input), options).catch((error: Error) => {
-          if (!NO_CHANGES.test(error.message)) throw error;
-        });
+        return cloudformation.send(new UpdateStackCommand(input), options).then(
+          () => true,
+          (error: Error) => (NO_CHANGES.test(error.message) ? false : Promise.reject(error)),
+        );
       }),
     cancelUpdate: ({ id, name }) =>
       write(`cancel the update of the stack ${name}`, async (options) => {
@@ -115,6 +160,14 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
         const { AutoScalingGroups = [] } = await autoscaling.send(describe, options);
         return Promise.all(AutoScalingGroups.map(groupOf));
       }),
+    deleteGroup: (AutoScalingGroupName) =>
+      write(`delete the Auto Scaling group ${AutoScalingGroupName}`, async (options) => {
+        const command = new DeleteAutoScalingGroupCommand({ AutoScalingGroupName, ForceDelete: true });
+        await autoscaling.send(command, options).catch((error: Error) => {
+          if (error.name !== 'ValidationError' || !/not found|pending delete/i.test(error.message)) throw error;
+        });
+      }),
+    limits: openLimits(calls, region, session),
     parameter: (Name) =>
       read(`read the SSM parameter ${Name}`, async (options) => {
         return (await ssm.send(new GetParameterCommand({ Name }), options)).Parameter?.Value ?? '';
@@ -128,6 +181,9 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
 }
 
 async function defaultRegion(): Promise<string> {
+  // The AWS CLI also reads this variable, but the SDK does not.
+  const { AWS_REGION, AWS_DEFAULT_REGION } = process.env;
+  if (!AWS_REGION && AWS_DEFAULT_REGION) return AWS_DEFAULT_REGION;
   const client = new SSMClient({});
   try {
     return await client.config.region();

@@ -26,7 +26,7 @@ export interface Session extends SessionOptions {
   };
   /** @param action completes "Cannot …" */
   read<T>(action: string, call: Call<T>): Promise<T>;
-  /** Like `read`, with failpoints and without retries of its own. */
+  /** Like `read`, with failpoints, and not repeated after a timeout. */
   write<T>(action: string, call: Call<T>): Promise<T>;
 }
 
@@ -37,20 +37,28 @@ const ATTEMPTS = 5;
 /** A command polls for many minutes, and should survive a short loss of its connection. */
 const READ_RETRIES = 3;
 const RETRY_MS = 2_000;
+/** AWS has not carried out a throttled request, so a write may be repeated too. The delays add up to about two minutes. */
+const THROTTLE_DELAYS_MS = [2_000, 4_000, 8_000, 16_000, 30_000, 30_000, 30_000];
+const THROTTLED = /^(Throttling|RequestLimitExceeded|TooManyRequests|ProvisionedThroughputExceeded|SlowDown)/;
 
 export function createSession(region: string, options: SessionOptions): Session {
   const { signal, failpoint, clock } = options;
-  async function attempt<T>(action: string, call: Call<T>, retries: number): Promise<T> {
+  async function attempt<T>(action: string, call: Call<T>, retries: number, throttles = 0): Promise<T> {
     try {
       signal.throwIfAborted();
       return await call({ abortSignal: signal });
     } catch (error) {
       signal.throwIfAborted();
       if (error instanceof CliError || error instanceof TypeError || !(error instanceof Error)) throw error;
+      const delayMs = THROTTLED.test(error.name) ? THROTTLE_DELAYS_MS[throttles] : undefined;
+      if (delayMs !== undefined) {
+        await clock.sleep(delayMs, signal);
+        return attempt(action, call, retries, throttles + 1);
+      }
       const isTimeout = error instanceof RequestTimeoutError || error.name === 'TimeoutError';
       if (!isTimeout || retries === 0) throw new CliError(describeFailure(action, error));
       await clock.sleep(RETRY_MS, signal);
-      return attempt(action, call, retries - 1);
+      return attempt(action, call, retries - 1, throttles);
     }
   }
   return {
@@ -72,6 +80,8 @@ export function createSession(region: string, options: SessionOptions): Session 
 
 function describeFailure(action: string, { name, message }: Error): string {
   const detail = `${message.replace(/\s+/g, ' ').replace(/\.? ?$/, '') || name}.`;
+  if (/multi-factor authentication/.test(message))
+    return "skep cannot ask for the MFA code of this profile. Put its temporary credentials into the environment, for example with the AWS CLI's export-credentials, unset AWS_PROFILE, and set AWS_REGION.";
   if (/^(CredentialsProviderError|TokenProviderError)$/.test(name))
     return `No usable AWS credentials were found: ${detail} Set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`;
   if (/^(ExpiredToken|InvalidClientTokenId|InvalidAccessKeyId|UnrecognizedClient|SignatureDoesNotMatch)/.test(name))

@@ -7,12 +7,27 @@ import {
   UpdateTableCommand,
 } from '@aws-sdk/client-dynamodb';
 import { mapLimit } from '../../../base/concurrency.ts';
-import type { ClusterName } from '../../../model/ids.ts';
+import type { ClusterName, SwarmId } from '../../../model/ids.ts';
 import { minorOf } from '../../../model/installed/writer-version.ts';
 import { decodeRecord } from '../../../model/record-size.ts';
 import type { AwsTable } from '../../aws-account.ts';
 import { createTableFiles } from '../table/files.ts';
-import { folderOf, historyOf, type Key, leaseKey, RECORDS, recordKey, reportKey, wakeupKey } from '../table/keys.ts';
+import {
+  digestKeyKey,
+  folderOf,
+  foundingKey,
+  historyOf,
+  joinKey,
+  type Key,
+  leaseKey,
+  orderKey,
+  pollKey,
+  RECORDS,
+  recordKey,
+  reportKey,
+  viewKey,
+  wakeupKey,
+} from '../table/keys.ts';
 import { createTable } from '../table/table.ts';
 import { on, type Session } from './session.ts';
 
@@ -52,15 +67,21 @@ export function openStateTable(TableName: string, client: DynamoDBClient, sessio
         text === null ? files.remove(folder, name, null) : files.write(folder, name, text, null),
       );
     },
+    deleteRecord: (cluster) =>
+      write(writing, async () => void (await table.remove(recordKey(cluster as ClusterName), null, signal))),
     async forget(owner, name) {
       const cluster = name as ClusterName;
       const keys = await read(reading, allKeys);
       const isDeleted = !keys.some(({ pk, sk }) => pk === RECORDS && sk === cluster);
+      const partitions = [pollKey, foundingKey, orderKey, viewKey, digestKeyKey, wakeupKey].map(
+        (key) => key(cluster).pk,
+      );
+      partitions.push(joinKey(cluster, '' as SwarmId).pk);
       const isOwn = ({ pk, sk }: Key): boolean =>
         pk === historyOf(owner) ||
         pk.startsWith(folderOf(owner, '')) ||
         (pk === leaseKey(owner).pk && sk === owner) ||
-        (isDeleted && (pk.startsWith(reportKey(cluster, '').pk) || pk === wakeupKey(cluster).pk));
+        (isDeleted && (pk.startsWith(reportKey(cluster, '').pk) || partitions.includes(pk)));
       await write(writing, () =>
         mapLimit(keys.filter(isOwn), PARALLEL_DELETIONS, (key) => table.remove(key, null, signal)),
       );

@@ -7,6 +7,7 @@ import {
 import { z } from 'zod';
 import { describeError } from '../../../base/events.ts';
 import { bucketInUrl, controllerStack, runsOnInstance } from '../../../model/aws-controller.ts';
+import { SKEP } from '../../../model/commands.ts';
 import {
   type CheckResult,
   failed,
@@ -116,10 +117,15 @@ export function checkAccount(
       const { region = '', agent } = spec.spec.aws ?? {};
       const bucket = runsOnInstance(spec) ? bucketInUrl(agent?.source ?? '') : null;
       if (!agent || bucket === null) return notChecked("spec.aws.agent.source is not in the controller's bucket");
-      const request = headObject(
-        { region, bucket, key: new URL(agent.source).pathname.slice(1), isAnonymous: true },
-        abortSignal,
+      const object = { region, bucket, key: new URL(agent.source).pathname.slice(1) };
+      const isMissing = await headObject(object, abortSignal).then(
+        () => false,
+        (error: { readonly $metadata?: { readonly httpStatusCode?: number } }) =>
+          error.$metadata?.httpStatusCode === 404,
       );
+      if (isMissing)
+        return failed(`the bucket has no ${object.key}, so no node can be launched: ${SKEP.install(cluster)}`);
+      const request = headObject({ ...object, isAnonymous: true }, abortSignal);
       return (await isDenied(request)) ? passed() : wronglyAllowed('an unsigned request from this computer', endpoint);
     },
   } satisfies Partial<Record<CheckResult['id'], () => Promise<Verdict>>>;

@@ -53,7 +53,7 @@ export async function selfTest(
   const sweep = await account.sweep(signal);
   if (!sweep.ok) return sweep;
   const { region, table } = tableOf(spec);
-  const bucket = sweep.value.stacks.get(controllerStack(cluster))?.outputs.Bucket;
+  const bucket = sweep.value.stacks.get(controllerStack(cluster))?.outputs?.Bucket;
   const script = await readFile(SCRIPT, 'utf8');
 
   async function awsCli(args: readonly string[]): Promise<unknown> {

@@ -5,6 +5,7 @@ import type { awsSchema } from '../../../model/cluster-spec/aws-schema.ts';
 import { type DesiredPool, expand } from '../../../model/desired.ts';
 import type { ClusterRef } from '../../refs.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
+import type { Outputs } from '../cloudformation/stacks.ts';
 import { baseStack, poolStack, tagsOf } from '../names.ts';
 import type { DesiredImage } from '../ssm/images.ts';
 
@@ -110,8 +111,6 @@ const cloudWatchLogs = (cluster: string, region: string) => ({
 });
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
-
-type Outputs = Readonly<Record<string, string>>;
 
 /** The subnets in these zones; all subnets when no zone is given. */
 function subnetsIn(zones: readonly string[], { Subnets = '', Zones = '' }: Outputs): readonly string[] {

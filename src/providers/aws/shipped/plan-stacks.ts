@@ -1,6 +1,6 @@
 import type { ClusterRef } from '../../refs.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
-import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
+import { actionForStatus, currentOutputsOf, isCreateFailed } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import { ACCOUNT_STACK } from '../names.ts';
 import { type ClusterStack, stacksOf } from '../stacks/cluster-stacks.ts';
@@ -24,22 +24,22 @@ export function planStacks(
     stacksOf(ref, sweep, options.owner).map((clusterStack) => [clusterStack.stack.name, clusterStack]),
   );
   const planFor = (desired: DesiredStack): StackPlan => planStack(desired, existing.get(desired.name), ref);
-  const nodeBoundary = sweep.stacks.get(ACCOUNT_STACK)?.outputs.NodeBoundary;
+  const nodeBoundary = sweep.stacks.get(ACCOUNT_STACK)?.outputs?.NodeBoundary;
   const baseStackSpec = desiredBase(ref, { ...options, nodeBoundary });
   const base = planFor({
     ...baseStackSpec,
     fault: policiesError(baseStackSpec, existing.get(baseStackSpec.name)?.stack),
   });
-  const isBaseReady = base.action === 'change' && base.stack !== null;
-  const declared = isBaseReady ? desiredPools(ref, base.stack.outputs, options) : [];
-  const isLegacy = isBaseReady && isLegacyBase(base.stack);
+  const outputs = currentOutputsOf(base.stack);
+  const declared = outputs ? desiredPools(ref, outputs, options) : [];
+  const isLegacy = base.stack !== null && isLegacyBase(base.stack);
   const pools = declared.map((desired) =>
     planFor(isLegacy ? withAlpnWorkaround(desired, existing.get(desired.name)?.stack) : desired),
   );
   const known = new Set([base, ...pools].map(({ name }) => name));
   const surplus = [...existing.values()]
     .filter(({ stack }) => !known.has(stack.name))
-    .map((clusterStack) => planSurplus(clusterStack, isBaseReady));
+    .map((clusterStack) => planSurplus(clusterStack, outputs !== null));
   const desired =
     base.stack && base.desired && retainFeaturesInUse(base.desired, base.stack, [...pools, ...surplus], hashes);
   return [desired ? planFor(desired) : base, ...pools, ...surplus];

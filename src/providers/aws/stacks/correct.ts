@@ -57,7 +57,7 @@ export async function correctStack(
     if (changed.value !== 'held' || stack === null) return ok(undefined);
   }
   const shouldProtect = spec.spec.aws?.terminationProtection ?? true;
-  if (stack.isProtected !== shouldProtect) {
+  if (stack.isProtected === !shouldProtect) {
     const result = await protectStack(cloudformation, stack, shouldProtect, signal);
     if (!result.ok) return result;
   }

@@ -44,16 +44,19 @@ export function planStack(
       differences: [withName('the stack does not exist yet')],
     };
   const { stack, groups } = existing;
-  const plan = { ...base, stack, groups, action: actionForStatus(stack.status, desired.keepsFailure) };
+  const action = actionForStatus(stack.status, desired.keepsFailure);
+  // Every built-in template has outputs. Without them, skep can neither plan the pools nor tell which machines are outdated.
+  const lacksOutputs = action === 'change' && stack.outputs === null && !desired.customTemplate;
+  const plan = { ...base, stack, groups, action: lacksOutputs ? ('wait' as const) : action };
   if (isCreateFailed(stack.status))
     return { ...plan, differences: [withName(`the stack could not be created (${stack.status})`)] };
   const changes = hasAgent && hasSurplusInstances(desired, groups) ? [] : differencesFrom(stack, desired);
   const isProtectionWanted = spec.spec.aws?.terminationProtection ?? true;
   const differences = [
     ...changes,
-    ...(stack.isProtected === isProtectionWanted
-      ? []
-      : [withName(`termination protection is ${stack.isProtected ? 'on' : 'off'}`)]),
+    ...(stack.isProtected === !isProtectionWanted
+      ? [withName(`termination protection is ${stack.isProtected ? 'on' : 'off'}`)]
+      : []),
     ...groups.flatMap((group) => groupDifferences(group, { stack, spec, hasAgent }, plan.action === 'change')),
   ];
   return { ...plan, changes, differences };

@@ -4,9 +4,15 @@ import type { SharedInfrastructure } from '../../../model/observed.ts';
 import { isPaused, PAUSED, resumeLaunchesCommand } from '../autoscaling/processes.ts';
 import { hasLaunchTemplateDrift } from '../autoscaling/restore.ts';
 import { changeName, type DesiredStack } from '../cloudformation/desired-stack.ts';
-import { blockingFailure, describeFailed, type Failure, lastFailure } from '../cloudformation/failure.ts';
+import {
+  blockingFailure,
+  describeFailed,
+  type Failure,
+  lastFailure,
+  oldAccountRemediation,
+} from '../cloudformation/failure.ts';
 import { findHeld } from '../cloudformation/held.ts';
-import { stackRemediation } from '../cloudformation/stack-status.ts';
+import { describeWait, stackRemediation } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import { redactSecrets, redactStackMessage, secretsOf } from '../own-template/redact.ts';
 import type { PoolGroup } from './pool-groups.ts';
@@ -63,7 +69,7 @@ export async function viewStacks(
     forwardTo: null,
     leftovers: existing.length,
     images: options.images,
-    ...(busy.length > 0 && { underWay: busy.map(({ name, stack }) => `${name} is ${stack?.status}`).join(', ') }),
+    ...(busy.length > 0 && { underWay: busy.flatMap(({ stack }) => (stack ? describeWait(stack) : [])).join(', ') }),
     ...(stuck && { stuck, growable: growable(plans) }),
     ...(waiting.length > 0 && { held: waiting }),
   };
@@ -123,7 +129,8 @@ async function failureIn(
     const failure = await lastFailure(client, stack.id, signal);
     const isSame = failure?.token?.startsWith(nameOfChange(desired, plan)) ?? false;
     if (failure === null || !isSame || now - failure.at > RETRY_DELAY_MS) continue;
-    const release = missingBoundaryRemediation(failure.cause, desired) ?? 'correct the spec';
+    const release =
+      missingBoundaryRemediation(failure.cause, desired) ?? oldAccountRemediation(failure.cause) ?? 'correct the spec';
     const reason = redactSecrets(failure.cause, secretsOf(desired));
     return stuckOf(plan, reason, `${release}; skep retries this change after ten minutes`);
   }
@@ -150,7 +157,7 @@ function launchBlockerOf(plan: StackPlan, { group, bound }: PoolGroup): Stuck | 
   // A pending stack update will correct the launch template.
   const isStable = action === 'change' && desired !== null && changes.length === 0;
   if (bound === null && stack && isStable && hasLaunchTemplateDrift(group, stack)) {
-    const release = AWS_CLI.setLaunchTemplate(group.name, `${stack.outputs.LaunchTemplateVersion}`);
+    const release = AWS_CLI.setLaunchTemplate(group.name, `${stack.outputs?.LaunchTemplateVersion}`);
     return stuckOf(plan, 'its Auto Scaling group launches machines that differ from the spec', release);
   }
   return isPaused(group) ? stuckOf(plan, PAUSED, resumeLaunchesCommand(group)) : null;

@@ -18,6 +18,8 @@ export interface Report {
   readonly look: number;
   /** Private address. Null if not known yet. */
   readonly address: string | null;
+  /** Omitted if the instance has none, or the agent is older than 0.8. */
+  readonly publicAddress?: string;
   /** Null if the engine is unreachable. */
   readonly engine: EngineView | null;
   /** The last request to the node and its result, if any. */
@@ -43,6 +45,7 @@ export const REPORT: ItemFormat<Report> = {
     machine: brandedString<MachineId>(),
     look: z.int(),
     address: z.string().nullable(),
+    publicAddress: z.exactOptional(z.string()),
     engine: z
       .object({
         id: z.exactOptional(z.string()),

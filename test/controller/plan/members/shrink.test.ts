@@ -312,3 +312,40 @@ it('nodes that are removed together are paused before the drain when moving twic
   expect(drains(3, one)).toEqual(['pause']);
   expect(drains(3, withMember(one, W2, paused))).toEqual(['drain', 'drain']);
 });
+
+describe('a node behind a load balancer that deregisters it on removal', () => {
+  const PAUSED = { ...draining('web'), availability: 'pause' } as const;
+  function planned(balancer: 'registered' | 'deregistering', member: Partial<Member>, hostPorts = ['80/tcp']) {
+    const at = withMember(withMachine(base, W1, { balancer }), W1, member);
+    const tasks = member.availability === 'drain' ? [] : [aTask('web', `n-${W1}`)];
+    return { ...at, swarm: { ...at.swarm, services: [aService('web', { hostPorts })], tasks } };
+  }
+  const availabilityOf = (at: Situation) =>
+    planShrinking(
+      plannersView(at, { desired }),
+      nodes(at).flatMap((node): LeavingNode[] =>
+        node.machine.id === W1 ? [{ node, why: 'test', intent: 'remove' }] : [],
+      ),
+      true,
+    ).steps.map((step) => step.kind === 'set-node' && step.availability);
+
+  it('with a port in host mode is paused, removed, and drained only after the deregistration', () => {
+    expect(availabilityOf(planned('registered', {}))).toEqual(['pause']);
+    expect(leaving(planned('registered', PAUSED), W1)).toBe('remove-machine');
+    const deregistering = planned('deregistering', PAUSED);
+    expect(leaving(deregistering, W1)).toBe(`the load balancer deregisters ${W1}`);
+    const machines = deregistering.machines.map(({ balancer: _, ...machine }) => machine);
+    expect(availabilityOf({ ...deregistering, machines })).toEqual(['drain']);
+  });
+
+  it('is not removed ahead of its drain while it has local data', () => {
+    const at = withMachine(planned('registered', PAUSED), W1, { things: [{ kind: 'volume', name: 'pg' }] });
+    expect(leaving(at, W1)).toBe('LocalDataHeld');
+  });
+
+  it('with the routing mesh is drained first, and its removal is not repeated during the deregistration', () => {
+    expect(availabilityOf(planned('registered', {}, []))).toEqual(['drain']);
+    expect(leaving(planned('registered', draining('web'), []), W1)).toBe('remove-machine');
+    expect(leaving(planned('deregistering', draining('web'), []), W1)).toBe(`the load balancer deregisters ${W1}`);
+  });
+});

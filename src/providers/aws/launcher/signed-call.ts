@@ -1,0 +1,114 @@
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { type CloudFormationClient, DescribeStacksCommand } from '@aws-sdk/client-cloudformation';
+
+/**
+ * Calls the services from which skep needs only a read or two. Their SDK clients would double the size of a release, so
+ * these calls borrow the credentials, signer and connections of the CloudFormation client. They reject with errors that
+ * are named after AWS's error codes, as the SDK's are.
+ */
+export interface SignedCalls {
+  /** The query protocol of EC2 and STS. */
+  query(service: keyof typeof VERSIONS, Action: string, input: Fields, signal: AbortSignal): Promise<XmlElement>;
+  json(service: keyof typeof JSON_SERVICES, action: string, input: object, signal: AbortSignal): Promise<unknown>;
+}
+
+type Fields = Readonly<Record<string, string>>;
+type Request = Parameters<Awaited<ReturnType<CloudFormationClient['config']['signer']>>['sign']>[0];
+
+const VERSIONS = { ec2: '2016-11-15', sts: '2011-06-15' } as const;
+const JSON_SERVICES = {
+  servicequotas: { prefix: 'ServiceQuotasV20190624', version: '1.1' },
+  freetier: { prefix: 'AWSFreeTierService', version: '1.0' },
+} as const;
+/** The Free Tier API has one endpoint for all commercial regions. */
+const FREE_TIER = { hostname: 'freetier.us-east-1.api.aws', region: 'us-east-1' };
+const AWS_HOST = /^cloudformation((-fips)?\.[\w-]+\.(amazonaws\.[a-z.]+|api\.aws))$/;
+
+/** @param now the time on AWS's clock, in ms since the epoch */
+export function createSignedCalls(client: CloudFormationClient, region: string, now: () => number): SignedCalls {
+  /** The request that the SDK would send to CloudFormation, which has the configured endpoint. Sends nothing. */
+  async function sampleRequest(): Promise<Request> {
+    const command = new DescribeStacksCommand({});
+    command.middlewareStack.add(
+      () =>
+        async ({ request }) => ({ output: { $metadata: {}, request }, response: null }),
+      { step: 'build' },
+    );
+    return ((await client.send(command)) as unknown as { readonly request: Request }).request;
+  }
+
+  async function send(service: string, fields: Fields, body: string, abortSignal: AbortSignal) {
+    const { protocol, hostname: configured, port, path } = await sampleRequest();
+    // A custom endpoint, such as an emulator, receives the calls to all services.
+    const suffix = AWS_HOST.exec(configured)?.[1];
+    const regional = { hostname: suffix ? `${service}${suffix}` : configured, region };
+    const { hostname, region: signingRegion } = suffix && service === 'freetier' ? FREE_TIER : regional;
+    const host = port ? `${hostname}:${port}` : hostname;
+    const headers = { ...fields, host, 'content-length': String(Buffer.byteLength(body)) };
+    const request = { method: 'POST', protocol, hostname, ...(port && { port }), path, headers, body };
+    const signer = await client.config.signer();
+    const signed = await signer.sign(request, { signingService: service, signingRegion, signingDate: new Date(now()) });
+    const { response } = await client.config.requestHandler.handle(signed as never, { abortSignal });
+    return { status: response.statusCode, body: await text(response.body as Readable) };
+  }
+
+  return {
+    async query(service, Action, input, signal) {
+      const form = new URLSearchParams({ Action, Version: VERSIONS[service], ...input }).toString();
+      const { status, body } = await send(
+        service,
+        { 'content-type': 'application/x-www-form-urlencoded' },
+        form,
+        signal,
+      );
+      const root = parseXml(body);
+      if (status === 200 && root.name === `${Action}Response`) return root;
+      const [error] = [...elementsAt(root, 'Errors', 'Error'), ...elementsAt(root, 'Error')];
+      throw namedError(error && textAt(error, 'Code'), error && textAt(error, 'Message'), status);
+    },
+    async json(service, action, input, signal) {
+      const { prefix, version } = JSON_SERVICES[service];
+      const headers = { 'content-type': `application/x-amz-json-${version}`, 'x-amz-target': `${prefix}.${action}` };
+      const { status, body } = await send(service, headers, JSON.stringify(input), signal);
+      const parsed = body.startsWith('{') ? JSON.parse(body) : null;
+      if (status === 200 && parsed) return parsed;
+      throw namedError(parsed?.__type?.split('#').at(-1), parsed?.message ?? parsed?.Message, status);
+    },
+  };
+}
+
+const namedError = (code: string | undefined, message: string | undefined, status: number): Error =>
+  Object.assign(new Error(message ?? `unexpected response with status ${status}`), { name: code ?? 'UnknownError' });
+
+export interface XmlElement {
+  readonly name: string;
+  readonly children: XmlElement[];
+  text: string;
+}
+
+const ENTITIES: Fields = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+
+/** Returns the root element. Enough for these responses, which have neither comments nor meaningful attributes. */
+function parseXml(xml: string): XmlElement {
+  const document: XmlElement = { name: '', children: [], text: '' };
+  const open = [document];
+  for (const [tag, closing, name, content] of xml.matchAll(/<\?[^>]*>|<(\/?)([\w:]+)[^>]*>|([^<]+)/g)) {
+    const parent = open.at(-1) ?? document;
+    if (content) parent.text += content.replace(/&(\w+);/g, (entity, key) => ENTITIES[key] ?? entity);
+    else if (closing) open.pop();
+    else if (name) {
+      const element = { name, children: [], text: '' };
+      parent.children.push(element);
+      if (!tag.endsWith('/>')) open.push(element);
+    }
+  }
+  // A response that was cut off has no root.
+  return (open.length === 1 && document.children[0]) || document;
+}
+
+export const elementsAt = (root: XmlElement, ...path: readonly string[]): readonly XmlElement[] =>
+  path.reduce((found, step) => found.flatMap(({ children }) => children.filter(({ name }) => name === step)), [root]);
+
+export const textAt = (root: XmlElement, ...path: readonly string[]): string | undefined =>
+  elementsAt(root, ...path)[0]?.text;
