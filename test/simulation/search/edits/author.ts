@@ -140,6 +140,11 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     for (const [, name] of because.matchAll(/\bname: "?([\w-]+)/g))
       for (const [data, volume] of Object.entries(app.volumes))
         if (oracle.latest(data)?.place.source === name) Object.assign(volume, { name, bind: undefined });
+    for (const [, source] of because.matchAll(/\bmount (\S+) again/g))
+      for (const [data, volume] of Object.entries(deployed.volumes))
+        if (source !== undefined && oracle.latest(data)?.place.source === source)
+          app.volumes[data] = { ...volume, ...(!volume.bind && { name: source }) };
+    if (JSON.stringify(app) !== before) return true;
     const method = /skep\.backup[:=] ?(postgres|mysql|files|stop)/.exec(because)?.[1];
     for (const service of app.services.filter((one) => one.stack === stack && !one.backup))
       if (method && new RegExp(`\\b${stack}_${service.key}\\b`).test(because)) service.backup = method;

@@ -106,8 +106,10 @@ export function createStorage() {
     if (act.kind === 'aside') for (const source of act.sources) volumes.delete(keyOf(machine, source));
     if (act.kind !== 'swap' || aside.has(`${machine} ${act.mark}`)) return undefined;
     const staged = aside.get(`${machine} ${act.undoes ?? `staged${act.mark}`}`);
-    aside.set(`${machine} ${act.mark}`, { sources: copy(machine, act.sources), own });
-    if (staged) replace(machine, act.sources, staged);
+    // The job names only local sources, and finds a database on a network volume by itself.
+    const sources = place?.disk === 'network' ? [...act.sources, place.source] : act.sources;
+    aside.set(`${machine} ${act.mark}`, { sources: copy(machine, sources), own });
+    if (staged) replace(machine, sources, staged);
     return staged?.own;
   }
 
