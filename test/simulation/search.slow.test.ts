@@ -35,6 +35,9 @@ const ROUTINE_SCHEDULES = Number(process.env.SKEP_TEST_ROUTINE_SCHEDULES ?? 12);
 /** Of services with data. */
 const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
 
+/** Of edits to Compose files: 0.7 s each. */
+const EDIT_SCHEDULES = Number(process.env.SKEP_TEST_EDIT_SCHEDULES ?? 20);
+
 /** In which somebody does what skep says: 0.65 s each. */
 const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 20);
 
@@ -64,6 +67,13 @@ describe('the search for invariant violations', () => {
 
   it(`finds none in ${DATA_SCHEDULES} schedules of services with data`, { timeout: LIMIT_MS }, () => {
     const args = [LONG, '--data', '--seeds', String(DATA_SCHEDULES)];
+    const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
+    expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
+    expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
+  });
+
+  it(`finds none in ${EDIT_SCHEDULES} schedules of edits to Compose files`, { timeout: LIMIT_MS }, () => {
+    const args = [LONG, '--edits', '--seeds', String(EDIT_SCHEDULES)];
     const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
     expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);

@@ -1,6 +1,7 @@
 import { runScenario as runSimulated, type ScenarioResult } from '../../../src/simulation/run-schedule.ts';
 import type { Scenario } from '../../../src/simulation/scenario.ts';
 import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
+import { REPLACED_RULES } from './edits/oracle.ts';
 import { generateScenario } from './generate-schedule.ts';
 import { createPeople } from './operators/operators.ts';
 
@@ -17,5 +18,7 @@ export async function checkScenario(story: Scenario, plan?: PlannerFunction): Pr
     people = createPeople(stage);
     return people;
   });
-  return { ...ran, broken: [...ran.broken, ...(people?.judge(ran.trace) ?? [])] };
+  const hasEdits = story.events.some(({ what }) => what.kind === 'commit');
+  const broken = ran.broken.filter(({ invariant }) => !hasEdits || !REPLACED_RULES.includes(invariant));
+  return { ...ran, broken: [...broken, ...(people?.judge(ran.trace) ?? [])] };
 }

@@ -65,7 +65,7 @@ export interface RoleLabels {
   readonly use: Use;
   /** Where the role's volume is mounted. */
   readonly target: string;
-  /** The volume's key in the file. */
+  /** The key of the volume in the file, or the host path. */
   readonly key: string;
   /** `true` if skep promises to protect the data: it is a known database, pinned, or backed up. */
   readonly guarded: string;
@@ -112,7 +112,7 @@ function renderService(service: Service, app: Application, hasBackups: boolean) 
     };
   const isUnsaved = users.some(({ backup }) => backup === 'none');
   const labels: RoleLabels | undefined = role &&
-    volume && { ...role, key: volume.key, guarded: String(isGuarded), unsaved: String(isUnsaved) };
+    volume && { ...role, key: volume.bind ?? volume.key, guarded: String(isGuarded), unsaved: String(isUnsaved) };
   const hasDependency = app.services.some((other) => other.stack === stack && other.key === dependsOn);
   return {
     image,

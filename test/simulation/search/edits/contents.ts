@@ -25,6 +25,8 @@ export interface Place {
   readonly path: string;
 }
 
+export const ANONYMOUS = 'the anonymous volume';
+
 export const describePlace = ({ disk, source, path }: Place): string => `${source}${path} on ${disk}`;
 
 export const roleOf = ({ Labels }: StackContainer): RoleLabels | null =>
@@ -44,7 +46,7 @@ export function placeOf({ machine, task, spec }: Extract<JournalEvent, { kind: '
   const [mount]: StackContainer['Mounts'] = mounts
     .filter(({ Target }) => `${directory}/`.startsWith(`${Target}/`))
     .sort((a, b) => b.Target.length - a.Target.length);
-  if (!mount?.Source) return { disk: machine, source: `the anonymous volume of ${task}`, path: '' };
+  if (!mount?.Source) return { disk: machine, source: `${ANONYMOUS} of ${task}`, path: '' };
   const isRemote = mount.VolumeOptions?.DriverConfig?.Options?.type === 'nfs';
   return { disk: isRemote ? 'network' : machine, source: mount.Source, path: directory.slice(mount.Target.length) };
 }

@@ -1,7 +1,16 @@
 import { databaseImageOf } from '../../../../src/providers/simulated/images.ts';
 import type { JournalEvent } from '../../../../src/providers/simulated/world.ts';
 import type { RoleLabels } from './application.ts';
-import { type Contents, createStorage, describePlace, formatOf, type Place, placeOf, roleOf } from './contents.ts';
+import {
+  ANONYMOUS,
+  type Contents,
+  createStorage,
+  describePlace,
+  formatOf,
+  type Place,
+  placeOf,
+  roleOf,
+} from './contents.ts';
 
 /**
  * Follows each dataset through the world's journal. It knows the roles and the operator's decisions, and reads neither
@@ -19,6 +28,9 @@ export const EDIT_INVARIANTS = {
 } as const;
 
 export type Report = (invariant: keyof typeof EDIT_INVARIANTS, at: number, why: string) => void;
+
+/** These rules compare services by name, and know no confirmation of other data. D2 and D3 take their place. */
+export const REPLACED_RULES: readonly string[] = ['S26', 'S27', 'S34', 'S40'];
 
 /** What an operator has accepted for one role, once. */
 export type Decision = 'other data' | 'other format' | 'older data' | 'no backups';
@@ -82,7 +94,7 @@ export function createOracle(report: Report) {
   function checkContents(opened: Opened, found: Contents | undefined, at: number): void {
     const { service, role, place } = opened;
     const last = latest.get(role.data);
-    if (!last || isSameState(found, last.contents)) return;
+    if (!last || isSameState(found, last.contents) || last.place.source.startsWith(ANONYMOUS)) return;
     const isSameSource = place.source === last.place.source;
     const isElsewhere = isSameSource && place.disk !== last.place.disk;
     if (!isElsewhere && (last.role.guarded !== 'true' || !isRecognizable(opened, last))) return;
@@ -120,10 +132,8 @@ export function createOracle(report: Report) {
       report('D4', at, `${service} opens ${describePlace(place)} with ${format}, but ${found.format} wrote it`);
     const { dataset = ++datasets, writes = 0 } = found ?? {};
     const last = latest.get(role.data);
-    // What looks like a new application needs no backups.
-    if (last && !isRecognizable(opened, last)) backups.delete(role.data);
-    if (last && last.contents.dataset !== dataset && last.role.guarded !== 'true') backups.delete(role.data);
-    if (role.unsaved === 'true') backups.delete(role.data);
+    // Backups end with their dataset. Whether that may be replaced was checked above.
+    if (last?.contents.dataset !== dataset || role.unsaved === 'true') backups.delete(role.data);
     const contents = { data: role.data, dataset, writes: writes + 1, format };
     storage.write(place, contents);
     latest.set(role.data, { ...opened, contents });
