@@ -84,6 +84,8 @@ const deploymentCheckSchema = z.object({
   at: z.number(),
   /** Why no node could run an image. Persisted, so that the stack stays Failed while the check is repeated. */
   refusal: optional(z.string()),
+  /** The service whose image that is. Omitted if the check itself failed, and by skep 0.7. */
+  refusedService: optional(z.string()),
   /** True: the nodes pulled with the controller's registry login. */
   hasLogin: flag,
   /** True: an operator confirmed the deployment despite the check. */

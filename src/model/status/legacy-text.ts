@@ -29,3 +29,7 @@ export const LEGACY_OBSERVATION_ONLY_REASON = 'something was learnt';
 
 /** Replaced by `stacks[].isRetryable`. Returns the command. */
 export const legacyRetryAdvice = (because: string): string | undefined => /skep retry [\w-]+/.exec(because)?.[0];
+
+/** Replaced by `refusedService` in the record of a deployment's check. */
+export const legacyRefusedService = (refusal: string): string | undefined =>
+  /^no node can run the image of (\S+): /.exec(refusal)?.[1];

@@ -38,8 +38,8 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
     if (backup.snapshot) continue;
     jobBackups[service] = backup;
     // A confirmation is consumed on use, so the record retains what the plan was allowed to do.
-    const { agreed } = plan.note ?? {};
-    const note = { ...(previous ?? emptyRecord(situation)), ...(agreed && { agreed }), jobBackups };
+    const { allowed } = plan.note ?? {};
+    const note = { ...(previous ?? emptyRecord(situation)), ...(allowed && { allowed }), jobBackups };
     if (backup.endedAt === undefined)
       return {
         state: 'Deploying',

@@ -2,6 +2,7 @@ import { SKEP } from '../../../model/commands.ts';
 import type { Difference } from '../../../model/plan.ts';
 import type { ImagePull } from '../../../model/stack.ts';
 import type { DeploymentCheck, StackRecord } from '../../../model/stack-record.ts';
+import { legacyRefusedService } from '../../../model/status/legacy-text.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
 import { opensKnownDatabase } from '../data/contents.ts';
@@ -50,7 +51,7 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
   const unplaceable = firstUnplaceable(changed, stack);
   // A refusal also stands while no node is eligible, as during a reboot.
   const pulls = (unplaceable === null ? imagePullsOf(changed, stack) : []).filter(
-    ({ service, nodes }) => nodes.length > 0 || known?.refusal?.startsWith(refusalPrefix(service)),
+    ({ service, nodes }) => nodes.length > 0 || service === refusedServiceOf(known),
   );
   if (unplaceable === null && pulls.length === 0) return { record: previous, warnings: [] };
 
@@ -88,24 +89,30 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
     recheckMs: STACK_RECHECK_MS,
   };
   if (observed.doing?.kind === 'check-deployment' && observed.doing.hash === hash) return { plan: pulling };
-  const start = (refusal: string | undefined): StackPlan => ({
+  const start = (refusal: string | undefined, refusedService: string | undefined): StackPlan => ({
     ...(refusal ? refused(refusal) : pulling),
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
     isAgain: refusal !== undefined,
-    note: withCheck({ at: situation.now, ...(refusal && { refusal }) }),
+    note: withCheck({ at: situation.now, ...(refusal && { refusal, ...(refusedService && { refusedService }) }) }),
   });
   const isLast = observed.last?.kind === 'check-deployment' && observed.last.hash === hash;
   const error = isLast ? observed.last?.problem : null;
   // A check that a placement problem cut short has pulled nothing.
   const isComplete = observed.pulled?.hash === hash && !(isLast && observed.last?.services?.length === 0);
-  if (!known || isRetry || !(error || isComplete)) return { plan: start(lastRefusal) };
-  const { refusal = error, warnings } = evaluatePulls(pulls, lastRefusal, stack);
+  if (!known || isRetry || !(error || isComplete)) return { plan: start(lastRefusal, refusedServiceOf(known)) };
+  const { refusal = error, refusedService, warnings } = evaluatePulls(pulls, known, stack);
   if (!refusal) return { record: previous, warnings };
   // A pipeline may push the image after the commit, so the check is repeated.
   const dueMs = known.refusal === undefined ? STACK_RECHECK_MS : remainingBackoffMs(observed.name, hash, situation);
-  if (dueMs <= 0) return { plan: start(refusal) };
-  return { plan: { ...refused(refusal), recheckMs: dueMs, note: withCheck({ refusal }) } };
+  if (dueMs <= 0) return { plan: start(refusal, refusedService) };
+  return {
+    plan: {
+      ...refused(refusal),
+      recheckMs: dueMs,
+      note: withCheck({ refusal, ...(refusedService && { refusedService }) }),
+    },
+  };
 }
 
 /** A new stack is deployed without checks, so that one service cannot block a rebuild. The diff warns instead. */
@@ -122,7 +129,8 @@ export function firstDeploymentWarnings(situation: LiveSituation): readonly Diff
 
 const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;
 
-const refusalPrefix = (service: string): string => `no node can run the image of ${service}: `;
+const refusedServiceOf = (check: DeploymentCheck | undefined): string | undefined =>
+  check?.refusedService ?? legacyRefusedService(check?.refusal ?? '');
 
 /**
  * Once a node has failed to pull an image, only another node's success lets the deployment start. A node that did not
@@ -130,9 +138,9 @@ const refusalPrefix = (service: string): string => `no node can run the image of
  */
 function evaluatePulls(
   pulls: readonly ImagePull[],
-  lastRefusal: string | undefined,
+  last: DeploymentCheck,
   { declared, observed }: StackSituation,
-): { readonly refusal?: string; readonly warnings: readonly string[] } {
+): { readonly refusal?: string; readonly refusedService?: string; readonly warnings: readonly string[] } {
   const { successes = [], failures = [] } = observed.pulled ?? {};
   const warnings: string[] = [];
   const hostnames = (list: typeof failures): string => list.map(({ hostname }) => hostname).join(', ');
@@ -152,8 +160,10 @@ function evaluatePulls(
     const canRun = successes.some(
       (success) => success.service === service && nodes.some(({ hostname }) => hostname === success.hostname),
     );
-    if (!canRun && failed.length > 0) return { refusal: refusalPrefix(service) + cause, warnings };
-    if (!canRun && lastRefusal?.startsWith(refusalPrefix(service))) return { refusal: lastRefusal, warnings };
+    if (!canRun && failed.length > 0)
+      return { refusal: `no node can run the image of ${service}: ${cause}`, refusedService: service, warnings };
+    if (!canRun && last.refusal && service === refusedServiceOf(last))
+      return { refusal: last.refusal, refusedService: service, warnings };
     if (failed.length > 0) warnings.push(`${hostnames(failed)} cannot run the image of ${service}: ${cause}`);
     if (unknown.length > 0)
       warnings.push(`the image of ${service} was not checked on ${hostnames(unknown)}: ${unknown[0]?.problem}`);

@@ -1,5 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../model/data/database-version.ts';
+import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import type { RollbackTarget, ServiceStep } from '../../../model/status/rollback-status.ts';
@@ -19,7 +21,11 @@ export function majorVersionRefusal(
 ): string | undefined {
   // A service without a data directory only uses the client tools of its image.
   const isServer = service.databaseData || ['postgres', 'mysql'].includes(service.labels[LABEL.backup] ?? '');
-  const written = isServer && hasData(service) ? databaseVersionOf(service.image ?? '') : null;
+  // The record also knows the version of a tag such as `latest`, and that an image which refused the data did not write it.
+  const source = userOf(service).database?.location?.source ?? '';
+  const { product, major } = copiesOfSources(situation.copies, [source]).find(isCurrent)?.database ?? {};
+  const running = isServer && hasData(service) ? databaseVersionOf(service.image ?? '') : null;
+  const written = product && major ? { product, major } : running;
   const wanted = databaseVersionOf(image ?? '');
   if (!written || !wanted || majorChangeOf(written, wanted) === null) return undefined;
   const canUndo = situation.record.backups?.services[service.name]?.aside?.setup !== undefined;
@@ -40,6 +46,9 @@ function stepOf(service: ServiceView, action: ServiceStep['action'], image: stri
     ...(hasData(service) && { hasData: true }),
   };
 }
+
+/** Docker lists services in no fixed order. */
+const byService = (a: ServiceStep, b: ServiceStep): number => a.service.localeCompare(b.service);
 
 export function targetOf(release: Release, stack: StackSituation): RollbackTarget {
   const { liveServices } = stack;
@@ -65,8 +74,8 @@ export function targetOf(release: Release, stack: StackSituation): RollbackTarge
     id: hash,
     at: isoTime(at),
     commit,
-    steps: [...changed, ...missing],
-    jobs: [...jobsSince.map((name) => ({ name })), ...otherJobs],
+    steps: [...changed, ...missing].sort(byService),
+    jobs: [...jobsSince.map((name) => ({ name })), ...otherJobs].sort((a, b) => a.name.localeCompare(b.name)),
     backups: Object.entries(backups).map(([service, backup]) => ({ service, id: backup.id, at: isoTime(backup.at) })),
   };
 }
@@ -87,7 +96,7 @@ function cancelStepsOf(stack: StackSituation, { failedVersions = {} }: StackReco
     ];
   });
   const removed = liveServices.filter(({ name }) => !declared.some((service) => service.name === name));
-  return [...changed, ...removed.map((service) => stepOf(service, 'remove', undefined))];
+  return [...changed, ...removed.map((service) => stepOf(service, 'remove', undefined))].sort(byService);
 }
 
 type WayBackStatus = Pick<StackPlan, 'lastHealthy' | 'rollback' | 'rollbackTargets'>;

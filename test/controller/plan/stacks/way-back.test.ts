@@ -62,22 +62,33 @@ describe('skep rollback', () => {
   });
 
   it('refuses another major version of a database, and offers the other services', async () => {
-    const cluster = await withReleases(
-      { db: db('postgres:15'), web: web('1') },
-      { db: db('postgres:17'), web: web('2') },
-    );
+    const mysql = (tag: string) =>
+      db(`mysql:${tag}`, { volumes: [{ type: 'volume', source: 'data', target: '/var/lib/mysql' }] });
+    const cluster = await withReleases({ db: mysql('8.0'), web: web('1') }, { db: mysql('8.4'), web: web('2') });
     cluster.ask('confirm-change', { change: cluster.stack()?.alternativeChange ?? '' });
     await cluster.reconcileFor(40_000);
     const refused = await rollBack(cluster, '--yes-i-know', 'demo');
-    expect(refused).toMatchObject({ code: 1, queued: [], stderr: expect.stringContaining('PostgreSQL 17 wrote') });
+    expect(refused).toMatchObject({ code: 1, queued: [], stderr: expect.stringContaining('MySQL 8.4 wrote') });
     cluster.ask('rollback', { change: rollbackRequestOf(cluster.stack() ?? { name: '', hash: '' }) });
     await cluster.reconcileFor(6_000);
     expect(cluster.stack(), 'the controller refuses it too').toMatchObject({
-      rollbackRequest: { refusal: expect.stringContaining('PostgreSQL 17 wrote') },
+      rollbackRequest: { refusal: expect.stringContaining('MySQL 8.4 wrote') },
     });
     expect(cluster.stack()?.rollback).toBeUndefined();
     await runAdvice(refused.stderr, SKEP.rollback('demo', 'shop', { services: ['shop_web'] }), typeIn(cluster));
-    expect(await cluster.images()).toEqual(['postgres:17', 'web:1']);
+    expect(await cluster.images()).toEqual(['mysql:8.4', 'web:1']);
+  });
+
+  it('returns a database to the version that wrote its data, if the newer one never started', async () => {
+    const refusing = db('postgres:17', { deploy: { labels: { 'skep.simulated': 'fails' } } });
+    const cluster = await withReleases({ db: db('postgres:15') }, { db: refusing });
+    cluster.ask('confirm-change', { change: cluster.stack()?.alternativeChange ?? '' });
+    await cluster.reconcileFor(40_000);
+    expect([cluster.stack()?.running, await cluster.images()]).toEqual([0, ['postgres:17']]);
+    expect([(await rollBack(cluster, '--yes-i-know', 'demo')).code, await cluster.images()]).toEqual([
+      0,
+      ['postgres:15'],
+    ]);
   });
 
   it('--to selects one of the last five healthy deployments, and later rollbacks skip those in between', async () => {
