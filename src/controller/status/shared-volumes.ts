@@ -25,7 +25,8 @@ export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine
 }
 
 function twoWriters(source: string, services: readonly ServiceView[], isShared: boolean, swarm: SwarmView): Notice[] {
-  const servers = services.filter((service) => isServerOn(userOf(service), source) && !userOf(service).isDiscarded);
+  const servers = services.filter((service) => isServerOn(userOf(service), source));
+  if (servers.every((service) => userOf(service).isDiscarded)) return [];
   const tasks = servers.flatMap((service) =>
     swarm.tasks
       .filter(

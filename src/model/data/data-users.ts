@@ -1,4 +1,3 @@
-import { posix } from 'node:path';
 import { withoutPinnedNode } from '../policy/pinned-node.ts';
 import { type DesiredService, STACK_LABEL } from '../stack.ts';
 import { LABEL } from '../swarm/labels.ts';
@@ -10,7 +9,7 @@ import { type DatabaseProduct, databaseImageOf, nameAndTagOf } from './database-
 import { databaseVersionOf } from './database-version.ts';
 import type { BackupMethodName } from './snapshot.ts';
 import type { StorageFacts } from './storage.ts';
-import { type DatabaseContents, isBind } from './volumes.ts';
+import { type DatabaseContents, isBind, normalizeSource } from './volumes.ts';
 
 /** A service as the rules for data see it. Live and declared services have the same form, so that they can be compared. */
 export interface DataUser {
@@ -92,9 +91,6 @@ export function declaredUserOf(stack: string, service: DesiredService): DataUser
   users.set(service, user);
   return user;
 }
-
-/** `/srv/data/` and `/srv/data` are the same directory. */
-export const normalizeSource = (source: string): string => (isBind(source) ? posix.resolve(source) : source);
 
 function databaseOf({ labels, database: setup, databaseData = [] }: StorageFacts, image: string): DataUser['database'] {
   const [dataSource] = databaseData;

@@ -73,7 +73,13 @@ export function storageOf({ image, env, mounts, labels }: StorageSpec): Storage 
     lists.databaseData.length > 0 ||
     labels[LABEL.backup] === 'postgres' ||
     (writable.length > 0 && (labels[LABEL.backup] === 'mysql' || databaseImageOf(image) !== null));
-  const targets = mounts.flatMap(({ source, target, isReadOnly }) => (source && !isReadOnly ? [[source, target]] : []));
+  // Of two mounts of one volume, the one with the data directory counts.
+  const ordered = mounts.toSorted(
+    (a, b) => Number(holdsDatabase(a.target, env)) - Number(holdsDatabase(b.target, env)),
+  );
+  const targets = ordered.flatMap(({ source, target, isReadOnly }) =>
+    source && !isReadOnly ? [[source, target]] : [],
+  );
   const dataDirectory = env.findLast((entry) => entry.startsWith(DATA_DIRECTORY))?.slice(DATA_DIRECTORY.length);
   const volatileDirectory = volatileDirectoryOf(image.split('@')[0] ?? '', mounts, env);
   return {

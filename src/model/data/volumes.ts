@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { z } from 'zod';
 import { flag, optional, type Stored } from '../stored.ts';
 import { DATABASE_PRODUCTS } from './database-image.ts';
@@ -73,6 +74,9 @@ export interface Copy extends Omit<Stored<typeof copySchema>, 'disk'> {
 
 export const isBind = (source: string): boolean => source.startsWith('/');
 
+/** `/srv/data/` and `/srv/data` are the same directory. */
+export const normalizeSource = (source: string): string => (isBind(source) ? posix.resolve(source) : source);
+
 export const isTemplate = (source: string): boolean => source.includes('{{');
 
 /** Whether the copy has the data that its users should get, even if its disk is missing. */
@@ -126,4 +130,6 @@ export const copiesUsedBy = (
   { name, localData }: { readonly name: string; readonly localData: readonly string[] },
   copies: readonly Copy[],
 ): readonly Copy[] =>
-  copiesOfSources(copies, localData).filter((copy) => isCurrent(copy) && copy.disk && copy.users.includes(name));
+  copiesOfSources(copies, localData.map(normalizeSource)).filter(
+    (copy) => isCurrent(copy) && copy.disk && copy.users.includes(name),
+  );

@@ -6,7 +6,7 @@ import type { Change, Finding } from './change.ts';
 import { changedDatabases, endedBackups } from './contents.ts';
 import { secondServers } from './one-writer.ts';
 import { type Placement, placementOf } from './placement.ts';
-import { replacedData } from './replaced-data.ts';
+import { replacedData, unresolvedPredecessors } from './replaced-data.ts';
 
 /**
  * The gate for every deployment: waves, retries, drift correction and rollbacks. It holds only what a deployment makes worse,
@@ -51,6 +51,7 @@ export function admit(
   const all = [
     ...secondServers(change),
     ...replaced,
+    ...unresolvedPredecessors(change),
     ...changedDatabases(change),
     ...endedBackups(change).filter((finding) => !isReplaced(finding)),
     ...[...placements.values()].flatMap((placement) => placement.findings),

@@ -124,7 +124,9 @@ function followService(
   const elsewhere = copies.flatMap((copy): readonly Copy[] => {
     if (reached.some((node) => diskOf(node).node === copy.disk?.node)) return [];
     if (!own.includes(copy)) return [copy];
-    if (vacated.includes(copy)) return [withUser(copy)];
+    // The swarm lists the tasks of a machine for a while after it has vanished.
+    const hasVanished = retained.includes(copy) && !nodeNamed(copy.disk?.node, situation);
+    if (vacated.includes(copy) || hasVanished) return [withUser(copy)];
     if (hasOtherUser(copy)) return [{ ...copy, users: copy.users.filter((user) => user !== name) }];
     return isBind(source) ? [] : [{ ...copy, mark: copy.isGivenUp || isScaledDown ? 'abandoned' : 'superseded' }];
   });

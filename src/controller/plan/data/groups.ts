@@ -30,8 +30,10 @@ export const isPermanentlyPinned = ({ hasHome }: DataUser, service: ServiceView 
 function sharersOf(source: string, change: Change): readonly DataUser[] {
   const all = change.future.filter(({ mounts }) => mounts.includes(source));
   const writers = all.filter(({ writes }) => writes.includes(source));
-  // A global reader, such as a log shipper, reads whatever its node has.
-  const users = all.filter(({ isGlobal }) => !isGlobal);
+  // A reader with one task on each node, such as a log shipper, reads whatever its node has.
+  const users = all.filter(
+    (user) => !user.isGlobal && (writers.includes(user) || !user.isOnePerNode || user.replicas < 2),
+  );
   if (users.length < 2 || writers.length === 0 || writers.some(({ isGlobal }) => isGlobal) || isTemplate(source))
     return [];
   if (users.every(({ isDiscarded }) => isDiscarded) || isRemote(source, users, change.situation)) return [];

@@ -1,7 +1,9 @@
 import { type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
 import { describeCopy, isTemplate } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
+import { isStoppedBySkep } from '../backups/missing-data.ts';
 import type { Node } from '../nodes.ts';
 import { type Change, type Finding, liveServiceOf, liveUserOf } from './change.ts';
 import { canShareNode } from './groups.ts';
@@ -13,7 +15,7 @@ import { isRemote, itemsOf, liveServicesBySource } from './users.ts';
 export function secondServers(change: Change): readonly Finding[] {
   return change.declared.flatMap((next): readonly Finding[] => {
     const { source, path } = next.database?.location ?? {};
-    if (source === undefined || next.isDiscarded || next.replicas === 0 || isTemplate(source)) return [];
+    if (source === undefined || next.replicas === 0 || isTemplate(source)) return [];
     const live = liveUserOf(next, change);
     const isShared = isRemote(source, [next], change.situation);
     const copy = change.known.find((candidate) => candidate.source === source);
@@ -21,7 +23,7 @@ export function secondServers(change: Change): readonly Finding[] {
     const hasSeveral = ({ replicas, isGlobal, isOnePerNode }: DataUser): boolean =>
       isShared ? isGlobal || replicas > 1 : replicas > 1 && !isOnePerNode;
     const isRunning = live !== undefined && isServerOn(live, source) && live.replicas > 0;
-    if (hasSeveral(next) && !(isRunning && hasSeveral(live) && live.replicas >= next.replicas))
+    if (hasSeveral(next) && !next.isDiscarded && !(isRunning && hasSeveral(live) && live.replicas >= next.replicas))
       return [
         {
           subject: `replicas ${next.name}`,
@@ -34,6 +36,7 @@ export function secondServers(change: Change): readonly Finding[] {
       (user) =>
         user.name !== next.name &&
         user.replicas > 0 &&
+        !(user.isDiscarded && next.isDiscarded) &&
         isServerOn(user, source) &&
         (user.database?.location?.path ?? path) === path &&
         (isShared || canShareNode([user, next], change.situation)),
@@ -60,6 +63,8 @@ export interface HandOver {
   readonly waitsFor?: 'Stacks' | 'Cluster';
 }
 
+/** Such a volume name differs for each service. */
+const PER_SERVICE_TEMPLATE = /\{\{.*\.(Service\.|Task\.(ID|Name))/;
 /** An older agent does not report containers. This is six times Docker's default time to stop one. */
 const UNREPORTED_STOP_MS = 60_000;
 /** For this long after its service was removed, a container on a silent node may still write to a network volume. */
@@ -75,28 +80,24 @@ export function handOverOf(
   wave: readonly string[],
   nodesOf: (name: string) => readonly string[],
 ): HandOver {
-  const { situation, declared, future, observed } = change;
+  const { situation, declared, observed } = change;
   const stopFirst = new Set<string>();
   const [blockers, silences, exits]: [string[], string[], string[]] = [[], [], []];
   for (const next of declared) {
-    if (!wave.includes(next.name) || next.isJob || next.isDiscarded || (next.isGlobal && !next.database)) continue;
+    if (!wave.includes(next.name) || next.isJob || next.replicas === 0 || (next.isGlobal && !next.database)) continue;
+    const live = liveUserOf(next, change);
     for (const source of next.writes) {
-      if (liveUserOf(next, change)?.writes.includes(source) || /\{\{.*\.(Service\.|Task\.(ID|Name))/.test(source))
-        continue;
-      const writers = (liveServicesBySource(situation).get(source) ?? [])
-        .map(userOf)
-        .filter((user) => user.writes.includes(source));
-      const predecessors = writers.filter((user) => {
-        const successor = future.find(({ name }) => name === user.name);
-        if (user.isJob || user.isDiscarded || (user.isGlobal && !user.database)) return false;
-        return isServerOn(user, source)
-          ? !successor || !isServerOn(successor, source)
-          : !successor && !isDeclared(user, change);
-      });
-      for (const { name, stack, replicas } of predecessors) {
+      const isWriting = live !== undefined && live.replicas > 0 && live.writes.includes(source);
+      if (isWriting || PER_SERVICE_TEMPLATE.test(source) || (next.isDiscarded && !isServerOn(next, source))) continue;
+      const services = liveServicesBySource(situation).get(source) ?? [];
+      const writers = services.map(userOf).filter((user) => user.writes.includes(source));
+      const predecessors = services.filter((service) => isPredecessor(service, next, source, change)).map(userOf);
+      for (const { name, stack } of predecessors) {
         if (stack === observed.name) stopFirst.add(name);
-        else if (replicas > 0)
-          blockers.push(`${next.name} takes over ${source} once ${name} of stack ${stack} is removed`);
+        else
+          blockers.push(
+            `${next.name} takes over ${source} once ${name} of stack ${stack} has stopped using it; if that stack waits for this one, remove that service by hand`,
+          );
       }
       const isShared = isRemote(source, [next], situation);
       const targets = isShared ? [] : nodesOf(next.name);
@@ -126,6 +127,19 @@ export function handOverOf(
   const waitsFor = blockers.length > 0 ? 'Stacks' : silences.length > 0 && 'Cluster';
   const wait = blockers[0] ?? silences[0] ?? (stopFirst.size > 0 ? null : (exits[0] ?? null));
   return { stopFirst: wait === null ? [...stopFirst] : [], wait, ...(waitsFor && { waitsFor }) };
+}
+
+/** Whether a live service must be gone before `next` may write the source. */
+function isPredecessor(service: ServiceView, next: DataUser, source: string, change: Change): boolean {
+  const user = userOf(service);
+  if (user.name === next.name || user.isJob || !user.writes.includes(source)) return false;
+  const successor = change.future.find(({ name }) => name === user.name);
+  if (!isServerOn(user, source))
+    return !user.isDiscarded && !next.isDiscarded && !user.isGlobal && !successor && !isDeclared(user, change);
+  if (user.isDiscarded && (next.isDiscarded || !isServerOn(next, source))) return false;
+  if (!successor || !isServerOn(successor, source)) return true;
+  // skep starts a service again after a backup, restore or move, whatever its new files say.
+  return successor.replicas === 0 && (user.replicas > 0 || isStoppedBySkep(service, change.situation));
 }
 
 /** `future` omits the services without data. */

@@ -61,11 +61,22 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
   const isPinnedByGroup =
     groupNodes.length <= 1 &&
     group.members.some((member) => isPermanentlyPinned(member, liveServiceOf(member, change)));
-  if (isPinnedByGroup || isPermanentlyPinned(user, service)) {
+  // A renamed service stays where a move or a restore has pinned its predecessor.
+  const inheritsPin =
+    !service &&
+    nodes.length === 1 &&
+    !user.isJob &&
+    pinnedNodeFromConstraints(user) === null &&
+    copiesOfSources(change.copies, user.writes).some(
+      (copy) => isCurrent(copy) && copy.isPinned && !change.future.some(({ name }) => copy.users.includes(name)),
+    );
+  if (isPinnedByGroup || inheritsPin || isPermanentlyPinned(user, service)) {
     const hasNoData = locations.length === 0 && groupNodes.length === 0;
     const obstacle = homeObstacle(user, nodes, hasNoData, change);
     if (obstacle) return { findings: [...findings, obstacle], nodes: [] };
-    if (nodes[0] !== undefined) return { findings, nodes, home: nodes[0] };
+    // Docker chooses the first node, but not the next one after an operator has given the data up.
+    const home = nodes[0] ?? (locations.length > 0 ? chooseNode(group, change)?.hostname : undefined);
+    if (home !== undefined) return { findings, nodes: [home], home };
   }
   // A deployment starts no task of a scheduled job, or of a service without replicas.
   const startsNoTask =
@@ -123,7 +134,7 @@ function displacement(user: DataUser, change: Change): readonly Finding[] {
     {
       subject: `keep ${user.name} on ${displaced.to} and leave ${displaced.from}`,
       problem: describeDisplacement(user.name, displaced),
-      advice: `to return to that data, add node.hostname==${displaced.from[0]} under deploy.placement.constraints`,
+      advice: `to return to that data, add node.hostname==${displaced.from[0]} under deploy.placement.constraints of ${[...new Set(left.flatMap(({ users }) => users))].join(' and ')}`,
       copies: left,
       givesUp: true,
     },
@@ -190,7 +201,7 @@ function apart(user: DataUser, locations: readonly Location[], group: Group, cha
     {
       subject: `apart ${names} ${[...new Set(all.map(({ source }) => source))].sort()}`,
       problem: `${names.join(' and ')} would need volumes on different nodes (${places}), and would get an empty volume in place of one`,
-      advice: `to keep the data, bring the volumes to one node first${change.situation.desired.spec.spec.backups ? ' with skep move' : ''}, or leave out ${added.join(', ')}`,
+      advice: `to keep the data, bring the volumes to one node first, or leave out ${added.join(', ')}`,
     },
   ];
 }

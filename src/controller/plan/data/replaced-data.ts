@@ -1,5 +1,6 @@
 import { type DataUser, isServerOn } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
+import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import {
   type Copy,
   copiesOfSources,
@@ -9,7 +10,7 @@ import {
   isTemplate,
 } from '../../../model/data/volumes.ts';
 import { type Change, type Finding, liveUserOf } from './change.ts';
-import { hasLocally, holdsData } from './users.ts';
+import { hasLocally, holdsData, liveServicesBySource, nodeNamed } from './users.ts';
 
 /** A service never starts on empty, older or another service's data in place of guarded data. */
 
@@ -27,6 +28,43 @@ export function replacedData(change: Change): readonly Finding[] {
       live || own.length > 0 ? droppedBy(next, live, own, added, change) : predecessorsOf(next, added, guarded, change);
     return replaced.length > 0 ? findingOf(next, added, replaced, change) : olderData(next, added, change);
   });
+}
+
+/** A new name must not end the hold or the report of a service whose data is missing. */
+export function unresolvedPredecessors(change: Change): readonly Finding[] {
+  const { situation, declared, future, known } = change;
+  return declared.flatMap((next) =>
+    next.writes.flatMap((source) => {
+      if (next.isJob || next.isDiscarded || liveUserOf(next, change)?.writes.includes(source)) return [];
+      const leaving = (liveServicesBySource(situation).get(source) ?? []).filter(
+        ({ name }) => !future.some((user) => user.name === name),
+      );
+      return leaving.flatMap(({ name, displaced }): readonly Finding[] => {
+        const missing = known.find(
+          (copy) =>
+            copy.source === source &&
+            copy.users.includes(name) &&
+            isGuarded(copy) &&
+            copy.disk &&
+            (copy.mark === 'lost' || !nodeNamed(copy.disk.node, situation)),
+        );
+        if (!displaced && !missing) return [];
+        const state = displaced
+          ? describeDisplacement(name, displaced)
+          : `${missing && describeCopy(missing)} is missing`;
+        const start = missing
+          ? 'on an empty volume'
+          : `on ${displaced?.from.join(', ')}, without what ${name} has written since`;
+        return [
+          {
+            subject: `succeed ${next.name} ${name} ${source}`,
+            problem: `${state}, and its files would start ${next.name} ${start}`,
+            advice: `keep the name ${name} until you have restored or chosen its data`,
+          },
+        ];
+      });
+    }),
+  );
 }
 
 /** The copies that the service writes, or last wrote, and that it gets something else for. */
@@ -55,13 +93,18 @@ function predecessorsOf(
   guarded: readonly Copy[],
   change: Change,
 ): readonly Copy[] {
-  const empty = added.filter((source) => isEmpty(source, change));
+  // A volume that an operator gave up has older data.
+  const isReplaced = (source: string): boolean => {
+    const copies = copiesOfSources(change.copies, [source]);
+    return copies.length > 0 && !change.known.some((copy) => copy.source === source);
+  };
+  const empty = added.filter((source) => isEmpty(source, change) || isReplaced(source));
   const { location, product } = next.database ?? {};
   const isEmptyServer =
     product !== undefined && (location ? empty.includes(location.source) : next.writes.length === 0);
   if (empty.length === 0 && !isEmptyServer) return [];
   const keyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
-  return guarded.filter(({ source, users: [writer = ''], stack, image = '', database }) => {
+  return guarded.filter(({ source, users: [writer = ''], stack, image = '', database, releasedAt }) => {
     if (change.future.some((user) => holdsData(user) && user.writes.includes(source))) return false;
     // A service that keeps its name is compared with its own data.
     if (change.future.some(({ name }) => name === writer)) return false;
@@ -70,7 +113,9 @@ function predecessorsOf(
         keyOf(writer, stack) === keyOf(next.name, next.stack) &&
         empty.some((volume) => keyOf(volume, next.stack) === keyOf(source, stack))
       );
-    if (database) return isEmptyServer && database.product === product;
+    // Without a volume, it is a client unless it replaces the server in this commit.
+    if (database)
+      return isEmptyServer && database.product === product && (location !== null || releasedAt === undefined);
     return empty.length > 0 && nameAndTagOf(image).name === nameAndTagOf(next.image).name;
   });
 }

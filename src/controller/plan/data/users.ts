@@ -1,4 +1,5 @@
-import { type DataUser, declaredUserOf, normalizeSource, userOf } from '../../../model/data/data-users.ts';
+import { type DataUser, declaredUserOf, userOf } from '../../../model/data/data-users.ts';
+import { normalizeSource } from '../../../model/data/volumes.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';

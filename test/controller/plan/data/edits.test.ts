@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { MachineId } from '../../../../src/model/ids.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
 import { aDataCluster, type Files, HOME, mount, PGDATA, postgres } from './data-cluster.ts';
 
@@ -253,6 +254,11 @@ describe('a harmless edit', () => {
 
   it.each<[string, object, object, Partial<Files>?]>([
     ['a minor version', { db: postgres() }, { db: postgres('data', { image: 'postgres:17.6-trixie' }) }],
+    [
+      'a second mount of the data',
+      { db: postgres() },
+      { db: postgres('data', { volumes: [mount('data', PGDATA), mount('data')] }) },
+    ],
     ['a second database', { db: postgres() }, { db: postgres(), other: postgres('other') }],
     ['a sidecar with the label', { db: postgres() }, { db: postgres(), dump: sidecar }],
     ['another volume for a cache', { cache: cache('a') }, { cache: cache('b') }],
@@ -269,5 +275,71 @@ describe('a harmless edit', () => {
     expect(await cluster.commit(shop(after, more), 30)).toMatchObject(HEALTHY);
     const kinds = cluster.status().notices?.map(({ kind }) => kind) ?? [];
     expect(kinds.filter((kind) => !['NoHome', 'NotBackedUp'].includes(kind))).toEqual([]);
+  });
+});
+
+describe('one server writes at a time', () => {
+  it('also if the old one is scaled to zero in a later wave of the same commit', async () => {
+    const stack = { order: 'DependsOn' };
+    const cluster = await aDataCluster(shop({ db: postgres() }, { stack }));
+    const db = postgres('data', { deploy: { replicas: 0 }, depends_on: ['pg'] });
+    expect(await cluster.commit(shop({ db, pg: postgres() }, { stack }), 30)).toMatchObject(HEALTHY);
+    expect(cluster.mostWriters).toEqual({ shop_data: 1 });
+  });
+
+  it('also if the data of the second one may be discarded', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    const copy = postgres('data', labelled({ 'skep.data': 'discard' }));
+    expect(await cluster.commit(shop({ db: postgres(), copy }), 6)).toMatchObject(held('two servers'));
+  });
+
+  it('also while the one in the old stack is stopped for its backup', async () => {
+    const db = postgres('data', labelled({ 'skep.backup': 'stop' }));
+    const cluster = await aDataCluster(shop({ db }), { ...BACKUPS, deletionPolicy: 'Confirm' });
+    expect(await cluster.commit({ store: { services: { db }, ...KEPT } }, 80)).toMatchObject({ state: 'Waiting' });
+    expect(cluster.status().backups).toMatchObject([{ service: 'shop_db', state: 'Good' }]);
+    expect(cluster.mostWriters).toEqual({ shop_data: 1 });
+  });
+
+  it('and two stacks that wait for each other continue once the old service is removed by hand', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres(), web: { image: 'web:1' } }));
+    const files = {
+      data: { services: { db: postgres() }, ...KEPT },
+      ...shop({ web: { image: 'web:2' } }, { stack: { after: ['data'] } }),
+    };
+    expect(await cluster.commit(files, 8)).toMatchObject({
+      state: 'Waiting',
+      because: expect.stringContaining('by hand'),
+    });
+    await cluster.sim.acts.removeService(cluster.sim.cluster, 'shop_db');
+    await cluster.reconcile(25);
+    expect(cluster.status().stacks).toMatchObject([HEALTHY, HEALTHY]);
+    expect(cluster.mostWriters).toEqual({ shop_data: 1 });
+  });
+});
+
+describe('missing data', () => {
+  const onWorkers = (labels = {}) =>
+    postgres('data', labelled(labels, { placement: { constraints: ['node.role==worker'] } }));
+
+  it.each([[HOME], [{}]])(
+    'stays in the record when its machine vanishes, and holds a rename, with the labels %j',
+    async (labels) => {
+      const cluster = await aDataCluster(shop({ db: onWorkers(labels) }));
+      const node = cluster.nodeOf('shop_db');
+      await cluster.sim.acts.removeMachine(cluster.sim.cluster, node as MachineId);
+      await cluster.reconcile();
+      expect(cluster.status().volumes).toMatchObject([{ node, state: 'Unreachable' }]);
+      expect(await cluster.commit(shop({ pg: onWorkers(labels) }), 8)).toMatchObject(held('keep the name shop_db'));
+      expect(await cluster.confirm('shop', 30)).toMatchObject(HEALTHY);
+    },
+  );
+
+  it('holds the return to a volume that an operator gave up, also under another service name', async () => {
+    const before = shop({ web: app('old', labelled(HOME)) });
+    const cluster = await aDataCluster(before);
+    await cluster.commit(shop({ site: app('new', labelled(HOME)) }), 6);
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect(await cluster.commit(before, 6)).toMatchObject(held('instead of shop_new'));
   });
 });

@@ -226,6 +226,6 @@ describe('a stack service with skep.data: home', () => {
   it('moves to another node when its compose files name that node and an operator confirms', () => {
     const away: Case = { data: { ...on(W2), hasHome: true }, service: SETTLED, runsOn: null, disks: [] };
     expect(plan(away)).toMatchObject(HELD);
-    expect(confirmed(away)).toMatchObject({ ...DEPLOYED, kept: { constraints: [], labels: {} } });
+    expect(confirmed(away)).toMatchObject({ ...DEPLOYED, kept: { labels: { 'skep.home': W2 } } });
   });
 });
