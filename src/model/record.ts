@@ -11,7 +11,7 @@ import { jobRecordSchema } from './jobs/job.ts';
 import { durationsSchema } from './policy/durations.ts';
 import { poolSizeSchema } from './policy/pool-size.ts';
 import { recoverySchema } from './recovery.ts';
-import { restartSchema } from './restart.ts';
+import { restartSchema } from './restart-record.ts';
 import { stackRecordSchema } from './stack-record.ts';
 import { branded, flag, optional, type Stored } from './stored.ts';
 import { knownSecuritySchema } from './swarm/swarm-security.ts';

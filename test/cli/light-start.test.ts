@@ -29,7 +29,7 @@ describe('CLI startup', () => {
 
   it('starts the SSH login of skep exec before it loads dockerode', async () => {
     const loaded = new Set<string>();
-    for (const file of ['cli/swarm/open-cluster', 'tasks/log-in-early', 'providers/hosts/connector'])
+    for (const file of ['cli/swarm/open-cluster', 'operations/containers/log-in-early', 'providers/hosts/connector'])
       await loadedBy(fileURLToPath(new URL(`../../src/${file}.ts`, import.meta.url)), loaded);
     expect(loaded).not.toContain('dockerode');
   });
@@ -40,7 +40,7 @@ describe('CLI startup', () => {
       'main',
       'cli/run-exec',
       'cli/swarm/open-cluster',
-      'tasks/find-task',
+      'operations/containers/find-task',
       'providers/hosts/connector',
     ])
       await loadedBy(fileURLToPath(new URL(`../../src/${file}.ts`, import.meta.url)), loaded);

@@ -8,7 +8,7 @@ import { isSimulated } from '../../src/model/provider-traits.ts';
 const source = fileURLToPath(new URL('../../src', import.meta.url));
 
 /** Where a provider is chosen, and where its part of a spec is written. In the Docker API, `local` is a volume driver. */
-const MAY_COMPARE = /^(main|launcher|model\/cluster-spec|providers\/swarm)\//;
+const MAY_COMPARE = /^(main|install\/aws|model\/cluster-spec|providers\/swarm)\//;
 
 it('no code compares provider names: differences are expressed as traits', () => {
   const kind = `['"](?:${PROVIDER_KINDS.join('|')})['"]`;

@@ -1,7 +1,7 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { Hold } from '../../model/hold.ts';
 import type { Machine } from '../../model/observed.ts';
-import type { Restart } from '../../model/restart.ts';
+import type { Restart } from '../../model/restart-record.ts';
 import { describeLeaving } from '../../model/swarm/leaving.ts';
 import { intentOf, isAvailable, isJoining, isLeaving, type Node } from './nodes.ts';
 import type { Situation } from './situation.ts';

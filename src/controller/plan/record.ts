@@ -11,7 +11,7 @@ import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import { labelKeys } from '../../model/read-record.ts';
 import type { Applied, ClusterRecord, Intent, Rebalance, Rollout, ServiceRestart } from '../../model/record.ts';
 import { isRecoveryStarted } from '../../model/recovery.ts';
-import type { Restart } from '../../model/restart.ts';
+import type { Restart } from '../../model/restart-record.ts';
 import { isRetryCurrent } from '../../model/retry.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import { OBSERVATION_ONLY_REASON, type Step } from '../../model/step.ts';

@@ -133,9 +133,11 @@ describe('the swarm checks of skep doctor', () => {
     });
   });
 
-  it('do not pin a service whose tasks have data on several servers', () => {
+  it('report a service whose tasks have data on several servers, and do not pin it', () => {
     const services = [aService('cache', { id: 'api0', replicas: 2, localData: ['data'], labels: NO_BACKUP })];
-    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, services } }))).toEqual([]);
+    expect(wrongIn(aSwarmInspection({ swarm: { ...well.swarm, services } }))).toMatchObject([
+      { level: 'warning', saw: expect.stringContaining('separate data on w1 (cache) and w2 (cache)') },
+    ]);
   });
 
   it('list volumes without a backup, unless an unreadable spec may configure a repository for them', () => {

@@ -24,8 +24,8 @@ export interface Row {
 export function checkRow({ at, look, declared, never, steps, held, waits }: Row): void {
   const planOf = (world: Situation) => planCluster(declared ?? at.declared, seen(world, look), FACTS);
   // An earlier pass has recorded where the volumes of its services are.
-  const volumes = planOf(at).batch.find((step) => step.kind === 'write-record')?.next.volumes;
-  const plan = planOf(volumes ? withRecord(at, { volumes }) : at);
+  const { data, volumes, disks } = planOf(at).batch.find((step) => step.kind === 'write-record')?.next ?? {};
+  const plan = planOf(data ? withRecord(at, { data, ...(volumes && { volumes }), ...(disks && { disks }) }) : at);
   const kinds = plan.batch.map((s) => s.kind);
   if (never) expect(kinds).not.toContain(never);
   if (steps) expect(kinds).toEqual(steps);

@@ -3,7 +3,7 @@ import type { HealthMarker } from '../../../model/health-marker.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { EngineView, Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';
-import type { Restart } from '../../../model/restart.ts';
+import type { Restart } from '../../../model/restart-record.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isBeingUpgraded, isJoining, type Node } from '../nodes.ts';
 import { type Situation, SLOW_RECHECK_MS } from '../situation.ts';

@@ -2,7 +2,7 @@ import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Rollout } from '../../../model/record.ts';
-import type { Restart } from '../../../model/restart.ts';
+import type { Restart } from '../../../model/restart-record.ts';
 import type { CheckedNode } from '../healing/circuit-breaker.ts';
 import { type LeavingNode, manualAvailabilityHold, type Retiring } from '../leaving-nodes.ts';
 import { isAdmitted, type Node } from '../nodes.ts';

@@ -11,7 +11,7 @@ import type { HostCondition } from '../../../../src/model/hosts/host-conditions.
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Machine, Observed } from '../../../../src/model/observed.ts';
 import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
-import type { Restart } from '../../../../src/model/restart.ts';
+import type { Restart } from '../../../../src/model/restart-record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import { createCliHarness } from '../../../cli/support/cli-context.ts';
