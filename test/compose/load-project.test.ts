@@ -110,6 +110,20 @@ services:
     ['a cycle of extends', { 'compose.yaml': 'services: {a: {extends: b}, b: {extends: a}}' }, /cycle/],
     ['a remote include', { 'compose.yaml': 'include: ["oci://example.com/app"]' }, /network/],
     ['an unquoted date', { 'compose.yaml': 'services: {a: {image: a, environment: {A: 2020-01-01}}}' }, /quote it/],
+    [
+      'too many services',
+      {
+        'compose.yaml': {
+          services: Object.fromEntries(Array.from({ length: 201 }, (_, i) => [`s${i}`, { image: 'a' }])),
+        },
+      },
+      /more than 200 services/,
+    ],
+    [
+      'a long list',
+      { 'compose.yaml': { services: { a: { image: 'a', ports: Array(1001).fill('x') } } } },
+      /more than 1000 items/,
+    ],
     ['an empty file', { 'compose.yaml': '' }, /no services/],
   ])('refuses %s', (_, files, message) => {
     expect(projectOf(files).errors.join('\n')).toMatch(message);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../src/base/run-program.ts';
+import { type RunProgram, runProgram } from '../../src/base/run-program.ts';
 import { createRenderer } from '../../src/compose/render.ts';
 import { fileToDeploy } from '../../src/compose/stack-file.ts';
 import { encodeRelease } from '../../src/controller/stacks/saved-release.ts';
@@ -52,11 +52,11 @@ async function put(directory: string, files: Readonly<Record<string, string>>): 
   }
 }
 
-async function specsWith(files: Readonly<Record<string, string>> = {}, given?: string) {
+async function specsWith(files: Readonly<Record<string, string>> = {}, given?: string, run: RunProgram = runProgram) {
   const specs = given ?? (await mkdtemp(join(tmpdir(), 'skep-')));
   if (!given) onTestFinished(() => removeFolder(specs));
   await put(specs, { ...FILES, ...files });
-  const renderer = createRenderer(specs, runProgram, async () => Buffer.from('A=decrypted'));
+  const renderer = createRenderer(specs, run, async () => Buffer.from('A=decrypted'));
   async function render() {
     const [stack] = stacksSchema.parse([ENTRY]);
     const result =
@@ -98,6 +98,19 @@ describe('a stack with format: Compose', () => {
     const release = gunzipSync(Buffer.from(encodeRelease('shop', rendered), 'base64')).toString();
     expect(deployed + release + rendered.notices.join()).not.toContain('hunter2');
     expect([...(rendered.generated?.values() ?? [])].map(String).sort()).toEqual(['hunter2', 'token=hunter2']);
+  });
+
+  it.each([
+    'services.web.cap_add array items[0,1] must be unique',
+    "cannot parse 'HealthCheck.Retries', -1 overflows uint",
+  ])('fails if docker rejects the translation without naming a service: %s', async (stderr) => {
+    const { render } = await specsWith({}, undefined, async () => ({
+      code: 1,
+      stdout: Buffer.alloc(0),
+      stderr,
+      stderrSummary: stderr,
+    }));
+    await expect(render()).rejects.toThrow(stderr);
   });
 
   it('decrypts an env_file', async () => {

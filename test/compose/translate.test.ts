@@ -70,6 +70,7 @@ describe('the translation of a Compose project', () => {
     [{ security_opt: ['no-new-privileges:true'] }, 'no-new-privileges'],
     [{ labels: ['traefik.enable=true'] }, 'deploy.labels'],
     [{ network_mode: 'host' }, 'network_mode'],
+    [{ network_mode: 'bridge' }, 'default network'],
     [{ restart: 'no' }, 'drain'],
     [{ volumes: ['/var/run/docker.sock:/var/run/docker.sock'] }, 'only the node'],
     [{ environment: { URL: 'https://shop.example.com' }, healthcheck: { test: 'curl $$URL/up' } }, 'public name'],

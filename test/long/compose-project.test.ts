@@ -14,7 +14,8 @@ import { removeFolder } from '../support/remove-folder.ts';
 
 /**
  * One project runs under `docker compose up` on a node, follows docs/guides/from-compose.md, and must look the same to its
- * processes under skep. `SKEP_TEST_NODES=20.10` runs this on the oldest Docker.
+ * processes under skep. `SKEP_TEST_NODES=20.10` runs this on the oldest Docker. `user` is not
+ * compared, because a node container without CAP_SYS_PTRACE cannot start a container as another user.
  */
 
 const path = (name: string): string => fileURLToPath(new URL(`../../${name}`, import.meta.url));
@@ -30,7 +31,7 @@ const PROBE = `#!/bin/sh
   busybox df -k /dev/shm /scratch | busybox awk '{ print $2, $6 }'
   cp() { cat $1 >$2; }; cp /www/sub/run.sh /scratch/run.sh; busybox chmod +x /scratch/run.sh; /scratch/run.sh; /www/sub/run.sh
   busybox touch /root-is-writable 2>/dev/null && echo writable
-  for name in db shop-database mysql; do echo "$name: $(wget -qO- http://$name:8080/)"; done
+  for name in db shop-database mysql cache-host; do echo "$name: $(wget -qO- http://$name:8080/)"; done
   echo "migrated: $(cat /uploads/migrated)"
   echo done
 } >/scratch/seen 2>&1
@@ -50,12 +51,13 @@ const COMPOSE = {
       command: ['sh', '-c', 'sleep 8; serve 8080 rows'],
       healthcheck: { test: 'wget -qO- http://db:8080/', interval: '1s', retries: 2, start_period: '${START:-0s}' },
     },
+    cache: { image, hostname: 'cache-host' },
     migrate: {
       ...{ image, volumes: ['uploads:/uploads'], depends_on: { db: { condition: 'service_healthy' } } },
       command: ['sh', '-c', 'wget -qO /uploads/migrated http://db:8080/ && echo run >>/uploads/runs'],
     },
     web: {
-      ...{ image, entrypoint: [], command: '/probe.sh "two words" $$HOME', user: '0:50', working_dir: '/tmp' },
+      ...{ image, entrypoint: [], command: '/probe.sh "two words" $$HOME', working_dir: '/tmp' },
       environment: {
         APP_NESTED: '${NONE:-${TOKEN}}',
         APP_TEMPLATE: '{{.Task.Slot}}',
@@ -66,7 +68,7 @@ const COMPOSE = {
       ...{ sysctls: { 'net.core.somaxconn': 777 }, extra_hosts: ['legacy=192.0.2.1'], links: ['db:mysql'] },
       ...{ tmpfs: ['/scratch:exec,size=2m,mode=1777'], secrets: ['token'], configs: ['settings'] },
       volumes: ['./probe.sh:/probe.sh:ro', './app.conf:/app.conf:ro', './site:/www:ro', 'uploads:/uploads'],
-      depends_on: { migrate: { condition: 'service_completed_successfully' } },
+      depends_on: { cache: { condition: 'service_started' }, migrate: { condition: 'service_completed_successfully' } },
     },
   },
   volumes: { uploads: null },
@@ -93,7 +95,10 @@ async function put(files: Readonly<Record<string, string | object>>): Promise<vo
 }
 const override = (db: object = {}, rest: object = {}, web: object = {}) =>
   put({
-    'compose.skep.yaml': { services: { db: { ...DNSRR, ...db }, migrate: DNSRR, web: { ...DNSRR, ...web } }, ...rest },
+    'compose.skep.yaml': {
+      services: { db: { ...DNSRR, ...db }, cache: DNSRR, migrate: DNSRR, web: { ...DNSRR, ...web } },
+      ...rest,
+    },
   });
 
 async function skep(...args: string[]) {

@@ -61,8 +61,11 @@ export function readDocument(
   { advice, unset }: VariableUse,
 ): ComposeDocument {
   const { errors } = reader;
+  /** A value whose variable is missing is invalid too, which need not be reported again. */
+  const refused = new Set<string>();
   const refuse = (node: SourceNode, message: string): string => {
     errors.add(`${node.location}: ${message}`);
+    refused.add(node.location);
     return '';
   };
   const interpolated = (node: SourceNode): unknown =>
@@ -81,18 +84,15 @@ export function readDocument(
 
   /** Reports every invalid part, and returns the rest, so that one run finds all errors and all files. */
   function validate<T>(schema: z.ZodType<T>, node: SourceNode, subject: string): T | undefined {
-    const errorCount = errors.size;
     let value = interpolated(node);
-    // A variable that was reported as missing would make its value invalid too.
-    const isQuiet = (location: string) =>
-      errors.size > errorCount && [...errors].some((e) => e.startsWith(`${location}: `));
     for (let round = 0; round < MAX_VALIDATION_ROUNDS && value !== undefined; round += 1) {
       const { data, error } = schema.safeParse(value);
       if (!error) return data;
-      for (const { path: at, message } of error.issues.toReversed()) {
+      for (const { path: at, message } of error.issues) {
         const location = locateIn([node], at) ?? node.location;
         const field = at.filter((key) => typeof key === 'string').join('.');
-        if (!isQuiet(location)) errors.add(`${location}: ${[subject, field].filter(Boolean).join(': ')} ${message}`);
+        if (!refused.has(location))
+          errors.add(`${location}: ${[subject, field].filter(Boolean).join(': ')} ${message}`);
       }
       const parts = new Map(error.issues.map(({ path: at }) => [String(partOf(value, at)), partOf(value, at)]));
       value = [...parts.values()].reduceRight(without, value);

@@ -48,7 +48,17 @@ export const oneOf = <const T extends readonly string[]>(...values: T) =>
 /** For a key that never reaches Docker. */
 export const anything = z.unknown();
 
-export const listOf = <T extends z.ZodType>(item: T) => z.array(item, 'must be a list');
+const MAX_LIST_ITEMS = 1_000;
+
+export const listOf = <T extends z.ZodType>(item: T) =>
+  from(
+    (value) => {
+      if (Array.isArray(value) && value.length > MAX_LIST_ITEMS)
+        throw new SyntaxError(`has more than ${MAX_LIST_ITEMS} items`);
+      return value;
+    },
+    z.array(item, 'must be a list'),
+  );
 export const mapOf = <T extends z.ZodType>(value: T) => z.record(z.string(), value, 'must be a mapping');
 export const texts = listOf(text);
 export const textOrTexts = short((value) => [value], texts);

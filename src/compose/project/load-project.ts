@@ -10,6 +10,10 @@ import { locateIn } from './source.ts';
 
 export type ProjectDeclaration = Pick<StackDeclaration, 'name' | 'compose' | 'env' | 'profiles' | 'data'>;
 
+/** The translation compares each service and mount with all others. */
+const MAX_SERVICES = 200;
+const MAX_MOUNTS = 2_000;
+
 type Items<T> = ReadonlyMap<string, Item<T>>;
 
 export interface Project {
@@ -61,7 +65,13 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
       },
     ]) => own.length === 0 || enabled.includes('*') || own.some((profile) => enabled.includes(profile)),
   );
-  const services = active.map(([key, item]) => {
+  const mountCount = active.reduce((sum, [, { value }]) => sum + (value.volumes?.length ?? 0), 0);
+  const isTooLarge = active.length > MAX_SERVICES || mountCount > MAX_MOUNTS;
+  if (isTooLarge)
+    reader.errors.add(
+      `${compose[0]}:1:1: the project has more than ${MAX_SERVICES} services or ${MAX_MOUNTS} mounts: split it`,
+    );
+  const services = (isTooLarge ? [] : active).map(([key, item]) => {
     const value = withFileValues(item, scope.values, reader, (field) => locate(['services', key, field]));
     return [key, { ...item, value }] as const;
   });

@@ -124,7 +124,13 @@ const envFiles = short(
 const SERVICE_FIELDS = {
   ...{ image: text, command, entrypoint: command, working_dir: text, user: text, hostname: text },
   ...{ init: flag, tty: flag, stdin_open: flag, read_only: flag, stop_signal: text, stop_grace_period: milliseconds },
-  ...{ cap_add: texts, cap_drop: texts, sysctls: assignments, dns: textOrTexts, dns_search: textOrTexts },
+  ...{
+    cap_add: texts,
+    cap_drop: texts,
+    sysctls: assignments,
+    dns: textOrTexts.transform((servers) => servers.filter(Boolean)),
+    dns_search: textOrTexts,
+  },
   ulimits: mapOf(short((limit) => ({ soft: limit, hard: limit }), fields({ soft: integer, hard: integer }))),
   logging: fields({ driver: text, options: mapOf(text.nullable()) }),
   ...{ isolation: text, credential_spec: fields({ config: text, file: text, registry: text }) },

@@ -54,7 +54,7 @@ export async function dryRunErrors(
   return errors;
 }
 
-const SCHEMA_ERROR = /^((?:services|networks|volumes|configs|secrets)\.\S+) .+$|^.*(?:error\(s\) decoding|yaml: ).*$/m;
+const SCHEMA_ERROR = /^((?:services|networks|volumes|configs|secrets)\.\S+) .+$|^(?:cannot parse '|\* |yaml: ).+$/m;
 const SERVICE_ERROR = /^(?:service|invalid image reference for service) ([^\s:]+): (.+)$/m;
 
 /** Maps the CLI's error message to a location within the service. */

@@ -14,7 +14,7 @@ export type FileReferences = Readonly<Record<Kind, object[]>>;
 const MAX_FILES_PER_DIRECTORY = 100;
 const MAX_CONTENT_BYTES = 5 * 1024 * 1024;
 const MAX_DIRECTORY_DEPTH = 16;
-const SKIPPED_NAME = /^(\.git.*|\.DS_Store|__pycache__)$/;
+const SKIPPED_NAME = /^(\.git.*|\.skep-copied\.json|\.DS_Store|__pycache__)$/;
 /** Docker refuses an empty config, but not a template that expands to nothing. */
 const EMPTY_TEMPLATE = Buffer.from('{{/**/}}');
 
@@ -127,7 +127,8 @@ export function bindContent(
     const fileTarget = posix.join(target, relative(source, path).split(sep).join('/'));
     if (nested.some((other) => isWithin(other, fileTarget))) continue;
     const found = reader.entry(path);
-    const isSecret = found.kind === 'file' && (isSopsEncrypted(found.bytes) || hasPrivateKey(found.bytes));
+    const isSecret =
+      found.kind === 'file' && (path.endsWith('.env') || isSopsEncrypted(found.bytes) || hasPrivateKey(found.bytes));
     const bytes = reader.file(path, isSecret ? 'secret' : 'content', locate('volumes', target));
     if (bytes === null) continue;
     if (found.kind === 'file' && found.isExecutable && !isProgram(bytes) && /\.(sh|bash|py)$/.test(path))

@@ -56,7 +56,9 @@ export const SERVICE_KEYS: Readonly<Record<ServiceKey, KeyRule>> = {
   healthcheck: translated('See [health checks](#health-checks)'),
   ports: translated('See [ports](#ports)'),
   networks: translated('Each becomes an overlay network'),
-  network_mode: translated('`host` is the network of the node on which the task runs. Other modes are refused'),
+  network_mode: translated(
+    '`host` is the network of the node on which the task runs, and `bridge` becomes the default network, both with a warning. Other modes are refused',
+  ),
   build: translated(
     'skep builds nothing. With `image`, it warns and pulls that image. Without, the service is refused',
   ),
@@ -75,7 +77,7 @@ export const SERVICE_KEYS: Readonly<Record<ServiceKey, KeyRule>> = {
   ...{ mem_swappiness: TUNING, memswap_limit: TUNING, oom_kill_disable: TUNING, oom_score_adj: TUNING },
   ...{ storage_opt: TUNING, cgroup_parent: TUNING, dns_opt: TUNING, domainname: TUNING, annotations: TUNING },
   ...{ expose: DROPPED, attach: DROPPED, develop: DROPPED },
-  ...{ privileged: refused(HOST_ACCESS), pid: refused(HOST_ACCESS), ipc: refused(HOST_ACCESS, 'private') },
+  ...{ privileged: refused(HOST_ACCESS), pid: refused(HOST_ACCESS), ipc: refused(HOST_ACCESS, 'private', 'shareable') },
   ...{ uts: refused(HOST_ACCESS), userns_mode: refused(HOST_ACCESS), cgroup: refused(HOST_ACCESS, 'private') },
   ...{ cpu_rt_period: refused(HOST_ACCESS, 0), cpu_rt_runtime: refused(HOST_ACCESS, 0) },
   ...{ devices: DEVICE, device_cgroup_rules: DEVICE, gpus: DEVICE, mac_address: ADDRESS },

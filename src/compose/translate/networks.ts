@@ -14,8 +14,10 @@ import {
 
 const HOST_NETWORK = 'skep-host';
 
+const isBridge = (mode: string): boolean => mode === 'bridge' || mode === 'default';
+
 const attachmentsOf = ({ networks = {}, network_mode: mode }: Service): NonNullable<Service['networks']> =>
-  mode ? {} : Object.keys(networks).length > 0 ? networks : { default: {} };
+  mode && !isBridge(mode) ? {} : Object.keys(networks).length > 0 ? networks : { default: {} };
 
 /** A link is `SERVICE` or `SERVICE:ALIAS`. */
 export const linksOf = ({ links = [] }: Service): readonly (readonly [service: string, alias: string])[] =>
@@ -43,10 +45,15 @@ export function networksOf(context: ServiceContext): Readonly<Record<string, obj
     translation.sections.networks.set(HOST_NETWORK, { name: 'host', external: true });
     return { [HOST_NETWORK]: null };
   }
-  if (mode)
+  if (mode && isBridge(mode))
+    warn(
+      'network_mode',
+      "instead of Docker's bridge, it joins the stack's default network, where the other services reach it",
+    );
+  else if (mode)
     refuse(
       'network_mode',
-      `Swarm supports only network_mode host: use a network, with internal: true if need be${resetAdvice('network_mode')}`,
+      `Swarm has no such network_mode: use a network, with internal: true if need be${resetAdvice('network_mode')}`,
     );
   const attachments = Object.entries(attachmentsOf(service)).map(([network, attachment]) => {
     applyRules(NESTED_KEYS["A service's network"], attachment, context, `networks.${network}.`);
@@ -86,8 +93,7 @@ function declareNetwork(key: string, translation: Translation): void {
   for (const config of ipam?.config ?? [])
     applyRules(NESTED_KEYS["A network's `ipam.config`"], config, subject, 'ipam.config.');
   if (network.enable_ipv4 === false) subject.refuse('enable_ipv4', 'an overlay network needs IPv4');
-  const isBridge = driver === 'bridge';
-  if (isBridge && Object.keys(options).length > 0)
+  if (isBridge(driver) && Object.keys(options).length > 0)
     subject.warn('driver_opts', 'the options of a bridge are ignored, because the network becomes an overlay');
   const subnets = (ipam?.config ?? []).flatMap(({ subnet }) => (subnet ? { subnet } : []));
   // An overlay network cannot be created with an IPv6 subnet unless IPv6 is enabled, which a stack cannot do.
@@ -97,7 +103,7 @@ function declareNetwork(key: string, translation: Translation): void {
     key,
     compact({
       ...{ name, internal, attachable, labels: labelsOf(labels) },
-      ...(!isBridge && { driver, driver_opts: options }),
+      ...(!isBridge(driver) && { driver, driver_opts: options }),
       ipam: compact({ driver: ipam?.driver === 'default' ? undefined : ipam?.driver, config }),
     }),
   );

@@ -30,7 +30,12 @@ const KNOWN_ERRORS: readonly (readonly [pattern: RegExp, meaning: string, nextSt
     'check the host and port, and that the other service is running',
   ],
   [
-    /permission denied|EACCES|read-only file system/i,
+    /read-only file system|EROFS/i,
+    'it writes to a read-only file or directory',
+    "configs and a Compose project's own files are read-only: mount a volume there, or list the directory under the stack's data",
+  ],
+  [
+    /permission denied|EACCES/i,
     'it lacks permission for a file or port',
     'check the owner and mode of its volumes against the user that it runs as',
   ],

@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { badInput } from '../../base/exit.ts';
-import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
+import { diskEntries, type Entry, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
 import { createReader } from '../../compose/project/reader.ts';
 import { readProject } from '../../compose/read-project.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
@@ -57,7 +57,7 @@ export async function locateProject(
     const path = request.envFile
       ? resolve(source, request.envFile)
       : join(dirname(files[0] ?? join(source, '.')), '.env');
-    return request.envFile || readSource(path).kind !== 'missing' ? path : null;
+    return request.envFile || isEnvFile(readSource(path)) ? path : null;
   };
   const inPlaceStack = isInPlace ? stacks.find((stack) => dirname(pathsOf(stack)[0] ?? '') === source) : undefined;
   const name = request.name ?? inPlaceStack?.name ?? projectNameOf(found, envOf(found), source, readSource);
@@ -83,10 +83,13 @@ export async function locateProject(
   const override = join(dirname(chosen[0]), SWARM_OVERRIDE_FILE);
   const compose = [...new Set(chosen.filter((path) => path !== override || path === chosen[0]))];
   if (read(override).kind === 'file' && !compose.includes(override)) compose.push(override);
-  const defaultEnv = [join(dirname(chosen[0]), '.env')].find((path) => read(path).kind !== 'missing') ?? null;
+  const defaultEnv = [join(dirname(chosen[0]), '.env')].find((path) => isEnvFile(read(path))) ?? null;
   const env = request.envFile ? inHome(resolve(source, request.envFile)) : (listedEnv ?? defaultEnv);
   return { name, source, home, manifest, existing, compose, env, read };
 }
+
+/** A directory named `.env` is a Python environment. */
+const isEnvFile = ({ kind }: Entry): boolean => kind === 'file' || kind === 'refused';
 
 function discoverFiles(directory: string, envFile: string | undefined, read: ReadEntry): readonly string[] {
   const dialect = { inherited: () => undefined, earlier: {} };
