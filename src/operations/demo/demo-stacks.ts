@@ -10,6 +10,7 @@ export interface DemoStack {
 const WEB = `services:
   web:
     image: nginx:alpine
+    restart: always
     deploy:
       replicas: 4 # change this number, save, and watch
       endpoint_mode: dnsrr # also works where the kernel has no IPVS
@@ -29,11 +30,13 @@ export const SIMULATED_STACKS: readonly DemoStack[] = [
     compose: `services:
   web:
     image: nginx:alpine
+    restart: always
     ports: ["80:80"]
     deploy:
       replicas: 4 # change this number, save, and watch
   db:
     image: postgres:17
+    restart: always
     volumes: [db:/var/lib/postgresql/data]
     deploy:
       labels:
