@@ -1,7 +1,7 @@
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { usageOf } from '../../model/record-size.ts';
-import type { Notice } from './notices.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 
 /** Leaves room for a few dozen services, and for the state of a deployment or a restore. */
 const NOTICE_PERCENT = 80;
@@ -10,7 +10,7 @@ const NOTICE_PERCENT = 80;
 const usages = new WeakMap<ClusterRecord, number>();
 
 /** Once a write of the record fails, skep can start no deployment, backup or repair. */
-export function recordSizeNotices(record: ClusterRecord | null): Notice[] {
+export function recordSizeNotices(record: ClusterRecord | null): NonNullable<ClusterStatus['notices']> {
   const store = record && traitsOf(record.spec).recordStore;
   if (!store) return [];
   const usage = usages.get(record) ?? usageOf(JSON.stringify(record), store);
