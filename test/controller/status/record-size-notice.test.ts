@@ -7,7 +7,7 @@ import { aLargeRecord } from '../../support/planner/large-record.ts';
 
 describe.each([
   ['aws', TABLE_ITEM, 800],
-  ['hosts', SWARM_CONFIG, 800],
+  ['hosts', SWARM_CONFIG, 680],
 ] as const)('the size of a record on %s', (provider, store, nearlyFull) => {
   const { spec, ...rest } = aSpec();
   const recordWith = (services: number) => aLargeRecord(services, { spec: { ...rest, spec: { ...spec, provider } } });

@@ -38,7 +38,15 @@ export function aLargeRecord(services: number, more: Partial<ClusterRecord> = {}
     };
   };
   const entries = stacks.map((stack, i) => [`${stack}_db`, withinBudget(anEntry(stack, `w${i % 7}`), services)]);
+  const copyOf = (stack: string, i: number) => ({
+    ...{ disk: i % 7, users: [`${stack}_db`], stack, image: 'postgres:17', isPinned: true, backup: 'postgres' },
+    database: { product: 'PostgreSQL', major: [17], libc: 'glibc', path: '.' },
+  });
   return aRecord({
+    data: {
+      disks: range(7).map((i) => ({ node: `w${i}`, nodeId: sha256(`node ${i}`).slice(0, 25) })),
+      volumes: Object.fromEntries(stacks.map((stack, i) => [`${stack}_data`, [copyOf(stack, i)]])),
+    } as NonNullable<ClusterRecord['data']>,
     deployments: Object.fromEntries(stacks.map((stack) => [stack, deploymentOf(stack)])),
     backups: { services: Object.fromEntries(entries) },
     ...more,
