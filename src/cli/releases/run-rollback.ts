@@ -3,6 +3,7 @@ import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { limitedTo, risksOf } from '../../model/rollback-risks.ts';
+import { unpassedCheckOf } from '../../model/sites/http-check.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
 import { acceptsScopedRequests, describeOlderController } from '../../model/status/scoped-requests.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
@@ -155,7 +156,9 @@ async function follow(
     }
     if (id !== null && handled?.refusal) throw new CliError(printable(`${name} was not changed: ${handled.refusal}`));
     const isComplete = isCancel ? !rollback && state === 'Healthy' : rollback?.isComplete;
-    if (isComplete && !file.status.staleSince) return { file, stack };
+    const check = isComplete ? unpassedCheckOf(file.status.httpChecks, [stack]) : undefined;
+    if (check?.hasFailed) throw new CliError(printable(`The services of ${name} are running, but ${check.message}`));
+    if (isComplete && !file.status.staleSince && !check) return { file, stack };
     // While the stack waits for the swarm or for a backup, its status says nothing about the rollback.
     const hasStarted = lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy?.at;
     if (!isCancel && !rollback && hasStarted && state !== 'Waiting')
@@ -163,8 +166,10 @@ async function follow(
     if (!isCancel && !rollback) continue;
     if (state === 'Held' || state === 'Failed' || (isCancel && (state === 'RolledBack' || rollback)))
       throw new CliError(printable(`${name} is ${state}: ${because}`));
-    if (because !== lastProgress) printStderr(context, `${timeOfDay(clock.now())} ${printable(`${name}  ${because}`)}`);
-    lastProgress = because;
+    const progress = check?.message ?? because;
+    if (progress !== lastProgress)
+      printStderr(context, `${timeOfDay(clock.now())} ${printable(`${name}  ${progress}`)}`);
+    lastProgress = progress;
   }
   const waited = signal.aborted ? 'yet' : `after ${describeDuration(timeoutMs)}`;
   const subject = `The ${isCancel ? 'deployment' : 'rollback'} of ${chosen.name}`;
