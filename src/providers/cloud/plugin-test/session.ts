@@ -15,7 +15,7 @@ const PAUSE_MS = 2_000;
 /** Maximum attempts for a request with an inconclusive response, such as an HTTP 500 from the cloud. */
 const MAX_ATTEMPTS = 3;
 
-/** The plugin violates docs/guides/clouds.md. */
+/** The plugin violates docs/reference/cloud-plugins.md. */
 export class CheckFailed extends Error {}
 /** The check cannot determine whether the plugin conforms. */
 export class CheckSkipped extends Error {}

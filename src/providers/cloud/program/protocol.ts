@@ -3,7 +3,7 @@ import { DESTINATION } from '../../../model/cluster-spec/ssh-destination.ts';
 import type { Cost } from '../../../model/prices.ts';
 
 /**
- * The protocol between skep and a cloud provider plugin: see docs/guides/clouds.md. Both sides ignore unknown fields. A
+ * The protocol between skep and a cloud provider plugin: see docs/reference/cloud-plugins.md. Both sides ignore unknown fields. A
  * missing field means "unknown", never 0 or none.
  */
 

@@ -29,7 +29,7 @@ interface RunOptions {
   readonly clock: Clock;
   /** Called with all of the plugin's output. */
   readonly hear?: (text: string) => void;
-  /** The timeout in ms. Defaults to the one in docs/guides/clouds.md. */
+  /** The timeout in ms. Defaults to the one in docs/reference/cloud-plugins.md. */
   readonly limitMs?: number | undefined;
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs?: number | undefined;
