@@ -3,7 +3,7 @@ import { time } from './time.ts';
 
 const flag = (description: string) => z.literal(true).optional().describe(description);
 
-export const serviceStepsSchema = z.array(
+const serviceStepsSchema = z.array(
   z.strictObject({
     service: z.string().describe('The Docker service name'),
     action: z.enum(['update', 'create', 'remove', 'run']).describe('What would happen to it; `run` is for a job'),
