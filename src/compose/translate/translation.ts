@@ -66,7 +66,7 @@ export function applyRules(
 
 export const resetAdvice = (key: string): string => ` (an override file removes it with "${key}: !reset null")`;
 
-export const isEmpty = (value: unknown): boolean =>
+const isEmpty = (value: unknown): boolean =>
   typeof value === 'object'
     ? Object.keys(value ?? {}).length === 0
     : value === undefined || value === false || value === '';
