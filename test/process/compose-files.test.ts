@@ -28,6 +28,11 @@ async function servicesBy(run: RunProgram, folder: string, compose: readonly str
   const services = stackServices({ file }, step).map(({ labels: { 'skep.deployed': _, ...labels }, ...rest }) => ({
     ...rest,
     labels,
+    // The client sorts the mounts when it merges files.
+    container: {
+      ...rest.container,
+      Mounts: rest.container?.Mounts.toSorted((a, b) => a.Target.localeCompare(b.Target)),
+    },
   }));
   return services.sort((a, b) => (a.name < b.name ? -1 : 1));
 }

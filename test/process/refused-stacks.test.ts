@@ -193,6 +193,6 @@ describe('a compose file that Docker would reject partway through a deployment',
   it('is reported with the line even for a schema error, or when the error comes from an anchor or another file', async () => {
     const text = `x-base: &base\n  image: web\n  ports:\n    - "80:80/http"\nservices:\n  web:\n    <<: *base\n`;
     expect(await problemOf(text)).toContain('shop.yaml:4: services.web.ports.0');
-    expect(await problemOf('services:\n  web:\n    image: web\n    platform: linux\n')).toContain('shop.yaml:4: ');
+    expect(await problemOf('services:\n  web:\n    image: web\n    platform: linux\n')).toContain('shop.yaml:4:5: ');
   });
 });

@@ -1,6 +1,7 @@
 import type { StackFile } from '../../compose/stack-file.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { declaredMethod } from '../../model/data/backup-method.ts';
+import { isSimulated, TRAITS } from '../../model/provider-traits.ts';
 
 /** Who can reach the ports that a stack publishes. Pure. */
 
@@ -32,15 +33,15 @@ export function describeExposure(ports: readonly PublishedPort[], { spec }: Clus
   });
 }
 
-function reachOf({ port, protocol }: PublishedPort, { provider, aws, local }: ClusterSpec['spec']) {
+function reachOf({ port, protocol }: PublishedPort, { provider, aws, cloud, local }: ClusterSpec['spec']) {
   const open = (text: string) => ({ text, isOpen: true });
   const closed = (text: string) => ({ text, isOpen: false });
-  if (provider === 'simulated') return closed('simulated');
-  if (provider === 'local') {
+  if (isSimulated(provider)) return closed('simulated');
+  if (TRAITS[provider].usesLocalEngine) {
     const isShared = local?.publish.some((mapping) => mapping.endsWith(`:${port}`));
     return isShared ? open('as spec.local.publish says') : closed('reachable only from this computer');
   }
-  if (provider === 'cloud')
+  if (cloud)
     return open("open on every node, to all that the cloud's firewall lets in; skep does not change that firewall");
   if (!aws) return open('open on all addresses of every node, even if ufw or firewalld denies it');
   if (aws.template !== null) return open('open to all that the security groups of your template let in');
