@@ -99,7 +99,10 @@ function withReinstalls(story: Scenario, document: Written, dice: Dice): Scenari
 /** The stack gets another name, and so do its services and volumes. */
 function withRename(story: Scenario, document: Written, dice: Dice): Scenario {
   const stacks = (document.spec.stacks ?? []).map((stack) => ({ ...stack, name: 'store' }));
-  const rename = timed(dice.between(STANDS_MS + 1_000, story.quietAt), edit(withSpec(document, { stacks })));
+  const at = dice.between(STANDS_MS + 1_000, story.quietAt);
+  // In a rebuilt swarm, only the repository knows the old name.
+  const isRebuilt = story.events.some(({ what }) => what.kind === 'old-backups' && what.of === 'a lost swarm');
+  const rename = timed(isRebuilt ? REBUILT_MS : at, edit(withSpec(document, { stacks })));
   return { ...story, events: [...story.events, rename, decision(story.quietAt, dice)] };
 }
 
