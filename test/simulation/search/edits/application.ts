@@ -26,7 +26,7 @@ export interface Volume {
  * - `reader`: mounts the volume read-only.
  * - `scratch`: has a cache, or one volume per node, whose contents do not matter.
  */
-export type Use = 'server' | 'writer' | 'reader' | 'scratch';
+type Use = 'server' | 'writer' | 'reader' | 'scratch';
 
 export interface Service {
   stack: string;

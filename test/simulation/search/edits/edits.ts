@@ -4,7 +4,7 @@ import { type Application, type Service, sourceOf, usersOf, type Volume } from '
 
 /** The edits that people make to Compose files. Each mutates the application, and returns null if it does not apply. */
 
-export interface EditContext {
+interface EditContext {
   readonly app: Application;
   readonly dice: Dice;
   readonly hasBackups: boolean;
