@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-export const VOLUME_STATES = ['Bound', 'Released', 'Moving', 'Unreachable', 'Lost', 'Displaced', 'Superseded'] as const;
+const VOLUME_STATES = ['Bound', 'Released', 'Moving', 'Unreachable', 'Lost', 'Displaced', 'Superseded'] as const;
 
 export const volumeSchema = z.object({
   name: z.string().describe('The Docker name of the volume, or the path of a bind mount'),

@@ -103,11 +103,16 @@ function predecessorsOf(
   const isEmptyServer =
     product !== undefined && (location ? empty.includes(location.source) : next.writes.length === 0);
   if (empty.length === 0 && !isEmptyServer) return [];
+  // Another stack that is rolled back runs its old services only until its files change.
+  const rolledBack = change.situation.stacks.flatMap(({ name, rollback }) =>
+    rollback && name !== next.stack ? name : [],
+  );
+  const staying = change.future.filter(({ stack }) => !rolledBack.includes(stack ?? ''));
   const keyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
   return guarded.filter(({ source, users: [writer = ''], stack, image = '', database, releasedAt }) => {
-    if (change.future.some((user) => holdsData(user) && user.writes.includes(source))) return false;
+    if (staying.some((user) => holdsData(user) && user.writes.includes(source))) return false;
     // A service that keeps its name is compared with its own data.
-    if (change.future.some(({ name }) => name === writer)) return false;
+    if (staying.some(({ name }) => name === writer)) return false;
     if (stack !== next.stack)
       return (
         keyOf(writer, stack) === keyOf(next.name, next.stack) &&

@@ -335,6 +335,13 @@ describe('missing data', () => {
     },
   );
 
+  it('still holds a database that moves to another stack while its old stack is rolled back', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    await cluster.commit({ ...shop({ web: { image: 'web:fails' } }), store: { services: { db: postgres() } } }, 8);
+    await cluster.ask('rollback', rollbackRequestOf({ name: 'shop', hash: cluster.stack()?.hash ?? '' }));
+    expect(cluster.status().stacks).toMatchObject([{ state: 'RolledBack' }, held('instead of shop_data')]);
+  });
+
   it('holds the return to a volume that an operator gave up, also under another service name', async () => {
     const before = shop({ web: app('old', labelled(HOME)) });
     const cluster = await aDataCluster(before);
