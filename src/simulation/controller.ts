@@ -11,6 +11,7 @@ import { makeForecast } from '../controller/plan/forecast/forecast.ts';
 import { reconcile } from '../controller/reconcile.ts';
 import type { ReconcileContext, ReconcileDeps } from '../controller/reconcile-context.ts';
 import { createRecordsReader } from '../controller/records-reader.ts';
+import { createHttpChecks } from '../controller/sites/http-checks.ts';
 import { createStacks } from '../controller/stacks/stacks.ts';
 import { createInbox } from '../controller/store/inbox.ts';
 import { createStatusFiles } from '../controller/store/status-files.ts';
@@ -23,6 +24,7 @@ import { isDestructive } from './invariants/observations.ts';
 import type { SimulatedProcess } from './process.ts';
 import { count, PATHS, type PlannerFunction, type Simulation } from './simulation.ts';
 import { generatedComposeRenderer } from './stacks/compose.ts';
+import { clusterOfSite, siteStatusIn } from './stacks/site.ts';
 import type { Entry, ReconcileEntry } from './trace.ts';
 import { type ActiveReconcile, type ActiveReconciles, tracedProvider } from './traced-provider.ts';
 
@@ -56,7 +58,14 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
     read: async ({ spec: { spec } }) =>
       spec.backups ? ok({ to: spec.backups.to, image: spec.backups.image, env: {} }) : fail('the spec has no backups'),
   };
+  const httpChecks = createHttpChecks(clock);
   const dependencies: ReconcileDeps = {
+    httpChecks,
+    async simulatedProbe(url) {
+      const status = siteStatusIn(sim.worlds.read(clusterOfSite(url) as ClusterName), url);
+      if (status === null) throw new Error('no task answers');
+      return { status };
+    },
     stacks,
     stores,
     listings: createBackupListings(stores, clock),
@@ -99,6 +108,7 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
         const hint = (cluster: ClusterName): void => process.callBack(() => onHint(cluster));
         provider.infrastructure.hints(hint, stopped);
         stacks.hints(hint, stopped);
+        httpChecks.hints(hint, stopped);
       },
       workers: WORKERS,
       once: false,

@@ -13,6 +13,8 @@ export function toSimulatedSpec(document: ClusterSpec): ClusterSpec {
     ...spec,
     provider: 'simulated' as const,
     maintenance: { ...spec.maintenance, windows: [] },
+    // Nothing in a simulation serves these URLs.
+    ...(spec.stacks && { stacks: spec.stacks.map(({ httpChecks: _, ...stack }) => stack) }),
   };
   if (isSimulated(spec.provider)) return { ...document, spec: simulated };
   const zones = traitsOf(document).zones(document);
