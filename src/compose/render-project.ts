@@ -15,6 +15,7 @@ import { readDecryptedProject } from './read-project.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { validateStack } from './refusals/refusals.ts';
 import type { RenderedStack } from './rendered-stack.ts';
+import { withoutRoutedPorts } from './routed-ports.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { desiredFrom, filesIn, withDigests } from './stack-file.ts';
 import type { WrittenService } from './written-fields.ts';
@@ -54,7 +55,7 @@ export async function renderProject(
     digests.set(path, await digestOf(bytes, secrets.has(path) || generated.has(path)));
     if (!isSopsEncrypted(bytes)) sizes.set(path, bytes.length);
   }
-  const file = withDigests(stack.name, loaded.file, digests);
+  const file = withDigests(stack.name, withoutRoutedPorts(loaded.file, stack), digests);
   const serviceSpecs: unknown[] = [];
   const errors = [
     ...(await validateStack(stack.name, file, sizes, run, signal, (spec) => serviceSpecs.push(spec), true)),

@@ -19,6 +19,7 @@ import { diskEntries, type ReadEntry } from './project/entries.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { describeStackFileErrors, validateStack } from './refusals/refusals.ts';
 import type { RenderedStack } from './rendered-stack.ts';
+import { withoutRoutedPorts } from './routed-ports.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { stackConfig, TRANSIENT_ERRORS } from './stack-config.ts';
 import { desiredFrom, filesIn, type StackFile, withDigests } from './stack-file.ts';
@@ -104,7 +105,7 @@ export function createRenderer(
     }
     const config = await stackConfig({ directory, files, env: stack.env, values, read }, run, signal);
     if (!config.ok) return config;
-    const { file } = config.value;
+    const file = withoutRoutedPorts(config.value.file, stack);
     for (const path of envFilesIn(file)) await trackFile(resolve(dirname(files[0]?.path ?? directory), path));
     const secrets = new Set(filesIn({ services: {}, secrets: file.secrets ?? {} }));
     const digests = new Map<string, string>();

@@ -77,7 +77,7 @@ export async function gatherInputs(
         )
       : emptyObservation(cluster, record, reconciliation.clock.now());
   const data = provider && ref ? await observeDataWork(ref, currentRecord, provider, reconciliation) : undefined;
-  const sites = observeSites(cluster, ref, previousStatus, reconciliation);
+  const sites = observeSites(observed, ref, provider, previousStatus, reconciliation);
   const combined = { ...observed, ...sites, ...(stacks && { stacks }), ...(data && { data }) };
   return { provider, record, declared, desired, observed: withLastKnownState(combined, previousStatus) };
 }

@@ -13,6 +13,7 @@ import type { DeletionLedger } from './deletion-ledger.ts';
 import type { Priority } from './loop/work-queue.ts';
 import type { HttpChecks } from './sites/http-checks.ts';
 import type { probeUrl } from './sites/probe.ts';
+import type { Routes } from './sites/routes.ts';
 import type { Stacks } from './stacks/stacks.ts';
 import type { PendingIntent } from './store/inbox.ts';
 
@@ -30,6 +31,8 @@ export interface ReconcileDeps {
   readonly stacks?: Stacks;
   /** If omitted, no HTTP check sends a request. */
   readonly httpChecks?: HttpChecks;
+  /** If omitted, there is no proxy, and no certificate is ordered. */
+  readonly routes?: Routes;
   /** Answers the HTTP checks in place of the network. */
   readonly simulatedProbe?: typeof probeUrl;
   /** If omitted, no service is backed up. */

@@ -19,6 +19,7 @@ import { factsFor } from './plan-facts.ts';
 import { withProgressReport } from './progress-report.ts';
 import type { Reconciliation } from './reconcile-context.ts';
 import { emitReconcileEvents } from './reconcile-events.ts';
+import { syncSites } from './sites/observe-sites.ts';
 import { stackAuthorsOf } from './stack-authors.ts';
 import { statusWhileObserving } from './status/slow-observation.ts';
 import { makeStatus } from './status/status.ts';
@@ -65,6 +66,7 @@ export async function reconcile(
   const inputs = await observeCluster(cluster, startedAt, statuses, context);
   const planned = planBatch(inputs, planner, statuses, context);
   const results = await executeBatch(planned, statuses, context);
+  syncSites(planned, context);
   const outcome = scheduleNextReconcile(
     planned.plan,
     inputs.observed,

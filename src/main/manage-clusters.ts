@@ -19,6 +19,7 @@ import { type Planner, reconcile } from '../controller/reconcile.ts';
 import type { ReconcileContext, ReconcileDeps } from '../controller/reconcile-context.ts';
 import { createRecordsReader } from '../controller/records-reader.ts';
 import { createHttpChecks } from '../controller/sites/http-checks.ts';
+import { createRoutes } from '../controller/sites/routes.ts';
 import { createFollowedImages } from '../controller/stacks/registry/followed-images.ts';
 import { resolveTag } from '../controller/stacks/registry/registry-api.ts';
 import { createLogins, loginsFingerprint } from '../controller/stacks/registry/registry-logins.ts';
@@ -159,10 +160,15 @@ export async function withControllerParts<T>(
     checkFile: fileLedger?.check,
   });
   const listings = createBackupListings(stores, clock);
+  const routes = createRoutes(
+    { specs: paths.specs, env: process.env, run: runProgram, checkFile: fileLedger?.check },
+    clock,
+  );
   const httpChecks = createHttpChecks(clock);
   const shared = {
     stacks,
     httpChecks,
+    routes,
     stores,
     listings,
     providers,
@@ -228,6 +234,7 @@ export async function withControllerParts<T>(
       for (const provider of providerList) provider.infrastructure.hints(onHint, stop);
       stacks.hints(onHint, stop);
       httpChecks.hints(onHint, stop);
+      routes.hints(onHint, stop);
       git?.onChange(() => void statuses.list(({ metadata }) => onHint(metadata.name as ClusterName)), stop);
     },
     changedStacks: stacks.changed,
@@ -242,6 +249,7 @@ export async function withControllerParts<T>(
   } finally {
     await stacks.close();
     await httpChecks.close();
+    await routes.close();
     await parser.close();
   }
 }

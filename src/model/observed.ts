@@ -11,6 +11,7 @@ import type { Prices } from './prices.ts';
 import type { Problem } from './problem.ts';
 import type { ClusterRecord } from './record.ts';
 import type { HttpCheck } from './sites/http-check.ts';
+import type { RouteStatus } from './sites/route.ts';
 import type { ObservedStack } from './stack.ts';
 import type { Leaving } from './swarm/leaving.ts';
 import type { LocalDataItem } from './swarm/local-data-item.ts';
@@ -31,6 +32,7 @@ export interface Observed {
   readonly stacks?: readonly ObservedStack[];
   /** The latest results. Omitted if there are no checks, or if this process sends no requests. */
   readonly httpChecks?: readonly HttpCheck[];
+  readonly routes?: readonly RouteStatus[];
   /** Operations on service data. Omitted if the spec configures no backups, or skep does not run them there. */
   readonly data?: ObservedData;
 }

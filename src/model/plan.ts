@@ -19,6 +19,8 @@ export interface Plan {
   readonly drift: readonly Drift[];
   /** Connectivity failures, which can occur even when everything matches the spec. */
   readonly unreached?: readonly ConnectivityFailure[];
+  /** True: the proxy and its certificates may be brought in line with the spec. */
+  readonly mayChangeRoutes?: boolean;
   /** The state of the Compose stacks. Omitted if this plan does not evaluate them. */
   readonly stacks?: readonly StackState[];
   /** The state of the scheduled jobs. Omitted if this plan does not evaluate them. */

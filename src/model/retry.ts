@@ -9,7 +9,7 @@ export const CLUSTER_RETRIES = {
 } as const;
 
 export const STACK_RETRY =
-  'redeploys unhealthy services, runs failed one-shot jobs again, and cancels a rollback that is held before its start';
+  'redeploys unhealthy services, runs failed one-shot jobs and certificate orders again, and cancels a rollback that is held before its start';
 export const JOB_RETRY = 'starts a scheduled job whose last run failed or was missed';
 
 export type RetrySubject = keyof typeof CLUSTER_RETRIES | `stack/${string}` | `job/${string}`;

@@ -1,5 +1,6 @@
 import { problemsOf } from '../model/problems/collect.ts';
 import type { HttpCheck } from '../model/sites/http-check.ts';
+import { routeUrlOf } from '../model/sites/route.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 import { type Branch, branch } from './branch.ts';
 import { SEVERITY_STYLE } from './headline.ts';
@@ -12,11 +13,15 @@ export interface ShownSite extends Pick<HttpCheck, 'stack' | 'url' | 'responseMs
   readonly tone: Tone;
 }
 
-/** The HTTP checks as the terminal and the web UI show them, each in the style of its worst problem. */
+/** The HTTP checks, and the routes that have none yet, as the terminal and the web UI show them, each in the style of its worst problem. */
 export function shownSitesOf(status: ClusterStatus): readonly ShownSite[] {
-  if (!status.httpChecks) return [];
+  const { httpChecks = [], routes = [] } = status;
+  const unchecked = routes.flatMap((route) =>
+    route.state === 'Configured' ? [] : { ...route, url: routeUrlOf(route.host) },
+  );
+  if (httpChecks.length + unchecked.length === 0) return [];
   const problems = problemsOf(status).filter(({ source }) => source === 'site');
-  return status.httpChecks.map((check) => {
+  return [...httpChecks, ...unchecked].map((check) => {
     const problem = problems.find(({ subject }) => check.url === subject?.name || hasHost(check, subject?.name));
     const calm = check.state === 'Passing' ? ({ sign: '✓', tone: 'good' } as const) : SEVERITY_STYLE.progress;
     const { sign, tone } = problem ? SEVERITY_STYLE[problem.severity] : calm;
@@ -24,7 +29,7 @@ export function shownSitesOf(status: ClusterStatus): readonly ShownSite[] {
   });
 }
 
-const hasHost = ({ url }: HttpCheck, host = ''): boolean => url.includes(`://${host}/`);
+const hasHost = ({ url }: Pick<HttpCheck, 'url'>, host = ''): boolean => url.includes(`://${host}/`);
 
 export const siteBranches = (status: ClusterStatus): Branch[] =>
   shownSitesOf(status).map(({ url, state, because, responseMs, sign, tone }) =>

@@ -36,6 +36,7 @@ export function secretFilesOf(
         ? secretFilesOfProject(stack, directory, entries)
         : filesOfStack(stack, directory, read),
     ),
+    ...stacks.flatMap((stack) => certificatesOf(stack, directory)),
     ...(backups ? [{ path: resolve(directory, backups.env), role: 'the backup credentials', isEnvFile: true }] : []),
   ];
   return files.filter((candidate, i) => files.findIndex(({ path }) => path === candidate.path) === i);
@@ -57,7 +58,8 @@ export function referencedFilesOf(
           ...filesOfStack(stack, directory, read, ['secrets', 'configs']).map(({ path }) => path),
         ],
   );
-  return [...new Set([...paths, ...(backups ? [resolve(directory, backups.env)] : [])])];
+  const certificates = stacks.flatMap((stack) => certificatesOf(stack, directory)).map(({ path }) => path);
+  return [...new Set([...paths, ...certificates, ...(backups ? [resolve(directory, backups.env)] : [])])];
 }
 
 const secretFilesOfProject = (stack: StackDeclaration, directory: string, entries: ReadEntry): readonly SecretFile[] =>
@@ -69,6 +71,11 @@ const secretFilesOfProject = (stack: StackDeclaration, directory: string, entrie
           isEnvFile: role === 'env',
         }
       : [],
+  );
+
+const certificatesOf = ({ routes = [] }: StackDeclaration, directory: string): readonly SecretFile[] =>
+  routes.flatMap(({ host, certificate }) =>
+    certificate ? { path: resolve(directory, certificate), role: `the key of route ${host}`, isEnvFile: false } : [],
   );
 
 function filesOfStack(

@@ -10,6 +10,8 @@ interface Flags extends PathFlags {
   readonly profile?: readonly string[];
   readonly data?: readonly string[];
   readonly open?: readonly number[];
+  readonly route?: readonly string[];
+  readonly acmeEmail?: string;
   readonly empty?: true;
   readonly yes?: true;
   readonly force?: true;
@@ -38,6 +40,8 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
       'on AWS: open this published port to the internet; may be repeated',
       (port, previous: readonly number[] = []) => [...previous, parsePositive(port)],
     )
+    .option('--route <route>', 'serve a domain over HTTPS, as HOST=SERVICE:PORT; may be repeated', collect)
+    .option('--acme-email <address>', "order certificates from Let's Encrypt with this address, and accept its terms")
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--force', 'with --yes: replace files of the copy that have changed since they were copied')
     .addOption(timeoutFlag('maximum time to wait for the stack'));
@@ -47,6 +51,8 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
       const { name, file: files = [], env: envFile, profile: profiles = [], data = [], open = [] } = flags;
       const request = {
         ...{ cluster, directory: resolve(context.cwd, directory), name, files, envFile, profiles, data, open },
+        routes: flags.route,
+        acmeEmail: flags.acmeEmail,
         isEmptyAccepted: flags.empty === true,
       };
       const options = { yes: flags.yes === true, force: flags.force === true, timeoutMs: flags.timeout };

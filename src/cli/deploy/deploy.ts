@@ -71,11 +71,19 @@ export async function deploy(
     printStderr(context, `For details: ${SKEP.explain(cluster)}`);
     return code;
   }
-  const { endpoints = [] } = (await readStatus(paths.status, cluster))?.status ?? {};
+  const { endpoints = [], routes = [] } = (await readStatus(paths.status, cluster))?.status ?? {};
   const own = endpoints.filter((endpoint) =>
     plan.ports.some(({ port }) => new RegExp(`(^|[ :])${port}(?![\\d.])`).test(endpoint)),
   );
-  print(context, [`Stack ${name} is running on ${cluster}.`, ...own.map((endpoint) => `  ${endpoint}`)].map(printable));
+  const sites = routes.flatMap(({ stack, host, problem, because }) =>
+    stack === name ? `https://${host}/${problem ? ` has a problem: ${because}` : ''}` : [],
+  );
+  print(
+    context,
+    [`Stack ${name} is running on ${cluster}.`, ...[...sites, ...own].map((endpoint) => `  ${endpoint}`)].map(
+      printable,
+    ),
+  );
   return EXIT.success;
 }
 

@@ -59,7 +59,7 @@ export function limitedPlanner(planner: Planner, run: Pick<ControllerRun, 'mode'
         run.noteRecovered();
       // Without a record the cluster was released, and the plan would create it again.
       const mayAct = record !== null && (mode === 'manage' || (mode === 'recover' && isRecovering));
-      return mayAct ? plan : { ...plan, batch: [] };
+      return mayAct ? plan : { ...plan, batch: [], ...(plan.mayChangeRoutes && { mayChangeRoutes: false }) };
     },
     forecast: (...args) => (run.mode() === 'manage' ? planner.forecast(...args) : null),
   };

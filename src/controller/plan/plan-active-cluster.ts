@@ -161,6 +161,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     asDeclared: ready,
     drift: [...drift, ...stacks.drift],
     stacks: stacks.states,
+    ...(record.firstReadyAt !== null && { mayChangeRoutes: true }),
     ...(jobs && { jobs: jobs.states }),
     ...(backups && { backups: backups.states }),
     ...(outages.length > 0 && { unreached: outages }),

@@ -1,21 +1,99 @@
-import type { ClusterName } from '../../model/ids.ts';
+import type { Desired } from '../../model/desired.ts';
+import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
+import type { Plan } from '../../model/plan.ts';
+import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
+import { PROXY_SERVICE, type RouteStatus, routeUrlOf } from '../../model/sites/route.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
+import { nodesOf } from '../plan/nodes.ts';
 import type { Reconciliation } from '../reconcile-context.ts';
-import { declaredChecksOf } from './http-checks.ts';
+import { type CheckTarget, declaredChecksOf } from './http-checks.ts';
+import { type Probe, probeThrough } from './probe.ts';
+import { proxyNodesOf } from './routes.ts';
 
-/** Starts and stops the cluster's HTTP checks as its spec says, and returns their latest results. */
+/** Connects HTTP checks and routes, which run in the background, to a reconciliation. */
+
+/** Starts and stops the cluster's HTTP checks as its spec says, and returns the latest results. */
 export function observeSites(
-  cluster: ClusterName,
+  observed: Observed,
   ref: ClusterRef | null,
+  provider: Provider | null,
   previous: StatusFile | null,
-  { httpChecks, simulatedProbe, signal }: Reconciliation,
-): Pick<Observed, 'httpChecks'> {
-  // A simulated cluster serves no site, so the URLs in its spec are somebody else's.
-  const isChecked = ref && !ref.isGoing && (simulatedProbe || !isSimulated(ref.spec.spec.provider));
-  const targets = isChecked ? declaredChecksOf(ref.spec, simulatedProbe) : [];
+  { httpChecks, routes: routing, simulatedProbe, signal }: Reconciliation,
+): Pick<Observed, 'httpChecks' | 'routes'> {
+  const { cluster } = observed;
+  // A simulated cluster serves no site, so the names in its spec are somebody else's.
+  const isReal = ref !== null && !isSimulated(ref.spec.spec.provider);
+  const routes = isReal && !ref.isGoing ? (routing?.observe(ref, previous?.status.routes ?? []) ?? []) : [];
+  const targets = [
+    ...(ref && !ref.isGoing && (isReal || simulatedProbe) ? declaredChecksOf(ref.spec, simulatedProbe) : []),
+    ...routes.flatMap((route) =>
+      provider && route.state === 'Configured'
+        ? routeCheck(route, proxyProbe(cluster, route.host, proxyMachinesOf(observed, previous), provider))
+        : [],
+    ),
+  ];
   const results = httpChecks?.observe(cluster, targets, previous?.status.httpChecks ?? [], signal) ?? [];
-  return results.length > 0 ? { httpChecks: results } : {};
+  return { ...(results.length > 0 && { httpChecks: results }), ...(routes.length > 0 && { routes }) };
+}
+
+/** The application may well refuse a request for `/` without a login. */
+const routeCheck = ({ stack, host }: RouteStatus, probe: Probe): CheckTarget => ({
+  stack,
+  url: routeUrlOf(host),
+  route: true,
+  key: `route ${stack} ${host}`,
+  probe,
+  rejects: (status) => (status < 500 ? null : ''),
+});
+
+/** Without a view of the swarm, the proxy runs where it ran before. */
+function proxyMachinesOf({ infrastructure, swarm }: Observed, previous: StatusFile | null): readonly MachineId[] {
+  if (!infrastructure.ok || !swarm.ok || !swarm.value)
+    return (previous?.status.nodes ?? []).flatMap(({ name, services }) =>
+      services?.[PROXY_SERVICE] ? (name as MachineId) : [],
+    );
+  const running = proxyNodesOf(swarm.value);
+  return nodesOf(infrastructure.value, swarm.value).flatMap(({ machine, member }) =>
+    member && running.includes(member.id) ? machine.id : [],
+  );
+}
+
+/** Asks the nodes in turn. One whose proxy is restarting is no outage, so the next one is asked. */
+function proxyProbe(cluster: ClusterName, host: string, machines: readonly MachineId[], provider: Provider): Probe {
+  let turn = 0;
+  return async (signal) => {
+    let failure: unknown = new Error('skep sees no node on which the proxy runs');
+    for (const _ of machines) {
+      const machine = machines[turn++ % machines.length] as MachineId;
+      const socket = await provider.reach(cluster, machine, { address: '127.0.0.1', port: 443 }, signal);
+      try {
+        if (socket.ok) return await probeThrough(socket.value, host, signal);
+        failure = new Error(describeProblem(socket.problem));
+      } catch (error) {
+        failure = error;
+      }
+    }
+    throw failure;
+  };
+}
+
+/** Lets the proxy and the certificates follow the spec, if the plan allows changes. */
+export function syncSites(
+  {
+    plan,
+    observed,
+    desired,
+    provider,
+  }: { plan: Plan; observed: Observed; desired: Desired | null; provider: Provider | null },
+  { routes, mayStart, signal }: Reconciliation,
+): void {
+  const { cluster, swarm, record } = observed;
+  if (!plan.mayChangeRoutes || !desired || !provider || !swarm.ok || !swarm.value || !record.ok) return;
+  if (isSimulated(desired.spec.spec.provider)) return;
+  const ref = { cluster, spec: desired.spec, path: desired.source.path };
+  routes?.sync({ ref, provider, swarm: swarm.value, intents: record.value?.intents ?? [], mayWrite: mayStart }, signal);
 }

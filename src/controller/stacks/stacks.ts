@@ -25,6 +25,7 @@ import type { StackRecord } from '../../model/stack-record.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
+import { withoutRouteConflicts } from '../sites/route-conflicts.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
 import { executeSimulatedStackStep } from './execute-simulated.ts';
 import type { FollowedImages } from './registry/followed-images.ts';
@@ -214,9 +215,10 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
   return {
     async observe(ref, recorded, signal) {
       const names = new Set([...(ref.spec.spec.stacks ?? []).map(({ name }) => name), ...Object.keys(recorded)]);
-      return withoutSharedPorts(
+      const stacks = withoutSharedPorts(
         await mapLimit([...names], MAX_PARALLEL_RENDERS, (name) => observeStack(ref, name, recorded, signal)),
       );
+      return withoutRouteConflicts(ref.spec, stacks);
     },
     start(ref, provider, step, signal) {
       const key = keyOf(ref.cluster, step.stack);

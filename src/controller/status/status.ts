@@ -59,7 +59,10 @@ export function makeStatus(input: StatusInput): StatusFile {
     ...jobNotices(observed.cluster, jobs),
     ...(input.controllerNotices ?? []),
   ];
-  const sites = observed.httpChecks && { httpChecks: [...observed.httpChecks] };
+  const sites = {
+    ...(observed.httpChecks && { httpChecks: [...observed.httpChecks] }),
+    ...(observed.routes && { routes: [...observed.routes] }),
+  };
   const problems = healthProblemsOf({ ...counts, ...sites, stacks, backups, jobs, notices, drift: driftEntries });
   const verdict = evaluateCluster(input, before?.status ?? null, problems);
   const declaredSpec = declared.kind === 'document' ? declared.desired : null;

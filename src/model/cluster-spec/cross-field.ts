@@ -3,6 +3,7 @@ import { TRAITS, usesExistingMachines } from '../provider-traits.ts';
 import { validateAws } from './cross-field-aws.ts';
 import { validateCloud } from './cross-field-cloud.ts';
 import { validateHosts } from './cross-field-hosts.ts';
+import { validateRoutes } from './cross-field-routes.ts';
 import { nodeAt, type Path, pathText } from './document-path.ts';
 import type { Located } from './locate.ts';
 import { overlap, parseNetwork } from './network.ts';
@@ -22,6 +23,7 @@ export function validateAcrossFields(root: Located, reportAt: ReportErrorAt): vo
   if (provider) PROVIDER_VALIDATORS[provider](root, reportAt);
   if (provider) validateCare(root, provider, reportAt);
   if (provider) validateController(root, provider, reportAt);
+  if (provider) validateRoutes(root, provider, reportAt);
   validateUniqueNames(root, reportAt);
   validateAddressPools(root, reportAt);
   validatePublishedPorts(root, reportAt);

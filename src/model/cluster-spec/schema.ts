@@ -14,6 +14,7 @@ import { cidrError } from './network.ts';
 import { poolCountSchema } from './pool-count.ts';
 import { PUBLISH, parsePublish } from './publish.ts';
 import { poolRolloutSchema, rolloutSchema } from './rollout-schema.ts';
+import { httpsSchema } from './routes-schema.ts';
 import { stacksSchema } from './stacks-schema.ts';
 
 /** The single source of types, validation, messages and the published JSON Schema. Lists only implemented fields. */
@@ -258,6 +259,7 @@ export const clusterSpecSchema = z.strictObject({
       stacks: stacksSchema
         .optional()
         .describe('Compose stacks deployed and managed by skep: see docs/guides/stacks.md'),
+      https: httpsSchema.optional().describe('The proxy and the certificates of routes: see docs/guides/https.md'),
       alerts: alertsSchema.optional().describe('When problems are notified: see docs/guides/monitoring.md'),
       backups: backupsSchema.optional().describe('Backups of service data: see docs/guides/backups.md'),
       care: careSchema

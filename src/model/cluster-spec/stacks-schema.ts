@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { duration } from './field-types.ts';
 import { httpChecksSchema } from './http-checks-schema.ts';
+import { routeSchema } from './routes-schema.ts';
 
 /** An absolute path, or one relative to the spec file. */
 const file = () => z.string().min(1);
@@ -61,6 +62,7 @@ export const stacksSchema = z.array(
       .enum(['Correct', 'Report'])
       .default('Correct')
       .describe('Correct: redeploy a service that was changed manually. Report: only report the drift'),
+    routes: z.array(routeSchema).optional().describe('Domains that are served over HTTPS: see docs/guides/https.md'),
     httpChecks: httpChecksSchema.optional().describe('URLs that must respond: see docs/guides/monitoring.md'),
     timeout: duration().default('10m').describe('The stack fails if its services are not up within this time'),
     onFailure: z

@@ -1,20 +1,28 @@
 import { fromIsoTime } from '../iso-time.ts';
-import { type HttpCheck, isCheckDown } from '../sites/http-check.ts';
+import { CERTIFICATE_WARNING_MS, type HttpCheck, isCheckDown } from '../sites/http-check.ts';
+import { PROXY_SERVICE } from '../sites/route.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { type ClusterProblem, clusterProblem, described } from './cluster-problem.ts';
 import type { Subject } from './subject.ts';
 
-export type SiteInputs = Pick<ClusterStatus, 'httpChecks' | 'stacks' | 'services'>;
-
-const CERTIFICATE_WARNING_MS = 14 * 24 * 3_600_000;
+export type SiteInputs = Pick<ClusterStatus, 'httpChecks' | 'routes' | 'stacks' | 'services'>;
 
 const siteSubject = (name: string): Subject => ({ kind: 'Site', name });
 
 /** @param ofServices the problems of stacks and services, which may explain why a site is down */
 export function siteProblemsOf(status: SiteInputs, ofServices: readonly ClusterProblem[]): readonly ClusterProblem[] {
-  const { httpChecks = [] } = status;
+  const { httpChecks = [], routes = [] } = status;
   const problems = [
     ...httpChecks.filter(isCheckDown).map((check) => outageProblem(check, status, ofServices)),
+    ...routes.flatMap(({ host, problem, because }) =>
+      problem
+        ? clusterProblem(problem, {
+            source: 'site',
+            subject: siteSubject(host),
+            ...described(`route ${host}`, because),
+          })
+        : [],
+    ),
     ...httpChecks.flatMap(expiryProblem),
   ];
   // Several checks may share a certificate, or a URL.
@@ -28,8 +36,9 @@ function outageProblem(
 ): ClusterProblem {
   const stack = stacks.find(({ name }) => name === check.stack);
   const own = services.filter((service) => service.stack === check.stack);
+  const names = [...own.map(({ name }) => name), ...(check.route ? [PROXY_SERVICE] : [])];
   const ofTasks = ofServices.filter(
-    ({ source, subject }) => source === 'service' && own.some(({ name }) => name === subject?.name),
+    ({ source, subject }) => source === 'service' && names.includes(subject?.name ?? ''),
   );
   const explanation = ofTasks.find(({ severity }) => severity !== 'progress');
   const isFirstDeployment =

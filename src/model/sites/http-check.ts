@@ -1,22 +1,10 @@
-import { z } from 'zod';
+import type { z } from 'zod';
 import { fromIsoTime } from '../iso-time.ts';
-import { time } from '../status/time.ts';
+import type { httpCheckStatusSchema } from '../status/site-status.ts';
 
-export const httpCheckStatusSchema = z.strictObject({
-  stack: z.string().describe('The stack that declares it'),
-  url: z.string().describe('Without its query'),
-  route: z.literal(true).optional().describe("Present only for a route's check, which connects to the cluster's proxy"),
-  state: z
-    .enum(['Pending', 'Passing', 'Failing', 'Unreachable'])
-    .describe('Failing: the response has an unexpected status. Unreachable: there is no response'),
-  because: z.string().describe('The status, or why there is no response; never a response body'),
-  since: time('When the state last changed'),
-  checkedAt: time('When the last request started; if absent: none has finished').optional(),
-  passedAt: time('When the last request that passed started; if absent: none is known').optional(),
-  responseMs: z.int().optional().describe('Time until the response headers arrived, ms; if absent: no response'),
-  certificateExpiresAt: time("When the server's certificate expires; if absent: not HTTPS, or unknown").optional(),
-});
 export type HttpCheck = z.output<typeof httpCheckStatusSchema>;
+
+export const CERTIFICATE_WARNING_MS = 14 * 24 * 3_600_000;
 
 export const isCheckDown = ({ state }: HttpCheck): boolean => state === 'Failing' || state === 'Unreachable';
 

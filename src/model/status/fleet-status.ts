@@ -4,7 +4,7 @@ import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { PROBLEM_REASONS, SEVERITIES } from '../problems/catalog.ts';
 import type { Subject } from '../problems/subject.ts';
-import { httpCheckStatusSchema } from '../sites/http-check.ts';
+import { httpCheckStatusSchema } from './site-status.ts';
 import { PHASES } from './status.ts';
 import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';

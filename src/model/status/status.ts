@@ -4,7 +4,6 @@ import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { NOTICE_KINDS } from '../problems/catalog.ts';
-import { httpCheckStatusSchema } from '../sites/http-check.ts';
 import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { deploymentStatusSchema } from './deployment-status.ts';
@@ -13,6 +12,7 @@ import { jobSchema } from './job-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
 import { rollbackRequestSchema, rollbackStatusSchema, rollbackTargetSchema } from './rollback-status.ts';
 import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts';
+import { httpCheckStatusSchema, routeStatusSchema } from './site-status.ts';
 import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';
 import { backupRunSchema, deploymentSchema, taskHistorySchema } from './trends.ts';
@@ -325,6 +325,7 @@ const clusterStatus = z.strictObject({
     .array(httpCheckStatusSchema)
     .optional()
     .describe('HTTP checks of the stacks; if absent: there are none'),
+  routes: z.array(routeStatusSchema).optional().describe('Routes of the stacks; if absent: there are none'),
   jobs: z.array(jobSchema).optional().describe('Scheduled jobs; if absent: there are none'),
   volumes: z
     .array(volumeSchema)

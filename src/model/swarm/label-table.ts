@@ -132,6 +132,7 @@ export const LABEL_TABLE: Readonly<
   [LABEL.hash]: managed('infrastructure'),
   [LABEL.hosts]: managed('infrastructure'),
   [LABEL.kind]: managed('infrastructure'),
+  [LABEL.proxy]: managed('infrastructure'),
   [LABEL.machine]: managed('infrastructure'),
   [LABEL.owner]: managed('infrastructure'),
   [LABEL.port]: managed('infrastructure'),

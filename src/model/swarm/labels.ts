@@ -3,6 +3,8 @@ export const LABEL = {
   owner: 'skep.owner',
   cluster: 'skep.cluster',
   kind: 'skep.kind',
+  /** Describes a config or a secret of the proxy, as JSON. */
+  proxy: 'skep.proxy',
   pool: 'skep.pool',
   zone: 'skep.zone',
   /** Machine hash. */

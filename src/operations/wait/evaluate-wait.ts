@@ -1,4 +1,5 @@
 import { unpassedCheckOf } from '../../model/sites/http-check.ts';
+import { unreadyRouteOf } from '../../model/sites/route.ts';
 import type { GitStatus } from '../../model/status/fleet-status.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import { withFirstCause } from '../../model/status/service-causes.ts';
@@ -70,7 +71,7 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
   if (otherVersion) return otherVersion;
   const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
-  const check = unpassedCheckOf(file?.status.httpChecks, file?.status.stacks);
+  const check = unpassedCheckOf(file?.status.httpChecks, file?.status.stacks) ?? unreadyRouteOf(file?.status.routes);
   const isCurrent = result?.kind !== 'failed' && !results.some((one) => one.kind === 'waiting' && one.isUnseen);
   if (check?.hasFailed && isCurrent) return failed(check.message);
   if (result || !file) return result ?? { kind: 'done' };

@@ -21,6 +21,7 @@ import { type PublishedPort, publishedPortsOf } from './exposure.ts';
 import { ignoredByGit, updateGitignore } from './ignored-files.ts';
 import { type LocatedProject, locateProject, type ProjectRequest } from './locate-project.ts';
 import { type CopiedFile, type CopyPlan, planCopy, writeCopy } from './project-copy.ts';
+import { assertRoutable, routesWith, withAcmeAccount } from './routes.ts';
 
 /** Works out what `skep deploy` writes to the specs directory, and then writes it. */
 
@@ -33,6 +34,9 @@ export interface DeployRequest extends ProjectRequest {
   readonly isEmptyAccepted: boolean;
   /** Ports to open in the security group of an AWS cluster. */
   readonly open: readonly number[];
+  /** Each as `HOST=SERVICE:PORT`. */
+  readonly routes?: readonly string[] | undefined;
+  readonly acmeEmail?: string | undefined;
 }
 
 export interface DeployPlan {
@@ -100,6 +104,7 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     );
 
   const { compose, env } = pathsFrom(dirname(located.file.path));
+  const routes = routesWith(existing?.routes, request.routes);
   const entry = {
     name,
     format: 'Compose',
@@ -107,8 +112,14 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     ...(env !== null && { env }),
     ...(profiles && { profiles }),
     ...(data.length > 0 && { data }),
+    ...(routes.length > 0 && { routes }),
   };
-  const withEntry = writeEntry(located, request.cluster, entry);
+  const withEntry = withAcmeAccount(
+    writeEntry(located, request.cluster, entry),
+    located.document.spec,
+    routes,
+    request.acmeEmail,
+  );
   const stack = checkSpec(located.file.shown, withEntry, request.cluster).spec.stacks?.find(
     (candidate) => candidate.name === name,
   );
@@ -119,6 +130,7 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     const problem = rendered.isEnvMissing && project.env ? `${inSource(project.env)} does not exist` : rendered.problem;
     throw badInput([...(rendered.errors ?? [problem]), 'Nothing was written.'].join('\n'));
   }
+  assertRoutable(routes, rendered.value.file);
 
   const used = [...(await readDecryptedProject(local, home, read, decrypt)).files].filter(([path]) =>
     isFromSource(path),

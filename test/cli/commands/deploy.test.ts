@@ -55,6 +55,34 @@ async function aProject(files: Readonly<Record<string, string>> = {}, spec = spe
   };
 }
 
+describe('skep deploy --route', () => {
+  const ACCOUNT = ['--acme-email', 'ops@shop.test', '--yes'];
+
+  it('adds the route and the account, no longer publishes the routed port, and keeps both on the next run', async () => {
+    const { deploy, spec, output } = await aProject();
+    expect(await deploy('--route', 'shop.test=web:80', ...ACCOUNT), output()).toBe(WRITTEN);
+    expect(await deploy('--route', 'www.test=web:80', '--yes'), output()).toBe(WRITTEN);
+    expect(spec().stacks[0].routes).toEqual(
+      ['shop.test', 'www.test'].map((host) => ({ host, service: 'web', port: 80 })),
+    );
+    expect(spec().https).toEqual({ acme: { email: 'ops@shop.test' } });
+  });
+
+  it.each([
+    [['shop.test=web:80', '--yes'], '--acme-email'],
+    [['shop.test', ...ACCOUNT], 'HOST=SERVICE:PORT'],
+    [['shop.test=wbe:80', ...ACCOUNT], 'not a service'],
+    [['shop.test=web:8080', ...ACCOUNT], 'publishes port 80'],
+  ])('refuses %j', async (flags, message) => {
+    const { deploy, output, isUntouched } = await aProject();
+    expect([await deploy('--route', ...flags), output(), isUntouched()]).toEqual([
+      2,
+      expect.stringContaining(message),
+      true,
+    ]);
+  });
+});
+
 describe('skep deploy', () => {
   it('copies what the project needs, writes its entry, keeps secrets out of git, and says how to start a controller', async () => {
     const { harness, answers, deploy, spec, read, path, output } = await aProject();

@@ -1,0 +1,63 @@
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+  X509Certificate,
+} from 'node:crypto';
+import { fail, ok, type Result } from '../../base/result.ts';
+
+/** Keys and certificates. One file that Caddy cannot load would stop the proxy for every host, so each is checked first. */
+
+export interface Certificate {
+  /** The chain and its key. */
+  readonly pem: string;
+  readonly fingerprint: string;
+  /** In ms since the epoch. */
+  readonly validFrom: number;
+  readonly validTo: number;
+}
+
+const CURVES = ['prime256v1', 'secp384r1', 'secp521r1'];
+const MIN_RSA_BITS = 2_048;
+/** Far below Docker's limit for a secret. */
+const MAX_CHAIN_LENGTH = 10;
+
+const isSupported = ({ asymmetricKeyType: type, asymmetricKeyDetails: details = {} }: KeyObject): boolean =>
+  type === 'rsa' ? (details.modulusLength ?? 0) >= MIN_RSA_BITS : CURVES.includes(details.namedCurve ?? '');
+
+/** A failure completes "the file …", and never quotes it. */
+export function parseCertificate(text: string, host: string, now: number): Result<Certificate, string> {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const chain = attempt(() => blocks.map((block) => new X509Certificate(block))) ?? [];
+  const [leaf] = chain;
+  if (!leaf || chain.length > MAX_CHAIN_LENGTH) return fail('has no valid certificate chain in PEM format');
+  const key = attempt(() => createPrivateKey({ key: text, passphrase: '' }));
+  if (!key) return fail('has no unencrypted private key: append the key to the certificate chain');
+  if (!isSupported(key)) return fail(`has an unsupported key: use ECDSA, or RSA with at least ${MIN_RSA_BITS} bits`);
+  if (!leaf.checkPrivateKey(key)) return fail('has a key that does not belong to its first certificate');
+  if (!leaf.checkHost(host, { subject: 'never' })) return fail(`has a certificate that is not for ${host}`);
+  const [validFrom, validTo] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)];
+  if (validTo <= now) return fail(`has a certificate that expired on ${new Date(validTo).toISOString().slice(0, 10)}`);
+  const certificates = chain.map(String).join('');
+  const fingerprint = createHash('sha256').update(certificates).digest('hex').slice(0, 12);
+  return ok({ pem: certificates + key.export({ type: 'pkcs8', format: 'pem' }), fingerprint, validFrom, validTo });
+}
+
+function attempt<T>(parse: () => T): T | null {
+  try {
+    return parse();
+  } catch {
+    return null;
+  }
+}
+
+export const generateKey = (): string =>
+  String(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }));
+
+/** The JWK thumbprint (RFC 7638) of a key from `generateKey`. */
+export function thumbprintOf(key: string): string {
+  const { crv, kty, x, y } = createPublicKey(key).export({ format: 'jwk' });
+  return createHash('sha256').update(JSON.stringify({ crv, kty, x, y })).digest('base64url');
+}

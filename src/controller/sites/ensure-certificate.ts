@@ -1,0 +1,102 @@
+import type { Clock } from '../../base/clock.ts';
+import { withTimeout } from '../../base/limit.ts';
+import { fail, type Result } from '../../base/result.ts';
+import { SKEP } from '../../model/commands.ts';
+import { isoTime } from '../../model/iso-time.ts';
+import { type RetryIntent, retriedAt } from '../../model/retry.ts';
+import type { Route } from '../../model/sites/route.ts';
+import type { AcmeAccount, OrderFailure, orderCertificate } from './acme.ts';
+import { parseCertificate } from './certificates.ts';
+import { nextOrderTime, ORDER_HISTORY_MS } from './order-schedule.ts';
+import { objectsOf, type ProxyState, type ProxyStore, type StoredObject } from './proxy-store.ts';
+import type { Obstacle } from './self-check.ts';
+
+export interface OrderDeps {
+  readonly cluster: string;
+  readonly store: ProxyStore;
+  readonly account: AcmeAccount;
+  /** A retry of a stack shortens the pause before the orders of its routes. */
+  readonly intents: readonly RetryIntent[];
+  readonly clock: Clock;
+  selfCheck(host: string): Promise<Obstacle | null>;
+  /** Loading the ACME library blocks the process for a moment, which must not interrupt an order that already counts. */
+  loadAcme(): Promise<{ readonly orderCertificate: typeof orderCertificate }>;
+}
+
+/** Why a host has no new certificate yet. */
+export interface Delay {
+  readonly message: string;
+  /** Omitted while nothing is wrong. */
+  readonly fault?: 'dns' | 'other';
+  /** True: nothing was tried. */
+  readonly isPostponed?: true;
+  /** When to try again, in ms since the epoch. */
+  readonly until: number;
+}
+
+const SELF_CHECK_INTERVAL_MS = 30_000;
+const ORDER_TIMEOUT_MS = 120_000;
+
+/** Orders a certificate if the rate limits allow it and the challenge can succeed. Returns null once it is stored. */
+export async function ensureCertificate(
+  { host, stack }: Route,
+  state: ProxyState,
+  deps: OrderDeps,
+  signal: AbortSignal,
+): Promise<Delay | null> {
+  const { store, account, clock } = deps;
+  const issuer = account.directory;
+  const orders = objectsOf(state, 'order')
+    .filter((order) => order.host === host && order.issuer === issuer)
+    .sort((a, b) => b.number - a.number);
+  if (clock.now() < nextOrderTime(orders, clock.now(), retriedAt(deps.intents, `stack/${stack}`)))
+    return pauseAfter(orders, stack, deps);
+  const obstacle = await deps.selfCheck(host);
+  if (obstacle)
+    return {
+      message: obstacle.message,
+      fault: obstacle.isDns ? 'dns' : 'other',
+      until: clock.now() + SELF_CHECK_INTERVAL_MS,
+    };
+
+  const acme = await deps.loadAcme();
+  const number = (orders[0]?.number ?? 0) + 1;
+  const order = await store.create({ type: 'order' as const, host, issuer, number, at: clock.now() }, host);
+  const result = await withTimeout(clock, ORDER_TIMEOUT_MS, signal, (inner) =>
+    acme.orderCertificate(host, account, inner),
+  ).catch((error): Result<string, OrderFailure> => fail({ message: error.message }));
+  signal.throwIfAborted();
+  let failure: OrderFailure;
+  if (result.ok) {
+    const parsed = parseCertificate(result.value, host, clock.now());
+    if (parsed.ok) {
+      const { pem, ...facts } = parsed.value;
+      await store.create({ type: 'certificate', host, issuer, ...facts }, pem);
+      return null;
+    }
+    failure = { message: `the authority's response ${parsed.problem}` };
+  } else failure = result.problem;
+  const failed = { ...order, error: failure.message, notBefore: notBeforeOf(failure.retryAfter, clock.now()) };
+  await store.updateOrder(failed);
+  return pauseAfter([failed, ...orders], stack, deps);
+}
+
+/** @param orders newest first */
+function pauseAfter(
+  orders: readonly StoredObject<'order'>[],
+  stack: string,
+  { cluster, clock, intents }: OrderDeps,
+): Delay {
+  const until = nextOrderTime(orders, clock.now(), retriedAt(intents, `stack/${stack}`));
+  const next = `the next order starts at ${isoTime(until).slice(0, 16).replace('T', ' ')} UTC`;
+  const { error, notBefore } = orders[0] ?? {};
+  if (error === undefined)
+    return { message: `to stay within the rate limits, ${next}`, until, ...(orders.length > 1 && { fault: 'other' }) };
+  const retry = notBefore === undefined ? `, or sooner after ${SKEP.retry(cluster, `stack/${stack}`)}` : '';
+  return { message: `the order failed: ${error}; ${next}${retry}`, fault: 'other', until };
+}
+
+function notBeforeOf(retryAfter: string | undefined, now: number): number | undefined {
+  const at = /^\d+$/.test(retryAfter ?? '') ? now + Number(retryAfter) * 1_000 : Date.parse(retryAfter ?? '');
+  return Number.isNaN(at) ? undefined : Math.min(at, now + ORDER_HISTORY_MS);
+}

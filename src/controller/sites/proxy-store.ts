@@ -1,0 +1,151 @@
+import { z } from 'zod';
+import { parseJson } from '../../base/parse-json.ts';
+import { ignoreStatus } from '../../docker/containers.ts';
+import type { Engine } from '../../docker/engine.ts';
+import { EngineError } from '../../docker/engine-error.ts';
+import { sha256 } from '../../model/hash.ts';
+import { PROXY_KIND, PROXY_SERVICE } from '../../model/sites/route.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+
+/**
+ * What skep stores in the swarm for its routes, where every leader finds it. Each object is described by one label. Names
+ * are unique in a swarm, so of two controllers that create the same object, one fails.
+ */
+
+const factsSchema = z.discriminatedUnion('type', [
+  /** A config with the ACME account key. */
+  z.object({ type: z.literal('account') }),
+  /** A config with Caddy's configuration. */
+  z.object({ type: z.literal('config') }),
+  /** A secret with a certificate chain and its key. `issuer` is an ACME directory, or null for the user's own. */
+  z.object({
+    type: z.literal('certificate'),
+    host: z.string(),
+    issuer: z.string().nullable(),
+    fingerprint: z.string(),
+    validFrom: z.number(),
+    validTo: z.number(),
+  }),
+  /** A config that is written before an order starts, so that the order counts even if the controller dies. */
+  z.object({
+    type: z.literal('order'),
+    host: z.string(),
+    issuer: z.string(),
+    number: z.int(),
+    at: z.number(),
+    error: z.string().optional(),
+    /** From the authority's Retry-After. */
+    notBefore: z.number().optional(),
+  }),
+]);
+type Facts = z.output<typeof factsSchema>;
+
+export type StoredObject<T extends Facts['type'] = Facts['type']> = Extract<Facts, { type: T }> & {
+  readonly id: string;
+  readonly name: string;
+  /** Empty for a secret, which nobody can read back. */
+  readonly data: string;
+};
+
+interface ApiObject {
+  readonly ID: string;
+  readonly Version: { readonly Index: number };
+  readonly Spec: { readonly Name: string; readonly Labels?: Readonly<Record<string, string>>; readonly Data?: string };
+}
+
+export interface ApiService extends ApiObject {
+  readonly CreatedAt: string;
+  readonly UpdatedAt: string;
+  readonly UpdateStatus?: { readonly State?: string; readonly StartedAt?: string };
+  readonly PreviousSpec?: unknown;
+  readonly Spec: ApiObject['Spec'] & {
+    readonly TaskTemplate: {
+      readonly ContainerSpec?: { readonly Secrets?: readonly unknown[] };
+      readonly Networks?: readonly { readonly Target: string }[];
+    };
+    readonly EndpointSpec?: {
+      readonly Ports?: readonly { readonly PublishedPort?: number; readonly Protocol?: string }[];
+    };
+  };
+}
+
+export interface ProxyState {
+  readonly services: readonly ApiService[];
+  /** The IDs of the overlay networks. */
+  readonly networks: readonly string[];
+  readonly objects: readonly StoredObject[];
+}
+
+export const objectsOf = <T extends Facts['type']>({ objects }: Pick<ProxyState, 'objects'>, type: T) =>
+  objects.filter((object) => object.type === type) as unknown as readonly StoredObject<T>[];
+
+const pathOf = ({ type }: Facts): string => (type === 'certificate' ? '/secrets' : '/configs');
+const labelsOf = (facts: Facts) => ({
+  [LABEL.kind]: PROXY_KIND.object,
+  [LABEL.proxy]: JSON.stringify(factsSchema.parse(facts)),
+});
+
+function nameOf(facts: Facts, data: string): string {
+  if (facts.type === 'account') return `${PROXY_SERVICE}-account`;
+  const identity = facts.type === 'config' ? data : `${facts.host} ${facts.issuer}`;
+  const prefix = `${PROXY_SERVICE}-${facts.type}-${sha256(identity).slice(0, 12)}`;
+  if (facts.type === 'config') return prefix;
+  return `${prefix}-${facts.type === 'order' ? facts.number : facts.fingerprint}`;
+}
+
+export type ProxyStore = ReturnType<typeof createProxyStore>;
+
+/** @param mayWrite whether this controller still holds the lease */
+export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal: AbortSignal) {
+  const get = <T>(path: string, filters?: object) =>
+    engine.call<T>({ method: 'GET', path, ...(filters && { query: { filters } }) }, signal);
+  async function write<T>(call: Parameters<Engine['call']>[0]): Promise<T> {
+    if (!mayWrite()) throw new Error('this controller is no longer the leader');
+    return engine.call<T>(call, signal);
+  }
+  return {
+    async read(): Promise<ProxyState> {
+      const own = { label: [`${LABEL.kind}=${PROXY_KIND.object}`] };
+      const [services, networks, ...lists] = await Promise.all([
+        get<readonly ApiService[]>('/services'),
+        get<readonly { readonly Id: string }[]>('/networks', { driver: ['overlay'] }),
+        get<readonly ApiObject[]>('/configs', own),
+        get<readonly ApiObject[]>('/secrets', own),
+      ]);
+      const objects = lists.flat().flatMap(({ ID: id, Spec: { Name: name, Labels = {}, Data = '' } }) => {
+        const facts = parseJson(factsSchema, Labels[LABEL.proxy] ?? '');
+        return facts ? { ...facts, id, name, data: Buffer.from(Data, 'base64').toString() } : [];
+      });
+      return { services, networks: networks.map(({ Id }) => Id), objects };
+    },
+    async create<T extends Facts>(facts: T, data: string) {
+      const name = nameOf(facts, data);
+      const body = { Name: name, Labels: labelsOf(facts), Data: Buffer.from(data).toString('base64') };
+      const { ID: id } = await write<{ ID: string }>({ method: 'POST', path: `${pathOf(facts)}/create`, body });
+      return { ...facts, id, name, data: facts.type === 'certificate' ? '' : data };
+    },
+    async updateOrder(order: StoredObject<'order'>): Promise<void> {
+      const path = `/configs/${order.id}`;
+      const { Version, Spec } = await get<ApiObject>(path);
+      const body = { ...Spec, Labels: labelsOf(order) };
+      await write({ method: 'POST', path: `${path}/update`, query: { version: Version.Index }, body });
+    },
+    /** An object that is still in use stays. */
+    remove: (object: StoredObject): Promise<void> =>
+      write<void>({ method: 'DELETE', path: `${pathOf(object)}/${object.id}` }).catch((error) => {
+        if (!(error instanceof EngineError)) throw error;
+      }),
+    /** Docker rejects the update if the service has changed since it was read. */
+    submitProxy: (body: Readonly<Record<string, unknown>>, existing: ApiService | undefined): Promise<unknown> =>
+      existing
+        ? write({
+            method: 'POST',
+            path: `/services/${existing.ID}/update`,
+            query: { version: existing.Version.Index },
+            body,
+          })
+        : write({ method: 'POST', path: '/services/create', body }),
+    removeProxy: ({ ID }: ApiService): Promise<void> =>
+      write<void>({ method: 'DELETE', path: `/services/${ID}` }).catch(ignoreStatus(404)),
+  };
+}

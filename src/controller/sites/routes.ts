@@ -1,0 +1,194 @@
+import { dirname, resolve } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { describeError } from '../../base/events.ts';
+import { createHints } from '../../base/hints.ts';
+import { fail, ok, type Result } from '../../base/result.ts';
+import { canonicalJson } from '../../model/hash.ts';
+import type { ClusterName } from '../../model/ids.ts';
+import type { RetryIntent } from '../../model/retry.ts';
+import {
+  PROXY_KIND,
+  PROXY_PORTS,
+  PROXY_SERVICE,
+  type Route,
+  type RouteStatus,
+  routesOf,
+} from '../../model/sites/route.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import type { SwarmView } from '../../model/swarm/swarm-view.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
+import { type BackupStoresOptions, readBackupEnv } from '../backup-stores.ts';
+
+/**
+ * Maintains the proxy and the certificates in the background, because an order can take minutes. Only a reconciliation
+ * starts a pass, so a paused or held cluster is left alone.
+ */
+export interface Routes {
+  /** @param previous the routes in the last status, which hold until a new controller has finished a pass */
+  observe(ref: RoutesRef, previous: readonly RouteStatus[]): readonly RouteStatus[];
+  /** Starts a pass, unless one is running or there is nothing to do yet. */
+  sync(request: SyncRequest, signal: AbortSignal): void;
+  /** Calls `onHint` when a route has changed, or a pass is due. */
+  hints(onHint: (cluster: ClusterName) => void, signal: AbortSignal): void;
+  close(): Promise<void>;
+}
+
+type RoutesRef = Pick<ClusterRef, 'cluster' | 'spec' | 'path'>;
+
+interface SyncRequest {
+  readonly ref: RoutesRef;
+  readonly provider: Pick<Provider, 'dial'>;
+  readonly swarm: SwarmView;
+  readonly intents: readonly RetryIntent[];
+  /** Whether this controller still holds the lease. */
+  readonly mayWrite: () => boolean;
+}
+
+interface ClusterRoutes {
+  statuses: readonly RouteStatus[];
+  /** What the last pass was started for. */
+  inputs: string;
+  /** In ms since the epoch. */
+  nextAt: number;
+  isRunning: boolean;
+  /** True: the inputs changed during the pass. */
+  isOutdated: boolean;
+  failures: number;
+  timer: AbortController;
+}
+
+/** Also notices a changed certificate file, and a proxy that was changed manually. */
+const MAX_IDLE_MS = 50_000;
+const RETRY_MS = 10_000;
+/** A pass can fail because of a race with Docker, or a change of the Raft leader. */
+const FAILURES_UNTIL_REPORTED = 3;
+const ENGINE_TIMEOUT_MS = 60_000;
+
+/** The IDs of the nodes on which the proxy runs. */
+export function proxyNodesOf({ services, tasks, members }: SwarmView): readonly string[] {
+  const proxy = services.find(({ name }) => name === PROXY_SERVICE);
+  const running = tasks.filter((task) => task.serviceId === proxy?.id && task.state === 'running');
+  return members.flatMap(({ id, state }) =>
+    state === 'ready' && running.some(({ nodeId }) => nodeId === id) ? id : [],
+  );
+}
+
+export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes {
+  const hints = createHints<ClusterName>();
+  const clusters = new Map<ClusterName, ClusterRoutes>();
+  const passes = new Set<Promise<void>>();
+  const closed = new AbortController();
+
+  async function readFile({ path }: RoutesRef, name: string, signal: AbortSignal): Promise<Result<string, string>> {
+    const bytes = await readBackupEnv(options, path, name, signal);
+    if (!bytes.ok) return fail(bytes.problem.message);
+    const outdated = await options.checkFile?.(resolve(options.specs, dirname(path), name));
+    return outdated ? fail(outdated) : ok(bytes.value.toString());
+  }
+
+  async function pass({ ref, provider, intents, mayWrite }: SyncRequest, runsEverywhere: boolean, signal: AbortSignal) {
+    // Loaded lazily, because most clusters have no routes.
+    const [{ managerEngineOf }, { createProxyStore }, { syncRoutes }, { selfCheck }] = await Promise.all([
+      import('../stacks/manager-client.ts'),
+      import('./proxy-store.ts'),
+      import('./sync-routes.ts'),
+      import('./self-check.ts'),
+    ]);
+    const { image, acme } = ref.spec.spec.https ?? {};
+    const engine = managerEngineOf(ref.cluster, provider, ENGINE_TIMEOUT_MS);
+    return syncRoutes(
+      {
+        ...{ cluster: ref.cluster, routes: routesOf(ref.spec), image, acme, runsEverywhere, intents, clock },
+        stacks: (ref.spec.spec.stacks ?? []).map(({ name }) => name),
+        store: createProxyStore(engine, mayWrite, signal),
+        readFile: (name) => readFile(ref, name, signal),
+        selfCheck: (host, thumbprint) => selfCheck(host, { thumbprint, nameserver: acme?.nameserver, clock }, signal),
+        loadAcme: () => import('./acme.ts'),
+      },
+      signal,
+    ).finally(() => engine.close());
+  }
+
+  async function run(request: SyncRequest, state: ClusterRoutes, runsEverywhere: boolean, signal: AbortSignal) {
+    const { cluster, spec } = request.ref;
+    const before = state.statuses;
+    try {
+      const { routes, nextAt, postponed = [] } = await pass(request, runsEverywhere, signal);
+      const lasting = before.filter(
+        ({ host, problem }) => postponed.includes(host) && problem && problem !== 'RouteRefused',
+      );
+      const statuses = routes.map((route) => lasting.find(({ host }) => host === route.host) ?? route);
+      Object.assign(state, { statuses, nextAt, failures: 0 });
+    } catch (error) {
+      state.nextAt = clock.now() + RETRY_MS;
+      state.failures += 1;
+      const failure = {
+        problem: 'RouteRefused',
+        because: `skep cannot update the proxy: ${describeError(error)}`,
+      } as const;
+      if (state.failures >= FAILURES_UNTIL_REPORTED)
+        state.statuses = routesOf(spec).map((route) => ({ ...statusIn(before, route), ...failure }));
+    }
+    state.isRunning = false;
+    if (signal.aborted) return void clusters.delete(cluster);
+    if (state.isOutdated || canonicalJson(before) !== canonicalJson(state.statuses)) hints.notify(cluster);
+    const waitMs = state.nextAt - clock.now();
+    state.nextAt = Math.min(state.nextAt, clock.now() + MAX_IDLE_MS);
+    if (!Number.isFinite(waitMs)) return;
+    clock.sleep(Math.max(0, waitMs), AbortSignal.any([signal, state.timer.signal])).then(
+      () => {
+        state.nextAt = 0;
+        hints.notify(cluster);
+      },
+      () => {}, // another pass has started
+    );
+  }
+
+  return {
+    observe: ({ cluster, spec }, previous) =>
+      routesOf(spec).map((route) => statusIn([...(clusters.get(cluster)?.statuses ?? []), ...previous], route)),
+    sync(request, outer) {
+      const { ref, swarm, intents } = request;
+      const routes = routesOf(ref.spec);
+      const proxy = swarm.services.find(({ labels }) => labels[LABEL.kind] === PROXY_KIND.service);
+      const known = clusters.get(ref.cluster);
+      if (routes.length === 0 && !proxy) return void (known?.isRunning || clusters.delete(ref.cluster));
+      const eligible = swarm.members.filter(
+        ({ state, availability }) => state === 'ready' && availability === 'active',
+      );
+      const runsEverywhere = proxyNodesOf(swarm).length >= eligible.length;
+      const versions = swarm.services.flatMap(({ name, version, ports = [] }) =>
+        ports.some((port) => PROXY_PORTS.includes(port)) || routes.some(({ service }) => service === name)
+          ? version
+          : [],
+      );
+      const inputs = canonicalJson([
+        routes,
+        ref.spec.spec.https ?? null,
+        versions,
+        runsEverywhere,
+        intents.at(-1)?.at ?? 0,
+      ]);
+      if (known?.isRunning) known.isOutdated ||= known.inputs !== inputs;
+      if (known && (known.isRunning || (known.inputs === inputs && clock.now() < known.nextAt))) return;
+      known?.timer.abort();
+      const started = { inputs, nextAt: 0, isRunning: true, isOutdated: false, timer: new AbortController() };
+      const state = { statuses: [], failures: 0, ...known, ...started };
+      clusters.set(ref.cluster, state);
+      const signal = AbortSignal.any([outer, closed.signal]);
+      const running = run(request, state, runsEverywhere, signal).finally(() => passes.delete(running));
+      passes.add(running);
+    },
+    hints: hints.subscribe,
+    async close() {
+      closed.abort();
+      await Promise.all(passes);
+    },
+  };
+}
+
+function statusIn(statuses: readonly RouteStatus[], { stack, host, service }: Route): RouteStatus {
+  const known = statuses.find((status) => status.host === host && status.service === service);
+  return known ?? { stack, host, service, state: 'Pending', because: 'waiting for the cluster' };
+}

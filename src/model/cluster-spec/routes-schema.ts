@@ -1,0 +1,60 @@
+import { z } from 'zod';
+
+/** Lower case, at least two labels, and no IP address. A host becomes part of the proxy's configuration. */
+const HOST = /^(?=.{4,253}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])$/;
+
+export const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
+export const DEFAULT_PROXY_IMAGE = 'caddy:2.10';
+
+export const routeSchema = z.strictObject({
+  host: z
+    .string()
+    .regex(HOST, 'a domain name in lower case such as shop.example.com, without a scheme, port, path or wildcard')
+    .meta({ examples: ['shop.example.com'] })
+    .describe('The domain name. Its DNS records must lead to ports 80 and 443 of the nodes'),
+  service: z
+    .string()
+    .regex(/^[a-zA-Z0-9][\w.-]{0,62}$/, 'the name of a service in the Compose files')
+    .describe('The service as the Compose files name it'),
+  port: z.int().min(1).max(65_535).describe('The port on which its containers serve HTTP. It need not be published'),
+  certificate: z
+    .string()
+    .min(1)
+    .optional()
+    .describe(
+      'A PEM file with your own certificate chain and its key, relative to this file; if omitted: skep orders a certificate',
+    ),
+});
+
+export const httpsSchema = z.strictObject({
+  acme: z
+    .strictObject({
+      email: z
+        .string()
+        .regex(/^[^\s@]+@[^\s@]+$/, 'an email address')
+        .meta({ examples: ['ops@example.com'] })
+        .describe('The contact address of the account'),
+      directory: z
+        .string()
+        .regex(/^https:\/\/[\w.:[\]-]+(\/\S*)?$/, 'an https:// URL')
+        .meta({ examples: [LETS_ENCRYPT] })
+        .optional()
+        .describe("The authority's ACME directory; if omitted: that of Let's Encrypt. Required for provider local"),
+      selfCheck: z
+        .boolean()
+        .default(true)
+        .describe('Order only after the controller has reached the proxy through the domain name'),
+      nameserver: z
+        .union([
+          z.ipv4(),
+          z.string().regex(/^\d{1,3}(\.\d{1,3}){3}:\d{1,5}$/, 'an IPv4 address, with an optional port'),
+        ])
+        .optional()
+        .describe("The DNS server for that check; if omitted: that of the controller's host"),
+    })
+    .optional()
+    .describe("The account that orders certificates. By naming it, you accept the authority's terms of service"),
+  image: z.string().min(1).default(DEFAULT_PROXY_IMAGE).describe('The image of the proxy: Caddy 2.6 or later'),
+});
+
+export type AcmeSettings = NonNullable<z.output<typeof httpsSchema>['acme']>;

@@ -1,0 +1,36 @@
+import type { z } from 'zod';
+import type { ClusterSpec } from '../cluster-spec/schema.ts';
+import type { routeStatusSchema } from '../status/site-status.ts';
+import type { UnpassedCheck } from './http-check.ts';
+
+/** The global service that serves all routes of a cluster. */
+export const PROXY_SERVICE = 'skep-edge';
+/** The values of `skep.kind` on the proxy and on what belongs to it. */
+export const PROXY_KIND = { service: 'proxy', object: 'proxy-data' } as const;
+export const PROXY_PORTS: readonly string[] = ['80/tcp', '443/tcp'];
+
+export interface Route {
+  readonly stack: string;
+  readonly host: string;
+  /** The Docker service name. */
+  readonly service: string;
+  readonly port: number;
+  /** The user's own PEM file, as the spec names it. */
+  readonly certificate?: string | undefined;
+}
+
+export const routesOf = ({ spec }: ClusterSpec): readonly Route[] =>
+  (spec.stacks ?? []).flatMap(({ name: stack, routes = [] }) =>
+    routes.map((route) => ({ ...route, stack, service: `${stack}_${route.service}` })),
+  );
+
+export const routeUrlOf = (host: string): string => `https://${host}/`;
+
+export type RouteStatus = z.output<typeof routeStatusSchema>;
+
+/** The first route that a deployment still waits for. A missing certificate or DNS record fails no deployment. */
+export function unreadyRouteOf(routes: readonly RouteStatus[] = []): UnpassedCheck | undefined {
+  const route =
+    routes.find(({ problem }) => problem === 'RouteRefused') ?? routes.find(({ state }) => state === 'Pending');
+  return route && { message: `route ${route.host}: ${route.because}`, hasFailed: route.state === 'Failed' };
+}

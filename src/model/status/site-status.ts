@@ -1,0 +1,37 @@
+import { z } from 'zod';
+import { time } from './time.ts';
+
+export const httpCheckStatusSchema = z.strictObject({
+  stack: z.string().describe('The stack that declares it'),
+  url: z.string().describe('Without its query'),
+  route: z.literal(true).optional().describe("Present only for a route's check, which connects to the cluster's proxy"),
+  state: z
+    .enum(['Pending', 'Passing', 'Failing', 'Unreachable'])
+    .describe('Failing: the response has an unexpected status. Unreachable: there is no response'),
+  because: z.string().describe('The status, or why there is no response; never a response body'),
+  since: time('When the state last changed'),
+  checkedAt: time('When the last request started; if absent: none has finished').optional(),
+  passedAt: time('When the last request that passed started; if absent: none is known').optional(),
+  responseMs: z.int().optional().describe('Time until the response headers arrived, ms; if absent: no response'),
+  certificateExpiresAt: time("When the server's certificate expires; if absent: not HTTPS, or unknown").optional(),
+});
+
+const ROUTE_PROBLEMS = [
+  'RouteRefused',
+  'DnsRecordMissing',
+  'CertificateMissing',
+  'CertificateRenewalFailed',
+  'SiteCertificateExpires',
+] as const;
+
+export const routeStatusSchema = z.strictObject({
+  stack: z.string().describe('The stack that declares it'),
+  host: z.string().describe('The domain name'),
+  service: z.string().describe('The Docker service name'),
+  state: z
+    .enum(['Pending', 'Configured', 'Failed'])
+    .describe('Configured: the proxy has it, with a certificate. Its entry in `httpChecks` says whether it works'),
+  because: z.string().describe('What it waits for, or what is wrong'),
+  problem: z.enum(ROUTE_PROBLEMS).optional().describe('See docs/reference/problems.md; if absent: none'),
+  certificateExpiresAt: time('When its certificate expires; if absent: it has none').optional(),
+});

@@ -1,0 +1,47 @@
+import { badInput } from '../../base/exit.ts';
+import type { StackFile } from '../../compose/stack-file.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import { PROXY_PORTS } from '../../model/sites/route.ts';
+import { changeText } from '../change-spec.ts';
+
+/** The options `--route` and `--acme-email` of `skep deploy`. */
+
+type Routes = NonNullable<StackDeclaration['routes']>;
+
+/** The stack's routes with those of `--route`. One for a host that the stack has replaces its target. */
+export function routesWith(existing: Routes = [], requested: readonly string[] = []): Routes {
+  const routes = new Map(existing.map((route) => [route.host, route]));
+  for (const text of requested) {
+    const [, host, service, port] = /^([^=]+)=([^:]+):(\d+)$/.exec(text) ?? [];
+    if (!host || !service)
+      throw badInput(
+        `--route ${text} is not HOST=SERVICE:PORT, such as shop.example.com=web:8080. Nothing was written.`,
+      );
+    routes.set(host, { ...routes.get(host), host, service, port: Number(port) });
+  }
+  return [...routes.values()];
+}
+
+/** skep never names an account by itself, because that accepts the authority's terms. */
+export function withAcmeAccount(text: string, { metadata, spec }: ClusterSpec, routes: Routes, email?: string): string {
+  if (email !== undefined)
+    return changeText(text, metadata.name, [{ path: 'spec.https.acme.email', value: email }]).text;
+  if (spec.https?.acme || routes.every(({ certificate }) => certificate)) return text;
+  throw badInput(
+    "A route needs a certificate. To order it from Let's Encrypt, and accept its terms of service, add --acme-email ADDRESS. Nothing was written.",
+  );
+}
+
+/** The controller would refuse the stack too, but only after its files are written. */
+export function assertRoutable(routes: Routes, { services }: StackFile): void {
+  const missing = routes.find(({ service }) => !Object.hasOwn(services, service));
+  if (missing)
+    throw badInput(
+      `The route ${missing.host} leads to ${missing.service}, which is not a service of the project (services: ${Object.keys(services).join(', ')}). Nothing was written.`,
+    );
+  for (const [name, { ports = [] }] of routes.length > 0 ? Object.entries(services) : []) {
+    const taken = ports.find(({ published, protocol = 'tcp' }) => PROXY_PORTS.includes(`${published}/${protocol}`));
+    if (taken) throw badInput(`${name} publishes port ${taken.published}, which routes need. Nothing was written.`);
+  }
+}

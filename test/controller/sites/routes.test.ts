@@ -1,0 +1,255 @@
+import { KeyObject, webcrypto } from 'node:crypto';
+import { cryptoProvider, SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
+import { describe, expect, it } from 'vitest';
+import { fail, ok } from '../../../src/base/result.ts';
+import type { orderCertificate } from '../../../src/controller/sites/acme.ts';
+import { generateKey, parseCertificate } from '../../../src/controller/sites/certificates.ts';
+import { nextOrderTime } from '../../../src/controller/sites/order-schedule.ts';
+import { createProxyStore } from '../../../src/controller/sites/proxy-store.ts';
+import { type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-routes.ts';
+import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
+import { EngineError } from '../../../src/docker/engine-error.ts';
+import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
+import { aReleaseCluster } from '../plan/stacks/release-cluster.ts';
+
+const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+
+async function issue(host: string, from: number, days = 90): Promise<string> {
+  cryptoProvider.set(webcrypto as never);
+  const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const certificate = await X509CertificateGenerator.createSelfSigned({
+    name: `CN=${host}`,
+    notBefore: new Date(from),
+    notAfter: new Date(from + days * DAY),
+    keys: keys as never,
+    signingAlgorithm: algorithm,
+    extensions: [new SubjectAlternativeNameExtension([{ type: 'dns', value: host }])],
+  });
+  return `${certificate.toString()}\n${KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' })}`;
+}
+
+type Deps = Omit<SyncDeps, 'loadAcme'> & { readonly order: typeof orderCertificate };
+
+interface Resource {
+  readonly ID: string;
+  Spec: { readonly Name: string } & Record<string, unknown>;
+  PreviousSpec?: unknown;
+}
+
+/** A swarm's services, configs and secrets in memory, and an authority. Each pass starts as a new controller would. */
+function aSwarm(...hosts: string[]) {
+  const web = { ID: 'web', Spec: { Name: 'shop_web', TaskTemplate: { Networks: [{ Target: 'net' }] } } };
+  const lists: Record<string, Resource[]> = { services: [web], configs: [], secrets: [] };
+  const world = { now: Date.UTC(2026, 0, 1), orders: [] as { host: string; at: number }[], writes: 0, diesAtWrite: -1 };
+  async function call({ method, path, body }: EngineCall) {
+    const [, kind = '', id] = path.split('/');
+    const list = lists[kind] ?? [];
+    const found = list.find(({ ID }) => ID === id);
+    const shown = (one: Resource) => ({ ...structuredClone(one), Version: { Index: 1 }, CreatedAt: '2026-01-01' });
+    if (method === 'GET') return kind === 'networks' ? [{ Id: 'net' }] : found ? shown(found) : list.map(shown);
+    const Spec = body as Resource['Spec'];
+    if (id === 'create' && list.some((one) => one.Spec.Name === Spec.Name)) throw new EngineError(409, 'it exists');
+    const ID = `id${++world.writes}`;
+    if (id === 'create') list.push({ ID, Spec });
+    else if (found && method === 'POST') Object.assign(found, { Spec, PreviousSpec: found.Spec });
+    else if (found) list.splice(list.indexOf(found), 1);
+    return { ID };
+  }
+  const { signal } = new AbortController();
+  const deps: Deps = {
+    cluster: 'prod',
+    routes: hosts.map((host) => ({ stack: 'shop', host, service: 'shop_web', port: 80 })),
+    stacks: ['shop'],
+    image: undefined,
+    acme: { email: 'ops@shop.test', directory: 'https://acme.test/', selfCheck: true },
+    runsEverywhere: true,
+    intents: [],
+    clock: { now: () => world.now, monotonic: () => world.now, sleep: () => new Promise(() => {}) },
+    store: createProxyStore({ call } as unknown as Engine, () => world.writes !== world.diesAtWrite, signal),
+    readFile: async () => fail('no file'),
+    selfCheck: async () => null,
+    order: async (host) => ok(await issue(host, world.now)),
+  };
+  function pass(more: Partial<Deps> = {}) {
+    const order: Deps['order'] = (...args) => {
+      world.orders.push({ host: args[0], at: world.now });
+      return (more.order ?? deps.order)(...args);
+    };
+    return syncRoutes({ ...deps, ...more, loadAcme: async () => ({ orderCertificate: order }) }, signal);
+  }
+  async function run(ms: number, stepMs: number, more: Partial<Deps> = {}) {
+    for (const end = world.now + ms; world.now < end; world.now += stepMs) await pass(more);
+    return (await pass(more)).routes;
+  }
+  return { lists, world, deps, pass, run };
+}
+
+describe('a route', () => {
+  it('gets one certificate, and then nothing is written until its renewal', async () => {
+    const { run, world, lists } = aSwarm('shop.test');
+    expect(await run(5 * MINUTE, MINUTE)).toMatchObject([{ state: 'Configured' }]);
+    await run(15 * DAY, DAY);
+    const { writes } = world;
+    await run(44 * DAY, DAY);
+    expect([world.orders.length, world.writes]).toEqual([1, writes]);
+    await run(130 * DAY, DAY);
+    // Docker's previous version of the proxy needs the previous certificate.
+    expect([world.orders.length, lists.secrets?.length]).toEqual([4, 2]);
+  });
+
+  it.each([0, 1, 2, 3, 4, 5, 6])('is set up by the next leader if one stops after %s writes', async (writes) => {
+    const { run, world, pass } = aSwarm('shop.test');
+    world.diesAtWrite = writes;
+    for (let count = 0; count < 4; count += 1) await pass().catch(() => {});
+    expect(world.writes).toBe(writes);
+    world.diesAtWrite = -1;
+    expect(await run(5 * MINUTE, MINUTE)).toMatchObject([{ state: 'Configured' }]);
+    expect(world.orders.length).toBeLessThanOrEqual(2);
+  });
+
+  it('is ordered once by two controllers at the same time', async () => {
+    const { pass, world } = aSwarm('shop.test');
+    await pass();
+    await Promise.all([pass(), pass()]);
+    expect(world.orders).toHaveLength(1);
+  });
+
+  it('is not ordered while its DNS record is missing, and does not affect another', async () => {
+    const { run, world } = aSwarm('bad.test', 'shop.test');
+    const selfCheck = async (host: string) => (host === 'bad.test' ? { isDns: true, message: 'no record' } : null);
+    expect(await run(5 * MINUTE, MINUTE, { selfCheck })).toMatchObject([
+      { problem: 'DnsRecordMissing' },
+      { state: 'Configured' },
+    ]);
+    expect(world.orders.map(({ host }) => host)).toEqual(['shop.test']);
+  });
+
+  it('keeps its certificate while the renewal fails, which becomes an error 14 days before the end', async () => {
+    const { run } = aSwarm('shop.test');
+    await run(5 * MINUTE, MINUTE);
+    const order = async () => fail({ message: 'refused' });
+    expect(await run(61 * DAY, DAY, { order })).toMatchObject([
+      { state: 'Configured', problem: 'CertificateRenewalFailed' },
+    ]);
+    expect(await run(16 * DAY, DAY, { order })).toMatchObject([
+      { state: 'Configured', problem: 'SiteCertificateExpires' },
+    ]);
+  });
+
+  it("waits for the authority's Retry-After, even after skep retry", async () => {
+    const { run, world } = aSwarm('shop.test');
+    const order = async () => fail({ message: 'rate limited', retryAfter: '7200' });
+    await run(119 * MINUTE, MINUTE, { order, intents: [{ kind: 'retry', at: world.now + 10 * MINUTE }] });
+    expect(world.orders).toHaveLength(1);
+    await run(3 * MINUTE, MINUTE, { order });
+    expect(world.orders).toHaveLength(2);
+  });
+
+  it('is ordered again after a retry of its stack, but not of another', async () => {
+    const { run, world } = aSwarm('shop.test');
+    await run(20 * MINUTE, MINUTE, { order: async () => fail({ message: 'refused' }) });
+    const retry = (subject: string) =>
+      run(3 * MINUTE, MINUTE, { intents: [{ kind: 'retry', at: world.now, subject }] });
+    expect(await retry('stack/blog')).toMatchObject([{ problem: 'CertificateMissing' }]);
+    expect(await retry('stack/shop')).toMatchObject([{ state: 'Configured' }]);
+  });
+
+  it('with its own certificate contacts no authority, and keeps it if the file becomes invalid', async () => {
+    const { run, world, deps, lists } = aSwarm('shop.test');
+    const own = { acme: undefined, routes: deps.routes.map((route) => ({ ...route, certificate: 'shop.pem' })) };
+    const pem = await issue('shop.test', world.now);
+    expect(await run(3 * MINUTE, MINUTE, { ...own, readFile: async () => ok(pem) })).toMatchObject([
+      { state: 'Configured' },
+    ]);
+    expect(await run(3 * MINUTE, MINUTE, { ...own, readFile: async () => ok('junk') })).toMatchObject([
+      { state: 'Configured', problem: 'CertificateRenewalFailed' },
+    ]);
+    expect([world.orders, lists.secrets?.length]).toEqual([[], 1]);
+  });
+
+  it('waits while a declared stack still has port 80', async () => {
+    const { pass, world, lists } = aSwarm('shop.test');
+    const Labels = { 'com.docker.stack.namespace': 'shop' };
+    lists.services?.push({
+      ID: 'old',
+      Spec: { Name: 'shop_old', Labels, EndpointSpec: { Ports: [{ PublishedPort: 80 }] } },
+    });
+    expect([(await pass()).routes[0]?.state, world.writes]).toEqual(['Pending', 0]);
+  });
+
+  it('changes nothing while another service publishes port 80', async () => {
+    const { pass, world, lists } = aSwarm('shop.test');
+    lists.services?.push({ ID: 'own', Spec: { Name: 'traefik', EndpointSpec: { Ports: [{ PublishedPort: 80 }] } } });
+    expect([(await pass()).routes[0]?.problem, world.writes]).toEqual(['RouteRefused', 0]);
+  });
+});
+
+describe('the order schedule', () => {
+  function ordersWithin(ms: number, isRetried: boolean) {
+    const orders: { at: number }[] = [];
+    for (let now = DAY; now < DAY + ms; now += MINUTE)
+      if (now >= nextOrderTime(orders, now, isRetried ? now : 0)) orders.push({ at: now });
+    return orders;
+  }
+
+  it('stays within five certificates, and one more every 34 hours', () => {
+    const orders = ordersWithin(60 * DAY, false);
+    let [tokens, last] = [5, DAY];
+    for (const { at } of orders) {
+      [tokens, last] = [Math.min(5, tokens + (at - last) / (34 * HOUR)) - 1, at];
+      expect(tokens).toBeGreaterThanOrEqual(0);
+    }
+    expect(orders.length).toBeGreaterThan(30);
+  });
+
+  it('allows four orders an hour to an operator who keeps retrying', () => {
+    expect(ordersWithin(3 * HOUR, true)).toHaveLength(12);
+  });
+});
+
+describe('a certificate file', () => {
+  const withoutKey = (pem: string): string => pem.replace(/-----BEGIN PRIVATE[\s\S]*/, '');
+  it.each<[string, (pem: string) => string, string, number]>([
+    ['no unencrypted private key', withoutKey, 'shop.test', 0],
+    ['does not belong', (pem) => withoutKey(pem) + generateKey(), 'shop.test', 0],
+    ['not for other.test', String, 'other.test', 0],
+    ['expired', String, 'shop.test', 91 * DAY],
+    [
+      'no valid certificate chain',
+      (pem) => `${pem}-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----`,
+      'shop.test',
+      0,
+    ],
+  ])('is refused with "%s"', async (message, change, host, now) => {
+    expect(parseCertificate(change(await issue('shop.test', 0)), host, now)).toEqual(
+      fail(expect.stringContaining(message)),
+    );
+  });
+});
+
+describe('a spec with routes', () => {
+  const route = { host: 'shop.test', service: 'web', port: 80 };
+  const https = { acme: { email: 'ops@shop.test' } };
+  it.each([
+    ['needs a certificate', { provider: 'simulated' }, [route]],
+    ['requires directory', { provider: 'local', https }, [route]],
+    ['duplicate', { provider: 'simulated', https }, [route, route]],
+    ['domain name', { provider: 'simulated', https }, [{ ...route, host: '*.shop.test' }]],
+  ])('is refused with "%s"', (message, fields, routes) => {
+    const spec = { ...fields, managers: { count: 1 }, stacks: [{ name: 'shop', compose: ['shop.yaml'], routes }] };
+    const text = JSON.stringify({ apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name: 'prod' }, spec });
+    expect(JSON.stringify(parseFile('prod.yaml', text))).toContain(message);
+  });
+
+  it('deploys no stack that publishes a port of the proxy, or lacks the routed service', async () => {
+    const cluster = await aReleaseCluster({ routes: [{ ...route, certificate: 'shop.pem' }] });
+    Object.assign(cluster.sim.ports, { routes: { observe: expect.unreachable, sync: expect.unreachable } });
+    await cluster.deploy({ web: { image: 'web:1', ports: [{ target: 80, published: 443 }] } }, 120_000);
+    expect(cluster.stack()?.because).toContain('publishes port 443/tcp');
+    await cluster.deploy({ app: { image: 'web:1' } });
+    expect([cluster.stack()?.because, await cluster.images()]).toEqual([expect.stringContaining('shop_web'), []]);
+    await cluster.deploy({ web: { image: 'web:1' } });
+    expect(cluster.stack()?.state).toBe('Healthy');
+  });
+});

@@ -1,0 +1,149 @@
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { TLSSocket } from 'node:tls';
+import type { ClusterStatus } from '../../../src/model/status/status.ts';
+import { eventually } from '../engine/docker-oracle.ts';
+import { startReceiver } from '../outage-drill/observer.ts';
+import { startAcmeLab } from './acme-lab.ts';
+import { startSkep } from './controller-process.ts';
+import { startRealCluster } from './real-cluster.ts';
+
+/** No registry listens there, so a node uses the image that it has. */
+const CADDY = 'localhost:1/caddy:test';
+
+/** Two replicas that answer with their version and the client's address, and finish their requests when they stop. */
+export const webService = (version: string, status = 200) => ({
+  image: CADDY,
+  command: [
+    'caddy',
+    'respond',
+    '--listen',
+    ':8080',
+    '--status',
+    `${status}`,
+    '--body',
+    `${version} {http.request.header.X-Forwarded-For}`,
+  ],
+  environment: { HOME: '/tmp' },
+  // The route takes this port over.
+  ports: [{ target: 8080, published: 80, mode: 'host' }],
+  deploy: { replicas: 2, endpoint_mode: 'dnsrr', update_config: { order: 'start-first', delay: '3s' } },
+});
+
+/** Three real nodes behind a load balancer, with an authority and a receiver of notifications. */
+export async function startRoutedCluster(name: string, subnet: number) {
+  const shape = { managers: 1, workers: { web: 2 } } as const;
+  const health = { unhealthyAfter: '1h' };
+  const cluster = await startRealCluster(name, subnet, { ...shape, spec: { health } });
+  const { engine, workspace } = cluster;
+  const nodes = await cluster.nodes();
+  const format = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
+  const addresses = (await engine.docker('inspect', '-f', format, ...nodes)).split('\n');
+  const [lab, receiver] = await Promise.all([startAcmeLab(addresses), startReceiver()]);
+  for (const node of nodes) {
+    await engine.docker('cp', lab.proxyTar, `${node}:/proxy.tar`);
+    await engine.inNode(node, 'import', '/proxy.tar', CADDY);
+  }
+  const notifyFile = join(workspace.specs, '..', 'notify');
+  await writeFile(notifyFile, `json ${receiver.url}\n`, { mode: 0o600 });
+  // The default resync and lease. A controller that loses the short lease of the tests abandons its order.
+  const restart = () =>
+    cluster.restart({
+      ...lab.controllerEnv,
+      SKEP_NOTIFY_FILE: notifyFile,
+      SKEP_RESYNC: '60s',
+      SKEP_TEST_LEASE_TIMES: '8',
+    });
+  await cluster.controller.stop();
+  restart();
+
+  /** Verifies the certificate, as a browser does. */
+  async function request(host: string, address = lab.address) {
+    const options = { host: address, servername: host, headers: { host }, ca: lab.roots, agent: false } as const;
+    const sent = get({ ...options, signal: AbortSignal.timeout(15_000) });
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    const { serialNumber } = (response.socket as TLSSocket).getPeerCertificate();
+    return {
+      status: response.statusCode,
+      serialNumber,
+      client: response.socket.localAddress,
+      body: await text(response),
+    };
+  }
+
+  return {
+    cluster,
+    nodes,
+    addresses,
+    lab,
+    receiver,
+    request,
+    declare: (stack: object) =>
+      cluster.commit({
+        ...shape,
+        spec: {
+          health,
+          alerts: { delay: '30s' },
+          https: { image: CADDY, acme: lab.acme },
+          stacks: [{ name: 'shop', compose: ['shop.json'], ...stack }],
+        },
+      }),
+    release: (services: object) => workspace.commit('shop.json', JSON.stringify({ services })),
+    async until(what: string, check: (status: ClusterStatus) => unknown): Promise<ClusterStatus> {
+      const { status } = await cluster.until(what, (file) => Boolean(check(file.status)), 200_000);
+      console.log(`${new Date().toISOString()} ${what}`);
+      return status;
+    },
+    untilServedEverywhere: (host: string, check = (_: Awaited<ReturnType<typeof request>>) => true) =>
+      eventually(`every node serves ${host}`, 300_000, async () => {
+        await sleep(1_000);
+        return (await Promise.all(addresses.map((address) => request(host, address)))).every(check);
+      }),
+    untilBalanced: () =>
+      eventually('the load balancer has every node', 30_000, async () => {
+        const states = lab.logs.haproxy.match(/port443\/node\d is \w+/g) ?? [];
+        return nodes.every((_, index) => states.findLast((state) => state.includes(`node${index}`))?.endsWith('UP'));
+      }),
+    async skep(...args: string[]) {
+      const process = startSkep(workspace, args, { DOCKER_HOST: engine.dockerHost });
+      const code = await process.ended;
+      console.log(process.log());
+      return { code, output: process.log() };
+    },
+    async killController(): Promise<void> {
+      await cluster.controller.kill();
+      restart();
+    },
+    /** Requests the host through the load balancer until the result is called. */
+    startClient(host: string) {
+      const failures: string[] = [];
+      let [count, isStopped] = [0, false];
+      const running = (async () => {
+        for (; !isStopped; count += 1) {
+          const result = await request(host).then(({ status }) => status, String);
+          if (result !== 200) failures.push(`${new Date().toISOString()} ${result}`);
+          await sleep(100);
+        }
+      })();
+      return async () => {
+        isStopped = true;
+        await running;
+        console.log(`${failures.length} of ${count} requests failed`);
+        return failures;
+      };
+    },
+    async down(): Promise<void> {
+      console.log(
+        receiver.messages.map(({ at, text: message }) => `${new Date(at).toISOString()} ${message}`).join('\n\n'),
+      );
+      lab.stop();
+      receiver.stop();
+      await cluster.down();
+    },
+  };
+}
