@@ -34,7 +34,9 @@ export const ABOUT: About = {
     least: 20,
     isIn: ({ trace }) =>
       reconcileEntriesOf(trace).some(({ observed: { record } }) =>
-        Object.values((record.ok && record.value?.disks) || {}).some(({ missing }) => missing),
+        Object.values((record.ok && record.value?.data?.volumes) || {}).some((copies) =>
+          copies.some(({ mark }) => mark === 'lost'),
+        ),
       ),
   },
   'a service waits because its stack was renamed': {
