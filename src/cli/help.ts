@@ -45,7 +45,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
     confirm: 'approve a held change',
     pause: 'temporarily stop changes to a cluster',
     resume: 'unpause a cluster',
-    retry: 'retry failed steps immediately',
+    retry: 'retry a failed stack, job or rollout',
     reboot: 'drain and reboot servers one at a time',
     rollout: 'continue a rollout of nodes immediately',
     abort: 'stop a rollout of nodes',
