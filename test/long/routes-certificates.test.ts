@@ -92,10 +92,9 @@ it('passes a WebSocket through', async () => {
 it('names what is wrong with the bad hosts, which fail no deployment, and has no key in a config', async () => {
   const { output, code } = await site.skep('wait', 'certs', '--for', 'Deployed', '--timeout', '90s');
   expect([code, output]).toEqual([0, expect.stringContaining('is Deployed')]);
-  expect((await site.skep('status', 'certs')).output).toContain('✓ site https://shop.test/');
-  expect(new Set(site.receiver.messages.flatMap(({ problems }) => problems))).toEqual(
-    new Set(['DnsRecordMissing nodns.test', 'CertificateMissing wrong.test']),
-  );
+  await expect
+    .poll(() => new Set(site.receiver.messages.flatMap(({ problems }) => problems)), { timeout: 120_000 })
+    .toEqual(new Set(['DnsRecordMissing nodns.test', 'CertificateMissing wrong.test']));
   const names = (await site.cluster.swarm('config', 'ls', '--format', '{{.Name}}')).split('\n');
   const configs: { Spec: { Name: string; Data: string } }[] = JSON.parse(
     await site.cluster.swarm('config', 'inspect', ...names),

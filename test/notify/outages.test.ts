@@ -380,6 +380,12 @@ describe('a lost node', () => {
 });
 
 describe('no alert is sent', () => {
+  it('for an update of the proxy, whose new task waits for the ports of the old one', () => {
+    const fields = { running: 2, declared: 3, update: 'updating', cause: { ...PENDING, reason: 'PortInUse' } } as const;
+    expect(told([600, withServices(service('skep-edge', fields))])).toEqual([]);
+    expect(told([600, withServices(service('web', fields))])).toEqual(['120: ServiceDegraded web']);
+  });
+
   it('for a long rolling update, for planned downtime, or for tasks that start again and again', () => {
     const updating = withServices(service('web', { running: 19, declared: 20, update: 'updating' }));
     const planned = {

@@ -1,4 +1,5 @@
 import { SLOW_START_ADVICE } from '../service/idle-cause.ts';
+import { PROXY_SERVICE } from '../sites/route.ts';
 import { withFirstCause } from '../status/service-causes.ts';
 import type { ServiceStatus } from '../status/service-status.ts';
 import type { ClusterStatus } from '../status/status.ts';
@@ -12,7 +13,8 @@ type Stack = NonNullable<ClusterStatus['stacks']>[number];
 
 /** The problems of stacks and of the tasks of services, and drift. */
 export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProblem[] {
-  const { stacks = [], services = [], servicesBelowStrength, drift } = status;
+  const { stacks = [], servicesBelowStrength, drift } = status;
+  const services = (status.services ?? []).map(withoutExpectedCause);
   const byName = new Map(services.map((service) => [service.name, service]));
   const ofServices = [
     ...servicesBelowStrength.flatMap((shortfall) => shortfallProblem(shortfall, byName.get(shortfall.name), status)),
@@ -34,6 +36,14 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
       }),
     ),
   ];
+}
+
+/** In every update of the proxy, a new task waits for the ports of the old one, which is still draining. */
+function withoutExpectedCause(service: ServiceStatus): ServiceStatus {
+  const { cause, ...rest } = service;
+  return service.name === PROXY_SERVICE && service.update === 'updating' && cause?.reason === 'PortInUse'
+    ? rest
+    : service;
 }
 
 /** One ID for all problems of a service's tasks, so that they share an alert. */
