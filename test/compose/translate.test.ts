@@ -110,6 +110,19 @@ describe('the translation of a Compose project', () => {
     expect([web.ports, warnings.length]).toEqual([undefined, 1]);
   });
 
+  it.each([[{ internal: true }], [{ driver_opts: { 'com.docker.network.bridge.host_binding_ipv4': '127.0.0.1' } }]])(
+    'publishes no port of a service whose only network has %j',
+    (back) => {
+      const { web, warnings } = serviceWith({ ports: ['6379:6379'], networks: ['back'] }, { networks: { back } });
+      expect([web.ports, warnings.join()]).toEqual([undefined, expect.stringContaining('not published')]);
+    },
+  );
+
+  it('publishes the port of a service that also has an ordinary network', () => {
+    const networks = { back: { internal: true } };
+    expect(serviceWith({ ports: ['80:80'], networks: ['back', 'default'] }, { networks }).web.ports).toHaveLength(1);
+  });
+
   it('makes a job of a dependency that must complete, whatever its restart policy', () => {
     const { web, file } = serviceWith(
       { healthcheck: CHECK, restart: 'always' },

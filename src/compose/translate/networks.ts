@@ -16,7 +16,7 @@ const HOST_NETWORK = 'skep-host';
 
 const isBridge = (mode: string): boolean => mode === 'bridge' || mode === 'default';
 
-const attachmentsOf = ({ networks = {}, network_mode: mode }: Service): NonNullable<Service['networks']> =>
+export const attachmentsOf = ({ networks = {}, network_mode: mode }: Service): NonNullable<Service['networks']> =>
   mode && !isBridge(mode) ? {} : Object.keys(networks).length > 0 ? networks : { default: {} };
 
 /** A link is `SERVICE` or `SERVICE:ALIAS`. */

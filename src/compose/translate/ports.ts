@@ -1,23 +1,31 @@
 import { SKEP } from '../../model/commands.ts';
 import { MAX_PORT_RANGE, type Port } from '../project/short-syntax.ts';
+import { attachmentsOf } from './networks.ts';
 import type { ServiceContext } from './translation.ts';
 
 /** Swarm publishes a port on all addresses of all nodes, so a port that Compose keeps private is not published. Pure. */
 
 const isLoopback = (address: string): boolean => /^(127\.|::1$|::ffff:127\.|localhost$)/i.test(address);
 const ALL_ADDRESSES = ['', '0.0.0.0', '::'];
+const DEFAULT_ADDRESS_OPTION = 'com.docker.network.bridge.host_binding_ipv4';
 
 export function portsOf(context: ServiceContext): readonly object[] {
-  const { service, refuse, warn } = context;
+  const { service, translation, refuse, warn } = context;
   // Docker ignores the ports of a container in the host's network.
   if (service.network_mode === 'host') return [];
+  const networks = Object.keys(attachmentsOf(service)).map((key) => translation.project.networks.get(key)?.value ?? {});
+  const isInternal = networks.length > 0 && networks.every(({ internal }) => internal);
+  const [defaultAddress = ''] = networks.flatMap(({ driver_opts: options }) => options?.[DEFAULT_ADDRESS_OPTION] ?? []);
   const translated = (service.ports ?? []).flatMap(({ target, published, protocol, mode, ...port }: Port) => {
-    const { host_ip: address = '', count } = port;
+    const { count } = port;
+    const address = port.host_ip || String(defaultAddress);
     const word = String(target);
     const skip = (report: typeof warn, message: string): [] => {
       report('ports', message, word);
       return [];
     };
+    if (isInternal)
+      return skip(warn, 'a port is not published, as in Compose, if all networks of its service are internal');
     if (isLoopback(address))
       return skip(
         warn,
