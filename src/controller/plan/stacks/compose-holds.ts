@@ -134,7 +134,18 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
 
 function runningProjectHold(stack: StackSituation): StackPlan | null {
   const sources = stack.desired.services.flatMap(({ data }) => data?.sources ?? []);
-  const advice = `stop the project with docker compose down, without -v (${GUIDE})`;
+  const replaced = projectContainersOf(stack).flatMap(({ key, mounts = [] }) => {
+    const service = serviceByKey(key, stack);
+    const isMounted = (target: string) => service?.mountPoints?.some((mount) => mount.target === target);
+    return mounts.flatMap(({ source, target }) =>
+      service && source.startsWith('/') && !isMounted(target) ? source : [],
+    );
+  });
+  const caution =
+    replaced.length === 0
+      ? ''
+      : `the stack gets only the project's files in place of ${[...new Set(replaced)].sort().join(', ')}, so mount any that holds data; then `;
+  const advice = `${caution}stop the project with docker compose down, without -v (${GUIDE})`;
   for (const { name, node, compose } of itemsOf(stack)) {
     const shared = compose?.isRunning && compose.mounts?.find(({ source }) => sources.includes(source));
     // Two servers on one data directory corrupt it, so no confirmation ends this hold.

@@ -94,6 +94,11 @@ describe('the first deployment of a Compose project', () => {
     expect(planFirst([], [], { previous, data: { name: 'other' } }), 'other files').toBeNull();
   });
 
+  it('names a writable directory that the stack takes for configuration', () => {
+    const bind = { Type: 'bind', Source: '/srv/shop/files', Destination: '/files', RW: true };
+    expect(planFirst([], [container('shop', 'running', [VOLUME, bind])])?.because).toContain('/srv/shop/files');
+  });
+
   it('is held until a node has its external volume', () => {
     const data = { external: true, name: 'rows' };
     expect(planFirst([], [], { data })?.because).toContain('external volume rows');
