@@ -25,7 +25,7 @@ export function watchOf({ declared }: StackSituation, { at }: Release, { service
     outage ? (outage.endedAt ?? Number.POSITIVE_INFINITY) : [],
   );
   const [wanted, bound] = [Math.max(at, ...restarts) + lengthMs, at + lengthMs + MAX_EXTENSION_MS];
-  return { endsAt: Math.min(wanted, bound), isComplete: wanted <= bound };
+  return { endsAt: Math.min(wanted, bound), isComplete: wanted <= bound, bound };
 }
 
 /**
@@ -58,7 +58,8 @@ export function withOutages(
   const { swarm, now } = stack.situation;
   if (!record || deployment.phase === 'check' || deployment.phase === 'done') return deployment;
   const release = currentRelease(stack, record);
-  if (release && now > watchOf(stack, release, deployment).endsAt) return deployment;
+  // A move or restore suspends the stack's planning, so the outage that it caused may be seen only after the watch.
+  if (release && now > watchOf(stack, release, deployment).bound) return deployment;
   const downNodes = {
     ...Object.fromEntries(Object.entries(deployment.downNodes ?? {}).map(([id, until]) => [id, until ?? now])),
     ...Object.fromEntries(downNodesOf(swarm).map(({ id }) => [id, null])),

@@ -95,6 +95,14 @@ describe('crashes within the watch', () => {
     expect(at(47, { crashes: [10, 20] }).isRolledBack).toBe(true);
   });
 
+  it('do not count if a dependency restarted, and the stack is planned again only after the watch', () => {
+    const at = aRelease(HEALTHY);
+    at(5);
+    const moment = { crashes: [200, 210], db: { startedAt: 390 } };
+    at(400, moment);
+    expect(at(440, moment)).toMatchObject({ isRolledBack: false, deployment: { result: 'Succeeded' } });
+  });
+
   it.each([
     ['in depends_on', {}],
     ['that has data', { dependsOn: [], localData: ['shop_data'] }],
