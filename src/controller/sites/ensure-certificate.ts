@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { withTimeout } from '../../base/limit.ts';
 import { fail, type Result } from '../../base/result.ts';
 import { SKEP } from '../../model/commands.ts';
-import { isoTime } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import { type RetryIntent, retriedAt } from '../../model/retry.ts';
 import type { Route } from '../../model/sites/route.ts';
 import type { AcmeAccount, OrderFailure, orderCertificate } from './acme.ts';
@@ -88,7 +88,7 @@ function pauseAfter(
   { cluster, clock, intents }: OrderDeps,
 ): Delay {
   const until = nextOrderTime(orders, clock.now(), retriedAt(intents, `stack/${stack}`));
-  const next = `the next order starts at ${isoTime(until).slice(0, 16).replace('T', ' ')} UTC`;
+  const next = `the next order starts at ${formatUtcTime(until)}`;
   const { error, notBefore } = orders[0] ?? {};
   if (error === undefined)
     return { message: `to stay within the rate limits, ${next}`, until, ...(orders.length > 1 && { fault: 'other' }) };

@@ -2,7 +2,7 @@ import { PROXY_KIND, PROXY_PORTS, PROXY_SERVICE, type Route } from '../../model/
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { ORDER_HISTORY_MS } from './order-schedule.ts';
-import type { ServedRoute } from './proxy-config.ts';
+import { type ServedRoute, upstreamsIn } from './proxy-config.ts';
 import { type ApiService, objectsOf, type ProxyState, type StoredObject } from './proxy-store.ts';
 
 /** Decides what the proxy serves, and what is no longer needed. Pure. */
@@ -40,6 +40,18 @@ export const isUpdating = ({ UpdateStatus: update, PreviousSpec, UpdatedAt }: Ap
     ? PreviousSpec !== undefined && now - Date.parse(UpdatedAt) < MAX_UPDATE_START_MS
     : update.State === 'updating' && now - Date.parse(update.StartedAt ?? '') < MAX_UPDATE_MS;
 
+/** Docker pauses an update when a task fails, and leaves the remaining nodes with the old routes and certificates. */
+export const isPaused = ({ UpdateStatus: update }: ApiService): boolean => update?.State === 'paused';
+
+/** A paused update continues once its failed task runs, but not more often than a whole update takes. */
+export const mayResume = (proxy: ApiService, runsEverywhere: boolean, now: number): boolean =>
+  isPaused(proxy) && runsEverywhere && now - Date.parse(proxy.UpdatedAt) >= MAX_UPDATE_MS;
+
+function currentConfigOf(state: ProxyState): StoredObject<'config'> | undefined {
+  const spec = JSON.stringify(proxyOf(state)?.Spec ?? {});
+  return objectsOf(state, 'config').find(({ id }) => spec.includes(`"${id}"`));
+}
+
 /** A challenge may arrive at any node, so no order starts while one is restarting. */
 export function answersChallenges(
   state: ProxyState,
@@ -50,8 +62,7 @@ export function answersChallenges(
   const proxy = proxyOf(state);
   if (!proxy || isUpdating(proxy, now)) return false;
   if (!runsEverywhere && now - Date.parse(proxy.CreatedAt) < MAX_START_MS) return false;
-  const spec = JSON.stringify(proxy.Spec);
-  return objectsOf(state, 'config').some(({ id, data }) => spec.includes(`"${id}"`) && data.includes(thumbprint));
+  return currentConfigOf(state)?.data.includes(thumbprint) ?? false;
 }
 
 /** What a route's certificate should be: one from this ACME directory, or this one of the user's. */
@@ -82,13 +93,16 @@ export function networksOf({ services, networks }: ProxyState, service: string):
  */
 export function planProxy(state: ProxyState, routes: readonly (Route & { readonly wanted: WantedCertificate })[]) {
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
+  const upstreams = upstreamsIn(currentConfigOf(state)?.data);
   const served: ServedRoute[] = [];
   const networks = new Set<string>();
   for (const { host, service, port, wanted } of [...routes].sort((a, b) => (a.host < b.host ? -1 : 1))) {
     const certificate = certificateOf(state, host, wanted);
     if (!certificate) continue;
-    served.push({ host, upstream: `${service}:${port}`, secret: certificate, fingerprint: certificate.fingerprint });
-    const own = [...(networksOf(state, service) ?? [])].sort();
+    // A renamed service may never be deployed, so the site stays with the one that serves it now.
+    const upstream = (networksOf(state, service) ? undefined : upstreams.get(host)) ?? `${service}:${port}`;
+    served.push({ host, upstream, secret: certificate, fingerprint: certificate.fingerprint });
+    const own = [...(networksOf(state, upstream.replace(/:\d+$/, '')) ?? [])].sort();
     const network = own.find((id) => attached.includes(id)) ?? own[0];
     if (network) networks.add(network);
   }

@@ -97,6 +97,18 @@ const proxyRoute = ({ host, upstream }: ServedRoute) => ({
   ],
 });
 
+/** Host → upstream, in a configuration from `caddyConfigOf`. */
+export function upstreamsIn(config = '{}'): ReadonlyMap<string, string> {
+  const routes: readonly Partial<ReturnType<typeof proxyRoute>>[] =
+    JSON.parse(config).apps?.http?.servers?.https?.routes ?? [];
+  return new Map(
+    routes.flatMap(({ match, handle }) => {
+      const [host, upstream] = [match?.[0]?.host[0], handle?.[0]?.upstreams?.[0]?.dial];
+      return host && upstream ? [[host, upstream] as const] : [];
+    }),
+  );
+}
+
 export interface ProxyInputs {
   readonly image: string;
   readonly config: { readonly id: string; readonly name: string };

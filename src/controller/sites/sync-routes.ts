@@ -1,9 +1,9 @@
 import { mapLimit } from '../../base/concurrency.ts';
 import type { Result } from '../../base/result.ts';
 import { type AcmeSettings, DEFAULT_PROXY_IMAGE, LETS_ENCRYPT } from '../../model/cluster-spec/routes-schema.ts';
-import { isoTime } from '../../model/iso-time.ts';
+import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import { CERTIFICATE_WARNING_MS } from '../../model/sites/http-check.ts';
-import type { Route, RouteStatus } from '../../model/sites/route.ts';
+import { PROXY_SERVICE, type Route, type RouteStatus } from '../../model/sites/route.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { generateKey, parseCertificate, thumbprintOf } from './certificates.ts';
 import { type Delay, ensureCertificate, type OrderDeps } from './ensure-certificate.ts';
@@ -12,8 +12,10 @@ import {
   answersChallenges,
   certificateOf,
   conflictOf,
+  isPaused,
   isUpdating,
   isWanted,
+  mayResume,
   networksOf,
   obsoleteObjectsOf,
   planProxy,
@@ -152,10 +154,12 @@ async function applyProxy(state: ProxyState, routes: readonly RouteWork[], key: 
   const config =
     objectsOf(state, 'config').find(({ data }) => data === text) ?? (await store.create({ type: 'config' }, text));
   const spec = proxyServiceOf({ ...plan, image, config });
-  if (!proxy || proxy.Spec.Labels?.[LABEL.hash] !== spec.Labels[LABEL.hash]) {
+  const isCurrent = proxy?.Spec.Labels?.[LABEL.hash] === spec.Labels[LABEL.hash];
+  if (!proxy || !isCurrent || mayResume(proxy, deps.runsEverywhere, clock.now())) {
     await store.submitProxy(spec, proxy);
     return false;
   }
+  if (isPaused(proxy)) return false;
   const needed = [config.id, ...plan.routes.map(({ secret }) => secret.id)];
   for (const object of obsoleteObjectsOf(state, needed, clock.now())) await store.remove(object);
   return true;
@@ -193,6 +197,11 @@ function statusOf(route: RouteWork, state: ProxyState, now: number): RouteStatus
   }
   const certificateExpiresAt = isoTime(certificate.validTo);
   const proxy = proxyOf(state);
+  if (proxy && isPaused(proxy))
+    return refused(
+      route,
+      `the update of ${PROXY_SERVICE} stopped because a task failed; it continues once that task runs`,
+    );
   const hasHost = (spec: unknown): boolean =>
     objectsOf(state, 'certificate').some(
       (one) => one.host === host && JSON.stringify(spec ?? {}).includes(`"${one.id}"`),
@@ -205,6 +214,8 @@ function statusOf(route: RouteWork, state: ProxyState, now: number): RouteStatus
       because: 'the proxy is restarting with it',
       certificateExpiresAt,
     };
+  if (networksOf(state, service) === null)
+    return { ...names, state: 'Pending', because: `${service} is not deployed`, certificateExpiresAt };
   return { ...names, state: 'Configured', certificateExpiresAt, ...certificateVerdict(certificate, delay, now) };
 }
 
@@ -214,7 +225,7 @@ function certificateVerdict(
   delay: Delay | undefined,
   now: number,
 ): Pick<RouteStatus, 'because' | 'problem'> {
-  const validity = `the certificate of ${host} is valid until ${isoTime(validTo).slice(0, 10)}`;
+  const validity = `the certificate of ${host} is valid until ${formatUtcTime(validTo)}`;
   const isExpiring = validTo - now < CERTIFICATE_WARNING_MS;
   if (delay?.fault)
     return {

@@ -80,6 +80,15 @@ describe('a release is not blamed', () => {
     await expectUnblamed(cluster);
   });
 
+  it('while its route does not work yet', async () => {
+    const routes = [{ host: 'new.test', service: 'web', port: 80, certificate: 'shop.pem' }];
+    const cluster = await deployed({ onFailure: 'Rollback', routes });
+    await cluster.release('2', 40_000);
+    cluster.site.status = 404;
+    await cluster.reconcileFor(60_000);
+    await expectUnblamed(cluster);
+  });
+
   it('for a few error responses', async () => {
     const cluster = await deployed();
     await cluster.release('2', 40_000);

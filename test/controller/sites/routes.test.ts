@@ -168,6 +168,30 @@ describe('a route', () => {
     expect([world.orders, lists.secrets?.length]).toEqual([[], 1]);
   });
 
+  it('stays with its service until the one that replaces it exists', async () => {
+    const { run, lists, deps } = aSwarm('shop.test');
+    await run(5 * MINUTE, MINUTE);
+    const proxy = () => JSON.stringify(lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge'));
+    const before = proxy();
+    const routes = deps.routes.map((route) => ({ ...route, service: 'shop_app' }));
+    expect([await run(2 * MINUTE, MINUTE, { routes }), proxy()]).toMatchObject([[{ state: 'Pending' }], before]);
+    lists.services?.push({ ID: 'app', Spec: { Name: 'shop_app', TaskTemplate: { Networks: [{ Target: 'net' }] } } });
+    expect(await run(2 * MINUTE, MINUTE, { routes })).toMatchObject([{ state: 'Configured' }]);
+    expect(proxy()).not.toBe(before);
+  });
+
+  it('fails while an update of the proxy is paused, which continues once the proxy runs everywhere', async () => {
+    const { run, pass, lists, world } = aSwarm('shop.test');
+    await run(5 * MINUTE, MINUTE);
+    const proxy = lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge');
+    Object.assign(proxy ?? {}, { UpdateStatus: { State: 'paused' }, UpdatedAt: new Date(world.now).toISOString() });
+    const { writes } = world;
+    expect(await run(10 * MINUTE, MINUTE, { runsEverywhere: false })).toMatchObject([{ problem: 'RouteRefused' }]);
+    expect(world.writes).toBe(writes);
+    await pass();
+    expect(world.writes).toBe(writes + 1);
+  });
+
   it('waits while a declared stack still has port 80', async () => {
     const { pass, world, lists } = aSwarm('shop.test');
     const Labels = { 'com.docker.stack.namespace': 'shop' };

@@ -17,6 +17,7 @@ import { advisedLabels } from './comparison.ts';
 import { changedServices, undeclaredServicesOf } from './differences.ts';
 import { needsForceUpdate } from './health.ts';
 import { isScaleUpOnly } from './pins.ts';
+import { routeHold } from './route-hold.ts';
 import { emptyRecord, isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { versionHold } from './version-hold.ts';
 
@@ -48,6 +49,8 @@ export function deploy(
     return inheritedDriftHold(inherited);
   const versionPlan = versionHold(stack, names);
   if (versionPlan !== null) return versionPlan;
+  const routePlan = routeHold(stack);
+  if (routePlan !== null) return routePlan;
   // A new registry login replaces tasks.
   const isTakeover = isVerifiedTakeover(stack) && !stack.declared.registryAuth;
   const change = changeOf(stack);

@@ -1,6 +1,7 @@
 import type { DeploymentRecord } from '../../../model/deployment.ts';
 import { fromIsoTime } from '../../../model/iso-time.ts';
 import { type HttpCheck, isCheckDown } from '../../../model/sites/http-check.ts';
+import { PROXY_SERVICE, routeUrlOf } from '../../../model/sites/route.ts';
 import { isJob } from '../drains/placement.ts';
 import { taskCountsOf } from './health.ts';
 import { outageExplaining } from './outages.ts';
@@ -32,7 +33,15 @@ const regressionsOf = (stack: StackSituation, { passingChecks = [] }: Deployment
 /** A request may pass through any service and node, so a lasting error counts against every changed service, or against none. */
 export function failedChecks(stack: StackSituation, { note, deployment }: DeploymentPlan) {
   const { swarm } = stack.situation;
-  const services = stack.liveServices.filter((service) => !isJob(service));
+  const { routes = [] } = stack.declared;
+  // Until a new route works, the proxy responds to the stack's other checks with errors of its own.
+  const passing = [
+    ...(deployment.passingChecks ?? []),
+    ...checksOf(stack).flatMap((check) => (check.passedAt ? idOf(check) : [])),
+  ];
+  if (routes.some(({ host }) => !passing.includes(`route ${routeUrlOf(host)}`))) return [];
+  const proxy = swarm.services.filter(({ name }) => name === PROXY_SERVICE && routes.length > 0);
+  const services = [...stack.liveServices.filter((service) => !isJob(service)), ...proxy];
   const isUnchangedShort = services.some((service) => {
     const { running, declared } = taskCountsOf([service], swarm);
     return running < declared && !(service.name in deployment.services);
