@@ -1,5 +1,6 @@
+import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import type { Caller } from './caller.ts';
 import { runProgram } from './run-program.ts';
 
@@ -53,3 +54,6 @@ export async function isTracked(path: string, caller: Caller): Promise<boolean> 
   const args = ['--literal-pathspecs', 'ls-files', '--error-unmatch', '--', basename(target)];
   return (await runGit(dirname(target), args, caller)).code === 0;
 }
+
+export const isInRepository = (directory: string): boolean =>
+  existsSync(join(directory, '.git')) || (directory !== dirname(directory) && isInRepository(resolve(directory, '..')));

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import type { ReadEntry } from './project/entries.ts';
 import { loadProject, type Project, type ProjectDeclaration } from './project/load-project.ts';
 import { createReader, type Reader } from './project/reader.ts';
@@ -20,8 +21,12 @@ export function readProject(
 ): ReadProject {
   const reader = createReader({ directory, read, decrypted });
   const project = loadProject(declaration, directory, reader);
+  const translated = translate(project, declaration, reader);
   const { files, errors, warnings, encrypted } = reader;
-  return { project, ...translate(project, declaration, reader), files, errors, warnings, encrypted };
+  // Without an optional env file, or a file of a mounted directory, the project would load as a different stack.
+  for (const path of (declaration.privateFiles ?? []).map((name) => resolve(directory, name)))
+    if (!files.has(path)) reader.file(path, 'secret', 'privateFiles');
+  return { project, ...translated, files, errors, warnings, encrypted };
 }
 
 /** Like `readProject`, with the values of encrypted env files. One of those may name another. */

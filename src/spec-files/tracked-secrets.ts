@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { basename, dirname, relative, sep } from 'node:path';
 import type { Caller } from '../base/caller.ts';
-import { runGit } from '../base/git.ts';
+import { isInRepository, runGit } from '../base/git.ts';
 import { readWithin } from '../base/read-within.ts';
 import { diskEntries } from '../compose/project/entries.ts';
 import { isSopsEncrypted } from '../compose/sops.ts';
@@ -63,9 +63,6 @@ async function checkFile(
   const subject = isEnvFile ? `${role}, with ${passwords.join(', ')},` : role;
   return `${displayPath}: git tracks ${subject} unencrypted. Encrypt the file with sops, or add it to .gitignore and run: ${ON_CONTROLLER_HOST.untrack(displayPath)}`;
 }
-
-const isInRepository = (directory: string): boolean =>
-  existsSync(join(directory, '.git')) || (directory !== dirname(directory) && isInRepository(resolve(directory, '..')));
 
 /** Reads line by line, so that a syntax error elsewhere in the file hides nothing. */
 const passwordVariablesIn = (text: string): readonly string[] =>

@@ -43,7 +43,10 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
     .option('--route <route>', 'serve a domain over HTTPS, as HOST=SERVICE:PORT; may be repeated', collect)
     .option('--acme-email <address>', "order certificates from Let's Encrypt with this address, and accept its terms")
     .option('-y, --yes', 'do not ask for confirmation')
-    .option('--force', 'with --yes: replace files of the copy that have changed since they were copied')
+    .option(
+      '--force',
+      'go on without private files that the project lacks; with --yes, also replace files of the copy that have changed',
+    )
     .addOption(timeoutFlag('maximum time to wait for the stack'));
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (cluster: string, directory: string, flags: Flags) => {
@@ -54,6 +57,7 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
         routes: flags.route,
         acmeEmail: flags.acmeEmail,
         isEmptyAccepted: flags.empty === true,
+        isRemovalAccepted: flags.force === true,
       };
       const options = { yes: flags.yes === true, force: flags.force === true, timeoutMs: flags.timeout };
       return deploy(request, options, pathsOf(flags, context), context);

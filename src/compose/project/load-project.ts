@@ -8,7 +8,10 @@ import { locateIn } from './source.ts';
 
 /** Loads a project as `docker compose config` does, without a shell environment or the network. Pure. */
 
-export type ProjectDeclaration = Pick<StackDeclaration, 'name' | 'compose' | 'env' | 'profiles' | 'data'>;
+export type ProjectDeclaration = Pick<
+  StackDeclaration,
+  'name' | 'compose' | 'env' | 'profiles' | 'data' | 'privateFiles'
+>;
 
 /** The translation compares each service and mount with all others. */
 const MAX_SERVICES = 200;

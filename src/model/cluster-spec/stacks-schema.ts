@@ -38,6 +38,13 @@ export const stacksSchema = z.array(
       .describe(
         'With `format: Compose`: relative binds at or under these paths become volumes. Paths are relative to the first Compose file',
       ),
+    privateFiles: z
+      .array(file())
+      .optional()
+      .meta({ examples: [['stacks/shop/certs/key.pem']] })
+      .describe(
+        'With `format: Compose`: files of the project that are not in git, relative to this file. The stack is not deployed while one is missing',
+      ),
     after: z
       .array(z.string().min(1))
       .default([])

@@ -1,10 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve, sep } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { CliError } from '../../base/exit.ts';
-import { runGit } from '../../base/git.ts';
+import { isInRepository, runGit } from '../../base/git.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { isWithin } from '../../compose/project/entries.ts';
 
@@ -20,23 +20,50 @@ export async function ignoredByGit(
 ): Promise<ReadonlySet<string>> {
   const inside = paths.filter((path) => path !== directory && isWithin(directory, path));
   if (inside.length === 0) return new Set();
-  const input = inside.map((path) => `./${relative(directory, path)}\0`).join('');
-  const check = (...options: string[]) =>
-    runGit(directory, [...options, 'check-ignore', '-z', '--stdin'], { ...caller, input });
+  const names = new Map(inside.map((path) => [path, namesInGit(directory, path)]));
+  const input = [...names.values()]
+    .flat()
+    .map((path) => `./${relative(directory, path)}\0`)
+    .join('');
+  const check = (options: readonly string[] = [], flags: readonly string[] = []) =>
+    runGit(directory, [...options, 'check-ignore', ...flags, '-z', '--stdin'], { ...caller, input });
   const hasAnswered = ({ code }: { readonly code: number | null }): boolean => code === 0 || code === 1;
+  const [hasRepository, hasRules] = [isInRepository(directory), existsSync(join(directory, '.gitignore'))];
   let result = await check();
-  if (!hasAnswered(result) && isStrict && existsSync(join(directory, '.gitignore'))) {
+  // With the index, git refuses a path inside a submodule.
+  if (!hasAnswered(result) && isStrict && hasRepository) result = await check([], ['--no-index']);
+  if (!hasAnswered(result) && isStrict && hasRules) {
     const repository = await mkdtemp(join(tmpdir(), 'skep-git-'));
     try {
       await runGit(repository, ['init', '--quiet', '--bare'], caller);
-      result = await check(`--git-dir=${repository}`, '--work-tree=.');
+      result = await check([`--git-dir=${repository}`, '--work-tree=.']);
     } finally {
       await rm(repository, { recursive: true, force: true });
     }
-    if (!hasAnswered(result)) throw new CliError(`Cannot tell which files ${directory} ignores: ${result.stderr}`);
   }
+  if (!hasAnswered(result) && isStrict && (hasRepository || hasRules))
+    throw new CliError(`Cannot tell which files ${directory} ignores: ${result.stderr}`);
   const listed = result.code === 0 ? result.stdout.toString().split('\0').filter(Boolean) : [];
-  return new Set(listed.map((path) => resolve(directory, path)));
+  const ignored = new Set(listed.map((path) => resolve(directory, path)));
+  return new Set(inside.filter((path) => names.get(path)?.some((name) => ignored.has(name))));
+}
+
+/** Git follows no symbolic link, so it knows a path through one as that link, and as the file that it leads to. */
+function namesInGit(directory: string, path: string): readonly string[] {
+  const segments = relative(directory, path).split(sep);
+  const isLink = (candidate: string): boolean => {
+    try {
+      return lstatSync(candidate).isSymbolicLink();
+    } catch {
+      return false;
+    }
+  };
+  const link = segments.map((_, index) => join(directory, ...segments.slice(0, index + 1))).find(isLink);
+  if (link === undefined) return [path];
+  const target = existsSync(path)
+    ? resolve(directory, relative(realpathSync(directory), realpathSync(path)))
+    : directory;
+  return target !== directory && isWithin(directory, target) ? [link, target] : [link];
 }
 
 const [BEGIN, END] = ['# skep keeps these files out of git', '# end of the list that skep keeps'];

@@ -2,6 +2,7 @@ import { dirname, join, relative, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
+import { isTracked } from '../../base/git.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
 import { readDecryptedProject, readProject } from '../../compose/read-project.ts';
@@ -10,7 +11,7 @@ import { renderProject } from '../../compose/render-project.ts';
 import { createSopsDecryptor, isSopsEncrypted } from '../../compose/sops.ts';
 import { hasPrivateKey, projectPathOf } from '../../compose/translate/content.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import { SKEP } from '../../model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { appendTo, changeText } from '../change-spec.ts';
 import { findClusterSpec } from '../find-spec.ts';
@@ -20,7 +21,7 @@ import { filesIn, proposeData, writableBindsOf } from './data-directories.ts';
 import { type PublishedPort, publishedPortsOf } from './exposure.ts';
 import { ignoredByGit, updateGitignore } from './ignored-files.ts';
 import { type LocatedProject, locateProject, type ProjectRequest } from './locate-project.ts';
-import { type CopiedFile, type CopyPlan, planCopy, writeCopy } from './project-copy.ts';
+import { type CopiedFile, type CopyPlan, PRIVATE_MANIFEST, planCopy, writeCopy } from './project-copy.ts';
 import { assertRoutable, routesWith, withAcmeAccount } from './routes.ts';
 
 /** Works out what `skep deploy` writes to the specs directory, and then writes it. */
@@ -32,6 +33,8 @@ export interface DeployRequest extends ProjectRequest {
   readonly data: readonly string[];
   /** Start with empty volumes, although a data directory has files. */
   readonly isEmptyAccepted: boolean;
+  /** Go on without the private files of the last deployment that the project lacks. */
+  readonly isRemovalAccepted: boolean;
   /** Ports to open in the security group of an AWS cluster. */
   readonly open: readonly number[];
   /** Each as `HOST=SERVICE:PORT`. */
@@ -83,6 +86,16 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     env: project.env === null ? null : relative(directory, project.env).split(sep).join('/'),
   });
 
+  const specDirectory = dirname(located.file.path);
+  const absent = (existing?.privateFiles ?? [])
+    .map((path) => resolve(specDirectory, path))
+    .filter((path) => read(path).kind === 'missing');
+  if (absent.length > 0 && !request.isRemovalAccepted)
+    throw badInput(
+      `The last deployment used files that are not in git, and that ${source} lacks: ${absent.map((path) => relative(home, path)).join(', ')}. Nothing was written.\n` +
+        'Add them, or if the project no longer needs them, add --force.',
+    );
+
   const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
   const declaration = { name, ...pathsFrom(home), ...(profiles && { profiles }) };
   const loaded = (await readDecryptedProject(declaration, home, read, decrypt)).project;
@@ -92,7 +105,10 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
   const ignoredBinds = await ignoredOf(
     sources.flatMap((path) => [path, ...(read(path).kind === 'directory' ? (filesIn(path, read) ?? []) : [])]),
   );
-  const dataPaths = [...new Set([...declaredData, ...proposeData(loaded, declaredData, ignoredBinds, read)])];
+  const proposed = proposeData(loaded, declaredData, ignoredBinds, read).filter(
+    (path) => !absent.some((file) => isWithin(path, file)),
+  );
+  const dataPaths = [...new Set([...declaredData, ...proposed])];
   const data = dataPaths.map((path) => projectPathOf(path, { project: loaded }));
   const filled = dataPaths.filter(
     (path) => !absolute(existing?.data).includes(path) && filesIn(path, read)?.length !== 0,
@@ -103,9 +119,9 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
         'To keep the data, follow docs/guides/from-compose.md. If a directory has only configuration, mount it with :ro. To start with empty volumes, add --empty.',
     );
 
-  const { compose, env } = pathsFrom(dirname(located.file.path));
+  const { compose, env } = pathsFrom(specDirectory);
   const routes = routesWith(existing?.routes, request.routes);
-  const entry = {
+  const fields = {
     name,
     format: 'Compose',
     compose,
@@ -114,17 +130,14 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     ...(data.length > 0 && { data }),
     ...(routes.length > 0 && { routes }),
   };
-  const withEntry = withAcmeAccount(
-    writeEntry(located, request.cluster, entry),
-    located.document.spec,
-    routes,
-    request.acmeEmail,
-  );
-  const stack = checkSpec(located.file.shown, withEntry, request.cluster).spec.stacks?.find(
+  const { spec: current } = located.document;
+  const textWith = (entry: DeployPlan['entry']): string =>
+    withAcmeAccount(writeEntry(located, request.cluster, entry), current, routes, request.acmeEmail);
+  const stack = checkSpec(located.file.shown, textWith(fields), request.cluster).spec.stacks?.find(
     (candidate) => candidate.name === name,
   );
   if (!stack) throw new Error(`the entry of stack ${name} was not written`);
-  const local = { ...stack, ...pathsFrom(home) };
+  const local = { ...stack, ...pathsFrom(home), privateFiles: [] };
   const rendered = await renderProject(local, { directory: home, read, run: runProgram, decrypt }, caller.signal);
   if (!rendered.ok) {
     const problem = rendered.isEnvMissing && project.env ? `${inSource(project.env)} does not exist` : rendered.problem;
@@ -145,12 +158,21 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     const isSensitive = role === 'env' || role === 'secret' || hasPrivateKey(bytes) || ignored.has(path);
     return { path, bytes, isPrivate: isSensitive && !isSopsEncrypted(bytes) };
   });
+  const copy = source === home ? null : await planCopy(files, project.manifest);
+  for (const { path, isPrivate } of copy?.write ?? [])
+    if (isPrivate && (await isTracked(path, caller)))
+      throw badInput(
+        `${inSource(path)} must stay out of git, which tracks its copy. Nothing was written.\nEncrypt the file with sops, or run: ${ON_CONTROLLER_HOST.untrack(path)}`,
+      );
+  const privateFiles = files
+    .flatMap(({ path, isPrivate }) => (isPrivate && path !== project.env ? relative(specDirectory, path) : []))
+    .map((path) => path.split(sep).join('/'))
+    .sort();
+  const entry = { ...fields, ...((privateFiles.length > 0 || existing?.privateFiles) && { privateFiles }) };
   const ports = publishedPortsOf(rendered.value.file);
-  const text = withOpenPorts(withEntry, located, request, ports);
+  const text = withOpenPorts(textWith(entry), located, request, ports);
   const services = Object.keys(rendered.value.file.services);
-  const before = existing
-    ? readProject(existing, dirname(located.file.path), diskEntries(paths.specs)).project.services.keys()
-    : [];
+  const before = existing ? readProject(existing, specDirectory, diskEntries(paths.specs)).project.services.keys() : [];
   return {
     ...{
       located,
@@ -163,7 +185,7 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
       files,
     },
     ...{ removedServices: [...before].filter((key) => !services.includes(key)), warnings: rendered.value.notices },
-    copy: source === home ? null : await planCopy(files, project.manifest),
+    copy,
   };
 }
 
@@ -216,7 +238,8 @@ export async function writeDeployment({
 }: DeployPlan): Promise<void> {
   const pathsOf = (isPrivate: boolean) =>
     files.flatMap((candidate) => (candidate.isPrivate === isPrivate ? candidate.path : []));
-  await updateGitignore(home, pathsOf(true), pathsOf(false));
+  const digests = copy && pathsOf(true).length > 0 ? [join(home, PRIVATE_MANIFEST)] : [];
+  await updateGitignore(home, [...pathsOf(true), ...digests], pathsOf(false));
   if (copy) await writeCopy(home, copy);
   await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: text, name: spec.metadata.name });
 }

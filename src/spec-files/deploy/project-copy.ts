@@ -11,6 +11,9 @@ import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/ent
 
 /** Lists what was copied, so that a later run can tell an operator's edit of the copy from a change of the project. */
 export const MANIFEST = '.skep-copied.json';
+/** Has the digests of private files, and stays out of git, because a digest lets its reader guess a short secret. */
+export const PRIVATE_MANIFEST = '.skep-copied.private.json';
+const PRIVATE = 'private';
 
 /** Path → the digest of the content that skep wrote. */
 export type Manifest = ReadonlyMap<string, string>;
@@ -28,11 +31,18 @@ export interface CopyPlan {
   /** Those of both lists that have changed since skep wrote them. */
   readonly edited: readonly string[];
   readonly manifest: Manifest;
+  readonly privatePaths: readonly string[];
 }
 
 export async function readManifest(copy: string): Promise<Manifest> {
-  const text = await readFile(join(copy, MANIFEST), 'utf8').catch(() => '');
-  const entries = Object.entries(parseJson(z.record(z.string(), z.string()), text) ?? {});
+  async function entriesOf(name: string) {
+    const text = await readFile(join(copy, name), 'utf8').catch(() => '');
+    return Object.entries(parseJson(z.record(z.string(), z.string()), text) ?? {});
+  }
+  const digests = new Map(await entriesOf(PRIVATE_MANIFEST));
+  const entries = (await entriesOf(MANIFEST)).map(
+    ([name, digest]) => [name, digest === PRIVATE ? (digests.get(name) ?? digest) : digest] as const,
+  );
   return new Map(
     entries.map(([name, digest]) => [resolve(copy, name), digest] as const).filter(([path]) => isWithin(copy, path)),
   );
@@ -76,11 +86,12 @@ export async function planCopy(files: readonly CopiedFile[], previous: Manifest)
     if (bytes) remove.push(path);
     if (bytes && (await isEdited(path, bytes))) edited.push(path);
   }
-  return { write, remove, edited, manifest };
+  const privatePaths = files.flatMap(({ path, isPrivate }) => (isPrivate ? path : []));
+  return { write, remove, edited, manifest, privatePaths };
 }
 
 /** Safe to repeat after an interruption: a file that already has its new content counts as unchanged. */
-export async function writeCopy(copy: string, { write, remove, manifest }: CopyPlan): Promise<void> {
+export async function writeCopy(copy: string, { write, remove, manifest, privatePaths }: CopyPlan): Promise<void> {
   for (const path of remove) {
     await rm(path, { force: true });
     for (let parent = dirname(path); parent !== copy; parent = dirname(parent)) await rmdir(parent).catch(() => {});
@@ -90,6 +101,14 @@ export async function writeCopy(copy: string, { write, remove, manifest }: CopyP
     await mkdir(dirname(path), { recursive: true });
     await writeAtomic(path, bytes, isPrivate ? 0o600 : 0o644);
   }
-  const entries = [...manifest].map(([path, digest]) => [relative(copy, path).split(sep).join('/'), digest]).sort();
-  await replaceFile(join(copy, MANIFEST), `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
+  function textOf(digests: readonly (readonly [path: string, digest: string])[]): string {
+    const entries = digests.map(([path, digest]) => [relative(copy, path).split(sep).join('/'), digest]).sort();
+    return `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`;
+  }
+  const hidden = [...manifest].filter(([path]) => privatePaths.includes(path));
+  if (hidden.length > 0) await writeAtomic(join(copy, PRIVATE_MANIFEST), textOf(hidden), 0o600);
+  await replaceFile(
+    join(copy, MANIFEST),
+    textOf([...manifest].map(([path, digest]) => [path, privatePaths.includes(path) ? PRIVATE : digest])),
+  );
 }

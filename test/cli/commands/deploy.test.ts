@@ -89,8 +89,9 @@ describe('skep deploy', () => {
     answers.push('y');
     expect(await deploy()).toBe(WRITTEN);
     const compose = ['compose.yaml', 'compose.override.yaml'].map((name) => `stacks/myshop/${name}`);
+    const privateFiles = ['conf/local.ini', 'conf/tls.pem', 'token.txt'].map((name) => `stacks/myshop/${name}`);
     expect(spec().stacks).toEqual([
-      { name: 'myshop', format: 'Compose', compose, env: 'stacks/myshop/.env', data: ['./uploads'] },
+      { name: 'myshop', format: 'Compose', compose, env: 'stacks/myshop/.env', data: ['./uploads'], privateFiles },
     ]);
     expect(read('prod.yaml')).toContain('# my comment');
     expect(output()).toContain('skep run');
@@ -218,5 +219,68 @@ describe('skep deploy', () => {
     const balanced = await aProject({}, aws('\n    balancer: {follow: true}'));
     await balanced.deploy();
     expect(balanced.output()).toMatch(/5432\/tcp \(db\): open to 0\.0\.0\.0\/0 through the load balancer\n.*database/);
+  });
+});
+
+describe('the private files of a project', () => {
+  const inRepository = async (files: Readonly<Record<string, string>> = {}) => {
+    const project = await aProject(files);
+    const sh = (line: string) => execSync(line, { cwd: project.harness.dir }).toString();
+    sh('git init --quiet');
+    return { ...project, sh, staged: () => sh('git add clusters && git grep --cached --no-color -e "" -- clusters') };
+  };
+
+  it('are not dropped by a deployment from a clone that lacks them, unless it is forced', async () => {
+    const { harness, deploy, spec, output } = await aProject({ '.gitignore': 'compose.override.yaml\n' });
+    await deploy('--yes');
+    const before = spec();
+    await rm(join(harness.dir, 'My.Shop/compose.override.yaml'));
+    expect([await deploy('--yes'), spec()]).toEqual([2, before]);
+    expect(output()).toMatch(/lacks: compose\.override\.yaml.*--force/s);
+    expect(await deploy('--yes', '--force')).toBe(WRITTEN);
+    expect(JSON.stringify(spec())).not.toContain('override');
+  });
+
+  it('are required of a checkout, also those in a mounted directory', async () => {
+    const { harness, deploy, path, output } = await aProject();
+    await deploy('--yes');
+    await rm(path('stacks/myshop/conf/tls.pem'));
+    expect(await harness.run('validate', 'clusters')).toBe(2);
+    expect(output()).toContain('stacks/myshop/conf/tls.pem does not exist');
+  });
+
+  it('are not written over a copy that git tracks', async () => {
+    const { deploy, put, sh, staged, output, path } = await inRepository();
+    await deploy('--yes');
+    staged();
+    await put('My.Shop', { 'conf/a.ini': 'swordfish', '.gitignore': 'a.ini\n' });
+    expect(await deploy('--yes')).toBe(2);
+    await runAdvice(output(), ON_CONTROLLER_HOST.untrack(path('stacks/myshop/conf/a.ini')), async (line) => sh(line));
+    expect(await deploy('--yes')).toBe(WRITTEN);
+    expect(staged()).not.toContain('swordfish');
+  });
+
+  it('include those that a symbolic link leads to', async () => {
+    const { harness, deploy, staged, read } = await inRepository({
+      'compose.override.yaml': 'services: {web: {volumes: ["./linked:/linked:ro"]}}',
+      '.gitignore': 'private/\npassword\n',
+      'private/app.conf': 'swordfish',
+      'real/password': 'swordfish',
+      'real/public': 'for everyone',
+    });
+    await symlink('../private/app.conf', join(harness.dir, 'My.Shop/conf/app.conf'));
+    await symlink('real', join(harness.dir, 'My.Shop/linked'));
+    expect([await deploy('--yes'), read('stacks/myshop/conf/app.conf')]).toEqual([WRITTEN, 'swordfish']);
+    expect(staged()).toContain('for everyone');
+    expect(staged()).not.toContain('swordfish');
+  });
+
+  it('leave no digest in git, and are still replaced without a question', async () => {
+    const { deploy, put, staged, read } = await inRepository();
+    await deploy('--yes');
+    const before = staged();
+    await put('My.Shop', { 'token.txt': 'hunter3' });
+    await deploy('--yes');
+    expect([read('stacks/myshop/token.txt'), staged()]).toEqual(['hunter3', before]);
   });
 });
