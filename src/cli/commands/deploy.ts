@@ -45,7 +45,7 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
     .option('-y, --yes', 'do not ask for confirmation')
     .option(
       '--force',
-      'go on without private files that the project lacks; with --yes, also replace files of the copy that have changed',
+      'deploy without private files that the project lacks; with --yes, also replace files of the copy that have changed',
     )
     .addOption(timeoutFlag('maximum time to wait for the stack'));
   withPaths(command, 'specs', 'status', 'state').action(

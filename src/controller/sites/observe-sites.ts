@@ -25,7 +25,7 @@ export function observeSites(
   { httpChecks, routes: routing, simulatedProbe, signal }: Reconciliation,
 ): Pick<Observed, 'httpChecks' | 'routes'> {
   const { cluster } = observed;
-  // A simulated cluster serves no site, so the names in its spec are somebody else's.
+  // A simulated cluster serves no site, so the names in its spec belong to other sites.
   const isReal = ref !== null && !isSimulated(ref.spec.spec.provider);
   const routes = isReal && !ref.isGoing ? (routing?.observe(ref, previous?.status.routes ?? []) ?? []) : [];
   const targets = [

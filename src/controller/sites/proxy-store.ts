@@ -43,7 +43,7 @@ type Facts = z.output<typeof factsSchema>;
 export type StoredObject<T extends Facts['type'] = Facts['type']> = Extract<Facts, { type: T }> & {
   readonly id: string;
   readonly name: string;
-  /** Empty for a secret, which nobody can read back. */
+  /** Empty for a secret, which Docker does not return. */
   readonly data: string;
 };
 

@@ -33,7 +33,7 @@ export interface DeployRequest extends ProjectRequest {
   readonly data: readonly string[];
   /** Start with empty volumes, although a data directory has files. */
   readonly isEmptyAccepted: boolean;
-  /** Go on without the private files of the last deployment that the project lacks. */
+  /** Deploy without the private files of the last deployment that the project lacks. */
   readonly isRemovalAccepted: boolean;
   /** Ports to open in the security group of an AWS cluster. */
   readonly open: readonly number[];

@@ -11,7 +11,7 @@ import { emptyRecord, STACK_RECHECK_MS, type StackPlan, type StackSituation } fr
 
 const GUIDE = 'docs/guides/from-compose.md';
 
-/** Null if the deployment may go on. */
+/** Null if the deployment may continue. */
 export function composeHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
   const { observed, declared, desired, liveServices } = stack;
   const hasStarted = previous?.hash === desired.hash || previous?.attempt?.hash === desired.hash;

@@ -11,7 +11,7 @@ const portsOf = ({ ports = [], hostPorts }: ServiceView): readonly string[] => [
 const proxyPortIn = (ports: readonly string[]): string | undefined => PROXY_PORTS.find((port) => ports.includes(port));
 const held = (because: string): StackPlan => ({ state: 'Held', because, recheckMs: STACK_RECHECK_MS });
 
-/** Null if the deployment may go on. */
+/** Null if the deployment may continue. */
 export function routeHold({ observed, declared, desired, liveServices, situation }: StackSituation): StackPlan | null {
   const { swarm, stacks } = situation;
   const desiredPorts = desired.services.flatMap(requiredPortsOf);
