@@ -66,6 +66,14 @@ it.each([
   },
 );
 
+it('the table of volumes links to the service that uses each', async () => {
+  const page = await open('');
+  const row = page.locator('#volumes').getByRole('row', { name: /shop_db/ });
+  expect(await row.textContent()).toMatch(/Bound.*17/s);
+  await row.getByRole('link', { name: 'shop_db' }).click();
+  await page.waitForURL(/services\/shop_db/);
+});
+
 it('the log viewer follows, filters and selects a task, and survives the refreshes of the page', async () => {
   const page = await open('clusters/demo/services/shop_web');
   const lines = page.locator('#log-lines > div');
