@@ -250,7 +250,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       // A custom template may set a minimum size, which would block deleting the cluster.
       const allowed = ref.isGoing ? await clearMinSize(autoscaling, groups, signal) : ok(undefined);
       if (!allowed.ok) return allowed;
-      return removeInstance(options, groups, { ref, machine }, signal);
+      return removeInstance(options, groups, { ref, machine, hasHook: !hasCustomTemplate(ref) }, signal);
     },
 
     async destroy(ref, signal) {

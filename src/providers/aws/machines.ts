@@ -144,7 +144,7 @@ export function createMachinesObserver({ autoscaling, poller, bootFailures, cloc
           const standby = instance.isStandby && { standby: { release: AWS_CLI.exitStandby(group.name, instance.id) } };
           // A custom template may lack the hook that holds a terminating instance during its drain.
           const isRegistered = !bound && !isTerminating && !instance.isStandby && group.targetGroups.length > 0;
-          const balancer = instance.isDeregistering ? 'deregistering' : isRegistered && 'registered';
+          const balancer = !bound && instance.isDeregistering ? 'deregistering' : isRegistered && 'registered';
           machines.push({ ...machine, ...overrides, ...standby, ...(balancer && { balancer }) });
         }
       }

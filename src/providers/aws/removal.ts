@@ -23,11 +23,16 @@ export interface RemovalOptions {
  *
  * Behind a load balancer the order is reversed, because leaving closes the routing mesh. The termination deregisters the
  * instance, and a later call makes it leave once the deregistration delay has passed.
+ * @param hasHook false for a custom template, which may lack the hook that this order needs
  */
 export async function removeInstance(
   { autoscaling, poller, leave }: RemovalOptions,
   groups: readonly Group[],
-  { ref, machine }: { readonly ref: ClusterRef; readonly machine: MachineId },
+  {
+    ref,
+    machine,
+    hasHook = true,
+  }: { readonly ref: ClusterRef; readonly machine: MachineId; readonly hasHook?: boolean },
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const isMachine = ({ id }: { readonly id: string }): boolean => id === machine;
@@ -36,9 +41,9 @@ export async function removeInstance(
   // The instance may have entered Standby after the removal was planned.
   if (!ref.isGoing && activeGroup?.instances.find(isMachine)?.isStandby)
     return refused(`${machine} is in Standby, so skep does not terminate it`);
-  if (!ref.isGoing && activeGroup?.targetGroups.length)
+  if (hasHook && !ref.isGoing && activeGroup?.targetGroups.length)
     return terminateInstance(autoscaling, activeGroup, machine, signal);
-  if (terminatingGroup?.terminating.find(isMachine)?.isDeregistering) return ok(undefined);
+  if (hasHook && terminatingGroup?.terminating.find(isMachine)?.isDeregistering) return ok(undefined);
   const last = await poller.last(ref.cluster, machine, signal);
   if (!last.ok) return last;
   const { report, isBehind, isUnresponsive } = last.value;

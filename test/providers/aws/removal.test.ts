@@ -13,6 +13,7 @@ async function asked(
   where: 'there' | 'held',
   word: { readonly isBehind: boolean; readonly isUnresponsive: boolean; readonly swarm?: 'active' | 'inactive' },
   balancer?: { readonly isDeregistering?: true },
+  hasHook = true,
 ): Promise<readonly string[]> {
   const said: string[] = [];
   const autoscaling = {
@@ -36,7 +37,7 @@ async function asked(
   const result = await removeInstance(
     options,
     [group as unknown as Group],
-    { ref, machine: MACHINE },
+    { ref, machine: MACHINE, hasHook },
     AbortSignal.timeout(5_000),
   );
   expect(result.ok).toBe(true);
@@ -57,6 +58,10 @@ describe('an instance that is removed', () => {
     expect(await asked('there', alive, {})).toEqual([TERMINATE]);
     for (const word of [alive, dead]) expect(await asked('held', word, { isDeregistering: true })).toEqual([]);
     expect(await asked('held', alive, {})).toEqual(['leave']);
+  });
+
+  it('leaves first, also behind a load balancer, if its group may have no lifecycle hook', async () => {
+    expect(await asked('there', { isBehind: false, isUnresponsive: false }, {}, false)).toEqual(['leave', TERMINATE]);
   });
 
   it('is not waited for if it missed the last poll', async () => {

@@ -22,6 +22,7 @@ const options = { owner: 'me', table: 'skep', image: { id: 'ami-0123456789abcdef
 function differences(
   machines: Partial<Record<'instances' | 'terminating', readonly ('with' | 'without' | 'unknown')[]>>,
   isDeclared = true,
+  stackName = BASE,
 ): readonly string[] {
   const workers = isDeclared ? [{ name: 'web', count: 2 }] : [];
   const ref = { cluster: 'one' as ClusterName, spec: anAwsSpec({}, { workers }), path: 'one.yaml' };
@@ -40,7 +41,7 @@ function differences(
     ...{ instances: made('instances'), terminating: made('terminating') },
   } as unknown as Group;
   const sweep = { stacks, groups: new Map([[WEB, group]]) };
-  return planStacks(ref, sweep, options, hashes).find(({ name }) => name === BASE)?.differences ?? [];
+  return planStacks(ref, sweep, options, hashes).find(({ name }) => name === stackName)?.differences ?? [];
 }
 
 const TAKEN = [`${BASE}: parameter EnableCloudWatchLogs is true, declared false`];
@@ -57,4 +58,9 @@ describe('a base stack resource that machines use', () => {
     expect(differences({ instances: ['without', 'without'] })).toEqual(TAKEN);
     expect(differences({})).toEqual(TAKEN);
   });
+});
+
+it('the stack of a removed pool is retained while its last machine is terminating, and may await its drain', () => {
+  expect(differences({ terminating: ['with'] }, false, WEB)).toEqual([]);
+  expect(differences({}, false, WEB)).toHaveLength(1);
 });

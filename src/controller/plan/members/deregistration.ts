@@ -25,6 +25,8 @@ export function planDeregistration(
   remove: () => Step | Hold | Wait,
 ): Step | Hold | Wait | null {
   if (!machine.balancer || step.kind !== 'set-node' || step.availability !== 'drain') return null;
+  // Without its agent, the node's inventory of data is stale, and no heartbeat keeps the instance alive for the drain.
+  if (machine.engine === null) return null;
   const inHostMode = new Set(swarm.services.flatMap(({ id, hostPorts }) => (hostPorts.length > 0 ? id : [])));
   if (!tasksOn(member.id, swarm).some(({ serviceId, state }) => state === 'running' && inHostMode.has(serviceId)))
     return null;

@@ -52,7 +52,8 @@ export function planStacks(
  */
 function planSurplus({ stack, groups }: ClusterStack, mayDelete: boolean): StackPlan {
   const { name, status } = stack;
-  const isEmpty = mayDelete && groups.every(({ group }) => group.instances.length === 0);
+  // A terminating instance may still await its drain, which needs the stack's lifecycle hook.
+  const isEmpty = mayDelete && groups.every(({ group }) => group.instances.length + group.terminating.length === 0);
   const differences = isEmpty ? [`${name}: its pool is not declared, and it is empty`] : [];
   return {
     name,

@@ -338,6 +338,10 @@ describe('a node behind a load balancer that deregisters it on removal', () => {
     expect(availabilityOf({ ...deregistering, machines })).toEqual(['drain']);
   });
 
+  it('is not removed ahead of its drain while its agent is down', () => {
+    expect(leaving(withMachine(planned('registered', PAUSED), W1, { engine: null }), W1)).not.toBe('remove-machine');
+  });
+
   it('is not removed ahead of its drain while it has local data', () => {
     const at = withMachine(planned('registered', PAUSED), W1, { things: [{ kind: 'volume', name: 'pg' }] });
     expect(leaving(at, W1)).toBe('LocalDataHeld');
