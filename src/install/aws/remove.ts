@@ -70,10 +70,13 @@ export async function planRemoval(located: LocatedSpec | null, launcher: Launche
     throw new CliError(`The deletionPolicy of ${cluster} is Retain, so nothing was deleted. ${remedy}`);
   }
   if (Bucket) await ownObjectsIn(Bucket, launcher);
-  const { status = null } = hasTable && hasStack ? await readControllerState(table, cluster, account.now) : {};
+  const { status = null, leader = null } =
+    hasTable && hasStack ? await readControllerState(table, cluster, account.now) : {};
   // Without its stack, the controller can never resume the cluster.
   if (status?.status.phase === 'Paused' && isCreated(stack))
-    throw new CliError(`${cluster} is paused, so its controller would not delete it: ${status.status.because}`);
+    throw new CliError(
+      `${cluster} is paused, so its controller would not delete it: ${status.status.because}${leader ? '' : `\nNo controller is running to resume it. To repair the controller, run: ${SKEP.install(cluster)}`}`,
+    );
   return { located, hasStack, table: name, status };
 }
 

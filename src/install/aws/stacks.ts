@@ -72,7 +72,8 @@ export async function ensureStack(name: string, wanted: NewStack, launcher: Laun
   const existing = await settle(name, launcher);
   const failedId = existing?.id;
   if (isCreated(existing)) return existing;
-  await deleteStack(name, launcher);
+  // Another read might find a stack that a concurrent command has just created.
+  if (existing) await deleteSettled(existing, launcher);
   await launcher.account.createStack(name, wanted.template, await wanted.parameters(), wanted.tags);
   const created = await settle(name, launcher, { isStale: (stack) => stack === null || stack.id === failedId });
   if (!isCreated(created)) throw await stackError(name, 'created', launcher);
@@ -100,7 +101,11 @@ function assertUpdatable({ name, status }: AwsStack): void {
 /** Resolves once the stack no longer exists. */
 export async function deleteStack(name: string, launcher: Launcher): Promise<void> {
   const stack = await settle(name, launcher);
-  if (stack === null) return;
+  if (stack !== null) await deleteSettled(stack, launcher);
+}
+
+async function deleteSettled(stack: AwsStack, launcher: Launcher): Promise<void> {
+  const { name } = stack;
   await launcher.account.deleteStack(stack);
   const isStale = (now: AwsStack | null): boolean =>
     now !== null && (now.status !== 'DELETE_FAILED' || isUnchanged(stack, now));
