@@ -1,4 +1,5 @@
 import { desiredFrom } from '../../compose/stack-file.ts';
+import { isAwaitingRestore } from '../../model/policy/pinned-node.ts';
 import type { DesiredService } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
@@ -50,6 +51,7 @@ export const S35: Invariant = (trace) => {
     }
     return servicesIn(change.after).flatMap((service): readonly Violation[] => {
       if (hashOf(service) === hashOf(before.find(({ name }) => name === service.name))) return [];
+      if (isAwaitingRestore(service)) return [];
       // The same version of a service may be part of several versions of its stack.
       const unready = versions.flatMap((services) => {
         const declared = services.find(({ name, hash }) => name === service.name && hash === hashOf(service));

@@ -180,6 +180,15 @@ function externalVolumeHold(stack: StackSituation): StackPlan | null {
     (name) => !present.includes(name) && !ANONYMOUS_VOLUME.test(name),
   );
   if (missing.length === 0) return null;
-  const reason = `no node has the external volume ${missing.join(', ')}: create it on one node`;
+  const problem = `no node has the external volume ${missing.join(', ')}`;
+  const isRestorable = stack.desired.services.some(
+    ({ data }) => data?.isBackedUp && data.sources.some((source) => missing.includes(source)),
+  );
+  // Restore before start applies only while the volume is missing.
+  if (isRestorable && stack.situation.desired.spec.spec.backups?.restoreBeforeStart) {
+    const outcome = 'lets its service wait for a restore if it has a backup, and otherwise start empty';
+    return held(stack, 'create volumes of', `${problem}: create it only together with its data`, outcome);
+  }
+  const reason = `${problem}: create it on one node`;
   return held(stack, 'create volumes of', reason, 'starts with an empty one');
 }

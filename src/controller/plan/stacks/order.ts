@@ -6,6 +6,7 @@ import type { DeploymentAttempt, StackRecord } from '../../../model/stack-record
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { servicesToHoldBack } from '../backups/awaiting.ts';
 import { recheckAfter } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
 import { withBackupFirst } from './backup-first.ts';
@@ -114,7 +115,12 @@ function nextWave(
     return isWatched && obstacleOf([service], stack, record) !== null;
   };
   const blockersOf = (name: string) => dependenciesOf(name, desired.services).filter(blocks);
-  const wave = queued.filter((name) => blockersOf(name).length === 0);
+  // A service that awaits a restore has no task, so it needs no dependency yet. In a later wave, it would find the empty
+  // volume that a dependency has created meanwhile, and one `skep restore` would not cover it.
+  const awaiting = (servicesToHoldBack(stack.observed.name, desired, situation) ?? []).filter(
+    (name) => !liveOf(name) && desired.services.some((service) => service.name === name && service.data?.isBackedUp),
+  );
+  const wave = queued.filter((name) => blockersOf(name).length === 0 || awaiting.includes(name));
   if (wave.length === 0) {
     const blockers = queued.flatMap(blockersOf).map(({ name }) => name);
     const services = liveServices.filter(({ name }) => blockers.includes(name) && !queued.includes(name));

@@ -22,6 +22,8 @@ describe('the deployment of a stack', () => {
     readonly live?: readonly ServiceView[];
     readonly backups?: object;
     readonly record?: object;
+    /** True: the database depends on the worker, which shares its volume. */
+    readonly isOrdered?: boolean;
   }
   const declared = (name: string, data?: object): DesiredService => ({
     ...{ name, hash: name, ports: [], isLive: false },
@@ -34,8 +36,11 @@ describe('the deployment of a stack', () => {
     deployment: { specHash: 's', monitorMs: 5_000, startedAt: START - DAY },
   });
 
-  function plan({ listed = [LOST], listedAt = START, volumeOn, live = [], backups, record }: Case = {}) {
-    const stacks = [{ name: 'shop', compose: ['shop.yaml'] }];
+  function plan({ listed = [LOST], listedAt = START, volumeOn, live = [], backups, record, isOrdered }: Case = {}) {
+    const stacks = [{ name: 'shop', compose: ['shop.yaml'], ...(isOrdered && { order: 'DependsOn' }) }];
+    const services = SERVICES.map((one) =>
+      isOrdered && one.name === 'shop_db' ? { ...one, dependsOn: ['shop_worker'] } : one,
+    );
     const spec = {
       provider: 'local',
       stacks,
@@ -51,15 +56,29 @@ describe('the deployment of a stack', () => {
     const observed = {
       swarm: ok({ ...world.swarm, services: live, tasks: [] }),
       now: START,
-      stacks: [{ name: 'shop', desired: ok({ hash: 'h', services: SERVICES }), doing: null, last: null }],
+      stacks: [{ name: 'shop', desired: ok({ hash: 'h', services }), doing: null, last: null }],
       data: { helper: ok(null), trouble: null, ...(listed !== null && { listing }) },
     };
     const at = situationOf(desired, world.record, anInfrastructure(world.machines), observed, FACTS, true);
     const { states, steps, needsListing } = planStacks(at, true);
     const deploy = steps.find((step) => step.kind === 'deploy');
     const held = deploy && Object.entries(deploy.kept).flatMap(([name, kept]) => (isAwaitingRestore(kept) ? name : []));
-    return { state: states[0]?.state, because: states[0]?.because, needsListing, held };
+    return {
+      state: states[0]?.state,
+      because: states[0]?.because,
+      needsListing,
+      held,
+      ...(isOrdered && { wave: deploy?.services }),
+    };
   }
+
+  it('creates a service that awaits a restore in the first wave, before a dependency can create its volume', () => {
+    expect(plan({ isOrdered: true })).toMatchObject({
+      wave: ['shop_db', 'shop_web', 'shop_worker'],
+      held: ['shop_db', 'shop_worker'],
+    });
+    expect(plan({ isOrdered: true, listed: [] })).toMatchObject({ wave: ['shop_web', 'shop_worker'], held: [] });
+  });
 
   it.each<[string, Case]>([
     ['has not been listed', { listed: null }],

@@ -27,15 +27,15 @@ const volume = (Name: string, project?: string) =>
 function planFirst(
   volumes: never[],
   containers: never[],
-  { confirmed = [] as unknown[], previous = undefined as StackRecord | undefined, data = {} } = {},
+  { confirmed = [] as unknown[], previous = undefined as StackRecord | undefined, data = {}, db = {} } = {},
 ) {
   const { file } = projectOf({
-    'compose.yaml': { services: { db: { image: 'db', volumes: ['data:/data'] } }, volumes: { data } },
+    'compose.yaml': { services: { db: { image: 'db', volumes: ['data:/data'], ...db } }, volumes: { data } },
   });
   const situation = {
     ...{
       now: 0,
-      desired: { cluster: 'demo' },
+      desired: { cluster: 'demo', spec: { spec: { backups: { restoreBeforeStart: true } } } },
       record: { intents: confirmed.map((change) => ({ kind: 'confirm-change', change })) },
     },
     nodes: [{ machine: { things: localDataOf(volumes, containers) }, member: { hostname: 'm1' } }],
@@ -97,6 +97,11 @@ describe('the first deployment of a Compose project', () => {
   it('names a writable directory that the stack takes for configuration', () => {
     const bind = { Type: 'bind', Source: '/srv/shop/files', Destination: '/files', RW: true };
     expect(planFirst([], [container('shop', 'running', [VOLUME, bind])])?.because).toContain('/srv/shop/files');
+  });
+
+  it('does not advise creating an empty external volume that a backup may fill', () => {
+    const db = { deploy: { labels: { 'skep.backup': 'files' } } };
+    expect(planFirst([], [], { data: { external: true }, db })?.because).toContain('wait for a restore');
   });
 
   it('is held until a node has its external volume', () => {
