@@ -118,6 +118,19 @@ describe.each([
     expect(await read('key.secret')).toBe('ignored');
   });
 
+  it('retains such a file in a mounted directory, although no compose file names it', async () => {
+    const { origin, poll, read } = await start();
+    await origin.commit({
+      'prod.yaml': SPEC.replace('compose:', 'format: Compose, compose:'),
+      'shop.yaml': 'services: {web: {image: web, volumes: ["./conf:/conf:ro"]}}',
+      'conf/site.conf': 'site',
+      'conf/key.pem': 'key',
+    });
+    await poll();
+    await origin.commit({ 'conf/key.pem': null, '.gitignore': '*.secret\nkey.pem' });
+    expect([await poll(), await read('conf/key.pem')]).toEqual(['', 'key']);
+  });
+
   it('removes a file that a commit deletes', async () => {
     const { origin, poll, read } = await start();
     await origin.commit({ 'pw.txt': null });

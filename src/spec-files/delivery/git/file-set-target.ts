@@ -7,15 +7,7 @@ import { SKEP } from '../../../model/commands.ts';
 import type { FileSet, Files, PublishRequest } from '../../../model/installed/file-set.ts';
 import type { GitSource } from '../../../model/installed/routes.ts';
 import { readSpecDirectory, specsNamed, validationErrorsIn } from '../../spec-files.ts';
-import {
-  type ClusterFiles,
-  collectClusterFiles,
-  decodeFile,
-  encodeFile,
-  filterFiles,
-  projectPath,
-  specsPath,
-} from '../cluster-files.ts';
+import { collectClusterFiles, decodeFile, encodeFile, filterFiles, projectPath, specsPath } from '../cluster-files.ts';
 import type { FileDestination } from '../destination.ts';
 import { createGitClone, type GitClone } from './clone.ts';
 import { GitProblem, installedRemedies, UnusableCommit } from './failure.ts';
@@ -55,9 +47,9 @@ export function fileSetTarget(options: FileSetTargetOptions): GitTarget {
       clone,
       current: current.git?.commit ?? null,
       async apply({ hash, author }) {
-        const { files, missing } = await gitLayerOf(clone, cluster, current);
+        const files = await gitLayerOf(clone, cluster, current);
         const { git, pushed } = current;
-        const retained = await newlyIgnored(clone, missing, current);
+        const retained = await newlyIgnored(clone, files, current);
         if (git && pushed && Object.keys(retained).length > 0) {
           const both = { ...pushed.files, ...retained };
           await publish({ layer: 'pushed', files: both, commit: git.commit, by: author, base: pushed.digest });
@@ -86,26 +78,26 @@ async function isolatedEnv({ knownHosts }: GitSource, { directory, key, env }: F
 }
 
 /**
- * The files that the cluster still uses, that the fetched commit stops tracking and ignores, and that nobody has pushed.
- * They move to the pushed layer, because syncing never removes an ignored file.
+ * The files that the fetched commit stops tracking and ignores, and that have not been pushed. They move to the pushed
+ * layer, because syncing never removes an ignored file. One in a mounted directory is in use, although no file names it.
  */
-async function newlyIgnored(clone: GitClone, missing: readonly string[], { git, pushed }: FileSet): Promise<Files> {
+async function newlyIgnored(clone: GitClone, files: Files, { git, pushed }: FileSet): Promise<Files> {
   const inRepository = (path: string): string => join(clone.source.path, specsPath(path));
-  const dropped = filterFiles(git?.files ?? {}, (path) => missing.includes(path) && pushed?.files[path] === undefined);
+  const dropped = filterFiles(git?.files ?? {}, (path) => !(path in files) && pushed?.files[path] === undefined);
   const ignored = await clone.ignored(Object.keys(dropped).map(inRepository));
   return filterFiles(dropped, (path) => ignored.includes(inRepository(path)));
 }
 
-async function gitLayerOf(clone: GitClone, cluster: string, current: FileSet): Promise<ClusterFiles> {
+async function gitLayerOf(clone: GitClone, cluster: string, current: FileSet): Promise<Files> {
   const { specs } = clone;
   const previous = current.git?.files ?? {};
   const specFiles = await readSpecDirectory(specs);
   const declared = specsNamed(specFiles, cluster);
   const [located] = declared;
   if (declared.length === 1 && located?.document.spec) {
-    const { files, missing } = collectClusterFiles(located, specs, current.pushed?.files);
+    const { files } = collectClusterFiles(located, specs, current.pushed?.files);
     await clone.assertUsable(Object.keys(files).map((path) => join(specs, specsPath(path))));
-    return { files, missing };
+    return files;
   }
   // The last valid spec stays in effect and needs its files. The controller reports what is wrong with the new one.
   const suspects = specFiles.filter(
@@ -121,5 +113,5 @@ async function gitLayerOf(clone: GitClone, cluster: string, current: FileSet): P
     );
   await clone.assertUsable(suspects.map(({ path }) => path));
   const entries = suspects.map(({ path, text }) => [projectPath(specs, path), encodeFile(text)] as const);
-  return { files: { ...previous, ...Object.fromEntries(entries) }, missing: [] };
+  return { ...previous, ...Object.fromEntries(entries) };
 }
