@@ -26,6 +26,8 @@ export interface ComposeService {
   readonly path: string;
   readonly text: string;
   readonly envPath: string | null;
+  /** The variables that come from the env file of an `include`. */
+  readonly includedVariables?: readonly string[];
 }
 
 /** A missing file keeps its path. */
@@ -60,11 +62,15 @@ function servicesOfProject(
     configs: sectionOf(configs),
     secrets: sectionOf(secrets),
   };
-  return [...project.services].flatMap(([key, { origins }]) =>
+  return [...project.services].flatMap(([key, { origins, values }]) =>
     origins.map((origin, i) => {
       const { path } = origins.slice(i).find(({ isBase }) => !isBase) ?? origin;
       const text = decodeText(files.get(path)?.bytes ?? Buffer.alloc(0));
-      return { name: `${stack}_${key}`, key, written: writtenOf(origin), definitions, directory, path, text, envPath };
+      const includedVariables = Object.keys(values).filter(
+        (name) => !Object.hasOwn(project.values, name) && !['COMPOSE_PROJECT_NAME', 'PWD'].includes(name),
+      );
+      const file = { definitions, directory, path, text, envPath, includedVariables };
+      return { name: `${stack}_${key}`, key, written: writtenOf(origin), ...file };
     }),
   );
 }

@@ -43,6 +43,11 @@ export async function planImageEdit(
     const whole = { start: 0, end: text.length, name: null };
     return { path, text: setInText(text, whole, ['services', key, 'image'], value).text };
   };
+  const included = referencesIn(template).find((used) => service.includedVariables?.includes(used.name));
+  if (included)
+    throw badInput(
+      `the image of ${name} uses ${included.name}, which the env file of an include sets: move that variable to the stack's env file`,
+    );
   const hasVariables = referencesIn(template).length > 0;
   const env = hasVariables ? await readEnv(service, template) : null;
   const values = env?.values ?? {};

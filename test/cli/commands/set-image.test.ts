@@ -42,6 +42,16 @@ describe('skep set-image', () => {
     });
   });
 
+  it('refuses a variable that the env file of an include sets, where its edit would have no effect', async () => {
+    const files = {
+      'shop.yml': 'include: [{path: web.yml, env_file: web.env}]',
+      'web.yml': withImage('web:${TAG:-latest}'),
+      'web.env': 'TAG=1',
+    };
+    const result = await setImage(files, 'format: Compose, compose: [shop.yml]', 'shop_web', 'web:2');
+    expect(result).toEqual({ code: 2, changed: {}, output: expect.stringContaining('include') });
+  });
+
   it('edits the last file that sets the image', async () => {
     const files = { 'a.yml': withImage('web:0'), 'b.yml': withImage('web:1'), 'c.yml': 'services: {web: {user: app}}' };
     const { changed } = await setImage(files, 'compose: [a.yml, b.yml, c.yml]', 'shop_web', 'web:2');
