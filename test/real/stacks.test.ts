@@ -294,6 +294,9 @@ describe('a stack', () => {
     await write('stacks/shop/compose.yaml', { services: { migrate: shell } });
     await until('Healthy', ({ declared }) => declared === 0);
     await write('stacks/shop/compose.yaml', { services: { migrate: shell, web: service(web) } });
+    const { change = '' } = await until('Failed', ({ because }) => because.includes(`the node has no ${folder}`));
+    const confirm = ['confirm', 'st', '--change', change];
+    expect(await startSkep(c.workspace, confirm, { DOCKER_HOST: c.engine.dockerHost }).ended).toBe(0);
     await until('Deploying', ({ because }) => because.includes('Docker does not restart them'));
     for (const node of await c.nodes()) await c.engine.docker('exec', node, 'mkdir', '-p', folder);
     expect(await startSkep(c.workspace, ['retry', 'st'], { DOCKER_HOST: c.engine.dockerHost }).ended).toBe(0);
