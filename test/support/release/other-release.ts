@@ -17,7 +17,21 @@ export const grown: Change = (value, name = '') => {
 };
 
 /** Fields of a look, an order and a report that items of an older release may lack. A common name has its parent's prefix. */
-export const LATER = ['managers', 'by', 'peers', 'hash', 'security', 'things', 'engine.id', 'poll.at'];
+export const LATER = [
+  'managers',
+  'by',
+  'peers',
+  'hash',
+  'security',
+  'things',
+  'engine.id',
+  'poll.at',
+  'publicAddress',
+  'writers',
+  'compose',
+  'compose.isRunning',
+  'compose.mounts',
+];
 
 /** A value as an older release writes and reads it: without the fields that came later. */
 const shrunk: Change = (value, name = '') => {
