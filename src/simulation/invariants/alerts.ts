@@ -161,7 +161,10 @@ function isFault(entry: Entry): boolean {
     ({ broken, state }) => broken || (state === 'pending' && !isDrainedBySkep(swarm)),
   );
   const needsOperator = plan.holds.length > 0 || plan.stacks?.some(({ state }) => state === 'Held');
-  return declared.kind !== 'document' || needsOperator === true || cannotRun === true || hasRemovedService(entry);
+  // Replicas on several nodes cannot share a local volume.
+  const splitsVolume = swarm?.services.some(({ replicas, localData }) => (replicas ?? 0) > 1 && localData.length > 0);
+  const isImpossible = cannotRun === true || splitsVolume === true;
+  return declared.kind !== 'document' || needsOperator === true || isImpossible || hasRemovedService(entry);
 }
 
 /** With `drift: Report`, a declared service that an operator removes stays down. */
