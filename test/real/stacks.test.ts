@@ -289,7 +289,7 @@ describe('a stack', () => {
   it('is healthy once a migration has succeeded, and skep retry restarts tasks that Docker gave up on', async () => {
     const folder = '/srv/comes-later';
     const once = { restart_policy: { condition: 'on-failure', max_attempts: 1, delay: '0s' } };
-    const web = { volumes: [`${folder}:/data`], deploy: { ...quick, ...once } };
+    const web = { volumes: [`${folder}:/later:ro`], deploy: { ...quick, ...once } };
     const shell = { image: SERVICE_IMAGE, command: ['true'], deploy: { restart_policy: { condition: 'none' } } };
     await write('stacks/shop/compose.yaml', { services: { migrate: shell } });
     await until('Healthy', ({ declared }) => declared === 0);
