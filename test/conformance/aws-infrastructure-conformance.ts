@@ -217,9 +217,12 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       await grow(subject, ref(), 'web', 1);
       const without = await see(subject, ref({ web: null }));
       expect([without.shared.state, without.machines.length]).toEqual(['ready', 1]);
-      await subject.infrastructure.removeMachine(ref(), without.machines[0]?.id as MachineId, signal);
-      await settle(subject, ref({ web: null }));
-      expect(await ours()).toHaveLength(2);
+      // The lifecycle hook holds the machine after the first removal, and the second completes the hook.
+      for (const stacks of [3, 2]) {
+        await subject.infrastructure.removeMachine(ref(), without.machines[0]?.id as MachineId, signal);
+        await settle(subject, ref({ web: null }));
+        expect(await ours()).toHaveLength(stacks);
+      }
     });
 
     it('has termination protection, and is deleted completely by skep', async () => {
