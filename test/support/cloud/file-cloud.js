@@ -4,7 +4,7 @@
 //   later: the deletion is accepted, and the machine runs on. lost: the machine is made, and its answer is not given. silent: the program dies before it does anything.
 //   accepted: the cloud says yes, and then makes nothing.
 import { randomUUID } from 'node:crypto';
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 
@@ -13,16 +13,26 @@ const read = (path) => JSON.parse(readFileSync(path, 'utf8'));
 const faults = existsSync(at('faults.json')) ? read(at('faults.json')) : {};
 const request = await json(process.stdin);
 mkdirSync(at('machines'), { recursive: true });
-const machines = () => readdirSync(at('machines')).map((name) => read(at('machines', name)));
+const machines = () =>
+  readdirSync(at('machines')).flatMap((name) => {
+    try {
+      return read(at('machines', name));
+    } catch (error) {
+      if (error.code === 'ENOENT') return [];
+      throw error;
+    }
+  });
 const answer = (said) => process.stdout.write(JSON.stringify(said));
 const fail = (kind, message) => answer({ error: { kind, message } });
 
 const make = ({ name, zone, tags }, state = 'running', size = undefined) => {
   const id = randomUUID();
+  // Another request may be listing the machines at this moment.
   writeFileSync(
-    at('machines', id),
+    at(id),
     JSON.stringify({ id, name, zone: zone ?? 'north', size, tags, state, address: faults.address }),
   );
+  renameSync(at(id), at('machines', id));
   return id;
 };
 
