@@ -4,7 +4,16 @@
 //   later: the deletion is accepted, and the machine runs on. lost: the machine is made, and its answer is not given. silent: the program dies before it does anything.
 //   accepted: the cloud says yes, and then makes nothing.
 import { randomUUID } from 'node:crypto';
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 
