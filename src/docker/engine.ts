@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
 import { addAbortSignal, type Duplex } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import type { Clock } from '../base/clock.ts';
@@ -164,7 +165,8 @@ async function ping(docker: Docker, signal: AbortSignal): Promise<string> {
     '',
     signal,
   );
-  response.resume();
+  // The connection returns to the pool only at the end of the response. The next request would open another.
+  await finished(response.resume()).catch(() => {});
   const engineVersion = response.headers['api-version'];
   return typeof engineVersion === 'string' && isOlderApi(engineVersion, SUPPORTED_API.highest)
     ? engineVersion

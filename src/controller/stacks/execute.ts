@@ -53,7 +53,8 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
       return { ...SUCCEEDED, pulled: await pullImages(step.pulls, options, signal) };
     }
     const renderStep = async () => renderedAs(step.hash, await render(ref, step.stack, signal));
-    const client = await openManagerClient({ cluster, provider, run, findLogins }, signal);
+    const willDeploy = step.kind === 'deploy' && step.services.length > 0;
+    const client = await openManagerClient({ cluster, provider, run, findLogins, willDeploy }, signal);
     try {
       switch (step.kind) {
         case 'deploy': {

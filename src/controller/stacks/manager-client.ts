@@ -11,6 +11,7 @@ import { openManagerSocket } from '../../docker/manager-socket.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { Provider } from '../../providers/provider.ts';
+import { dialAhead } from './dial-ahead.ts';
 import type { createLogins } from './registry/registry-logins.ts';
 
 /** Connects the Engine API client and the Docker CLI to a manager, for the duration of one step. */
@@ -20,8 +21,8 @@ const DOCKER_CLI_TIMEOUT_MS = 10 * 60_000;
 
 /** Timeout for one request to a manager. On AWS, reaching the manager alone takes a few seconds. */
 const ENGINE_TIMEOUT_MS = 60_000;
-/** Number of concurrent requests: one per resource kind. */
-const ENGINE_CONNECTIONS = 4;
+/** Opening a connection takes longer than all of a step's requests together, so they share one. */
+const ENGINE_CONNECTIONS = 1;
 
 export interface ManagerClient {
   /** A manager's engine. */
@@ -45,14 +46,22 @@ interface ManagerClientOptions {
   readonly provider: Pick<Provider, 'dial'>;
   readonly run: RunProgram;
   readonly findLogins: ReturnType<typeof createLogins>;
+  /** True: the step will run `docker stack deploy`, which is prepared while the step makes its own requests. */
+  readonly willDeploy?: boolean;
 }
 
 export async function openManagerClient(
-  { cluster, provider, run, findLogins }: ManagerClientOptions,
+  { cluster, provider, run, findLogins, willDeploy = false }: ManagerClientOptions,
   signal: AbortSignal,
 ): Promise<ManagerClient> {
   const tempDir = await mkdtemp(join(await inMemoryTempRoot(), 'skep-'));
-  const socket = await openManagerSocket((dialSignal) => provider.dial(cluster, dialSignal), signal);
+  const connections = dialAhead((dialSignal) => provider.dial(cluster, dialSignal), willDeploy ? 1 : 0, signal);
+  const socket = await openManagerSocket(connections.dial, signal).catch((error) => {
+    connections.close();
+    throw error;
+  });
+  const flag = willDeploy ? detachFlag(run, signal) : null;
+  flag?.catch(() => {}); // reported when the step asks for the flag
   const engine = managerEngineOf(cluster, provider, ENGINE_TIMEOUT_MS);
   return {
     engine,
@@ -67,9 +76,10 @@ export async function openManagerClient(
       const auths = await findLogins(images, signal);
       await writeFile(join(tempDir, 'config.json'), JSON.stringify({ auths }), { mode: 0o600 });
     },
-    detachFlag: () => detachFlag(run, signal),
+    detachFlag: () => flag ?? detachFlag(run, signal),
     async close() {
       engine.close();
+      connections.close();
       await socket.close();
       await rm(tempDir, { recursive: true, force: true });
     },

@@ -11,6 +11,7 @@ import { describeProblem } from '../../model/problem.ts';
 import type { ImagePull, PulledImages } from '../../model/stack.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
+import { dialAhead } from './dial-ahead.ts';
 import { findMissingBind } from './missing-bind.ts';
 import { type Logins, loginFor, registryOf } from './registry/registry-logins.ts';
 
@@ -53,7 +54,13 @@ export async function pullImages(
   const env: Record<string, PulledImages['env'][string]> = {};
   const nodes = new Map(pulls.flatMap((pull) => pull.nodes).map((node) => [node.machine, node]));
   await mapLimit([...nodes.values()], MAX_PARALLEL_NODES, async ({ machine, hostname, arch }) => {
-    const engine = engineOf(machine, options);
+    const engine = engineOf(machine, options, signal);
+    const currentImages = new Map<string, Promise<ApiImage | undefined>>();
+    function inspectCurrent(image: string): Promise<ApiImage | undefined> {
+      const started = currentImages.get(image) ?? inspect(engine, image, signal).catch(() => undefined);
+      currentImages.set(image, started);
+      return started;
+    }
     const outcomes = new Map<string, Promise<Outcome>>();
     async function check({ service, image, current, binds }: ImagePull): Promise<void> {
       const started = outcomes.get(image) ?? provideImage(engine, image, arch, options, signal);
@@ -64,7 +71,7 @@ export async function pullImages(
       if (bindFailure) failures.push({ service, hostname, ...bindFailure });
       if (bindFailure && !bindFailure.isUnknown) return;
       successes.push({ service, hostname });
-      const running = current === undefined ? undefined : await inspect(engine, current, signal).catch(() => undefined);
+      const running = current === undefined ? undefined : await inspectCurrent(current);
       env[service] = {
         ...env[service],
         pulled: versionsOf(outcome.image),
@@ -78,17 +85,27 @@ export async function pullImages(
   return { successes, failures: failures.sort((a, b) => a.hostname.localeCompare(b.hostname)), env };
 }
 
-const engineOf = (machine: MachineId, { cluster, provider }: PullOptions): Engine =>
-  createEngine({
+function engineOf(machine: MachineId, { cluster, provider }: PullOptions, signal: AbortSignal): Engine {
+  // One connection for the requests, and one for the first pull.
+  const connections = dialAhead((dialSignal) => provider.reach(cluster, machine, null, dialSignal), 2, signal);
+  const engine = createEngine({
     clock: systemClock,
     poolSize: 2,
     limitMs: NODE_TIMEOUT_MS,
-    async connect(signal) {
-      const connection = await provider.reach(cluster, machine, null, signal);
+    async connect(dialSignal) {
+      const connection = await connections.dial(dialSignal);
       if (connection.ok) return connection.value;
       throw new Error(describeProblem(connection.problem));
     },
   });
+  return {
+    ...engine,
+    close() {
+      engine.close();
+      connections.close();
+    },
+  };
+}
 
 /** Like a task, a node falls back to its own copy of an image if the pull fails. */
 async function provideImage(

@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import { pullImages } from '../../../src/controller/stacks/pull-images.ts';
 import type { Logins } from '../../../src/controller/stacks/registry/registry-logins.ts';
@@ -14,10 +14,16 @@ interface Node {
   readonly architecture?: string;
   readonly isDown?: boolean;
   readonly stalls?: boolean;
+  readonly onReach?: () => void;
 }
 
 /** Checks the image on one node, whose registry needs a login. */
-async function check({ hasImage = false, architecture = 'amd64', isDown, stalls }: Node, logins: Logins) {
+async function check(
+  { hasImage = false, architecture = 'amd64', isDown, stalls, onReach }: Node,
+  logins: Logins,
+  services = ['shop_web'],
+  current?: string,
+) {
   let isPresent = hasImage;
   const engine = createServer(({ url = '', headers }, response) => {
     const json = (status: number, body: object) =>
@@ -33,13 +39,16 @@ async function check({ hasImage = false, architecture = 'amd64', isDown, stalls 
   });
   await new Promise<void>((resolve) => engine.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void engine.close().closeAllConnections());
-  const reach = async () =>
-    isDown
+  const reach = async () => {
+    onReach?.();
+    return isDown
       ? fail({ kind: 'unreachable', what: 'w1', detail: 'no route' } as const)
       : ok(connect((engine.address() as AddressInfo).port, '127.0.0.1'));
+  };
   const nodes = [{ machine: 'w1' as MachineId, hostname: 'w1', arch: 'amd64' }];
   const options = { cluster: 'demo' as ClusterName, provider: { reach }, logins, limitMs: stalls ? 200 : 60_000 };
-  return pullImages([{ service: 'shop_web', image: IMAGE, nodes }], options, new AbortController().signal);
+  const pulls = services.map((service) => ({ service, image: IMAGE, nodes, ...(current && { current }) }));
+  return pullImages(pulls, options, new AbortController().signal);
 }
 
 it('a node pulls with the given login, and reports only the version variables of the image', async () => {
@@ -48,6 +57,15 @@ it('a node pulls with the given login, and reports only the version variables of
     failures: [],
     env: { shop_web: { pulled: { PG_MAJOR: '18' } } },
   });
+});
+
+it('a node needs two connections, however many services share the image', async () => {
+  const onReach = vi.fn();
+  const services = ['shop_api', 'shop_cron', 'shop_web'];
+  const { successes, env } = await check({ onReach }, LOGINS, services, 'registry.test/web:1');
+  expect(successes.map(({ service }) => service)).toEqual(services);
+  expect(services.map((service) => env[service]?.current)).toEqual(services.map(() => ({ PG_MAJOR: '18' })));
+  expect(onReach).toHaveBeenCalledTimes(2);
 });
 
 it('a node that has the image needs no registry', async () => {
