@@ -20,6 +20,7 @@ import type { ReconcileContext, ReconcileDeps } from '../controller/reconcile-co
 import { createRecordsReader } from '../controller/records-reader.ts';
 import { createHttpChecks } from '../controller/sites/http-checks.ts';
 import { createRoutes } from '../controller/sites/routes.ts';
+import { forwardPacedHints } from '../controller/stacks/paced-hints.ts';
 import { createFollowedImages } from '../controller/stacks/registry/followed-images.ts';
 import { resolveTag } from '../controller/stacks/registry/registry-api.ts';
 import { createLogins, loginsFingerprint } from '../controller/stacks/registry/registry-logins.ts';
@@ -231,8 +232,7 @@ export async function withControllerParts<T>(
     },
     records: createRecordsReader(providerList, new Set(knownProviders)),
     hints: (onHint, stop) => {
-      for (const provider of providerList) provider.infrastructure.hints(onHint, stop);
-      stacks.hints(onHint, stop);
+      forwardPacedHints(providerList, stacks, onHint, stop);
       httpChecks.hints(onHint, stop);
       routes.hints(onHint, stop);
       git?.onChange(() => void statuses.list(({ metadata }) => onHint(metadata.name as ClusterName)), stop);

@@ -37,8 +37,8 @@ export interface ControllerOptions {
   readonly changedStacks?: NonNullable<LeaderCacheOptions['changedStacks']>;
   /** Runs one reconciliation. Must return soon after `stopping` aborts, and throws only on a bug. */
   readonly reconcile: (cluster: ClusterName, context: ReconcileContext) => Promise<Outcome>;
-  /** Forwards change hints from all providers until the signal aborts. */
-  readonly hints: (onHint: (cluster: ClusterName) => void, signal: AbortSignal) => void;
+  /** Forwards change hints from all providers until the signal aborts. `delayMs` replaces the default debounce delay. */
+  readonly hints: (onHint: (cluster: ClusterName, delayMs?: number) => void, signal: AbortSignal) => void;
   readonly onStandby?: (lease: Lease) => void;
   /** Background task that runs while this controller holds the lease. Must return soon after `signal` aborts. */
   readonly whileLeading?: (depth: () => QueueDepth, signal: AbortSignal) => Promise<void>;

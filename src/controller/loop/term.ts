@@ -86,8 +86,8 @@ export async function runTerm(
     if (!(await prepareStatuses())) return null;
     const source = await statuses.readSource();
     cache.load(source?.directory === options.specsDirectory ? source : null, options.isDirectoryNew);
-    options.hints((cluster) => {
-      if (cache.has(cluster)) queue.addAfter(cluster, HINT_DEBOUNCE_MS, 'operation');
+    options.hints((cluster, delayMs = HINT_DEBOUNCE_MS) => {
+      if (cache.has(cluster)) queue.addAfter(cluster, delayMs, 'operation');
     }, stop.signal);
     const [deletionTimes] = await Promise.all([readStatuses(), refresher.refresh(stop.signal)]);
     const ledger = createDeletionLedger(deletionTimes, cache.records());

@@ -44,6 +44,8 @@ export interface Stacks {
   start(ref: ClusterRef, provider: Provider, step: StackStep, signal: AbortSignal): void;
   /** Clusters whose Compose files or followed images changed since the last observation. */
   changed(): Promise<readonly ClusterName[]>;
+  /** Whether the services of one of the cluster's stacks are being submitted to Docker. */
+  isSubmitting(cluster: ClusterName): boolean;
   /** Calls `onHint` when work finishes. */
   hints(onHint: (cluster: ClusterName) => void, signal: AbortSignal): void;
   /** Cancels all work. */
@@ -249,6 +251,8 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile }:
       );
       return [...keys.flat(), ...(followed?.changed() ?? [])].map((key) => key.split(' ')[0] as ClusterName);
     },
+    isSubmitting: (cluster) =>
+      [...running].some(([key, { work }]) => work.kind === 'deploy' && key.startsWith(keyOf(cluster, ''))),
     hints: hints.subscribe,
     async close() {
       for (const { stop } of running.values()) stop.abort();

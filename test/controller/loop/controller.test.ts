@@ -73,6 +73,21 @@ describe('runController', () => {
     await run.finish();
   });
 
+  it('reconciles after the delay of the most urgent hint', async () => {
+    const world = createLoopWorld();
+    world.files.set('a.yaml', specText('a'));
+    const run = world.start(async () => RESTS);
+    await world.clock.step(5_000);
+    world.providerHint('a', 1_000);
+    await world.clock.step(2_000);
+    world.providerHint('a', 1_000);
+    await world.clock.step(300);
+    world.providerHint('a', 0);
+    await world.clock.step(2_000);
+    expect(world.times('a')).toEqual([0, 6_000, 7_300]);
+    await run.finish();
+  });
+
   it('tells the reconciliation when the spec is invalid, conflicting, missing, or restored', async () => {
     const world = createLoopWorld();
     const kinds: string[] = [];

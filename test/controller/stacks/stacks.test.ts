@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { RunProgram } from '../../../src/base/run-program.ts';
+import { forwardPacedHints } from '../../../src/controller/stacks/paced-hints.ts';
 import { createStacks as create, type StacksOptions } from '../../../src/controller/stacks/stacks.ts';
+import type { ClusterName } from '../../../src/model/ids.ts';
 import type { LiveSettings } from '../../../src/model/stack.ts';
 import { type StandInEngine, standInEngine } from '../../support/engine/stand-in-engine.ts';
 import { aRef } from '../../support/planner/builders.ts';
@@ -75,6 +77,45 @@ it('docker receives a decrypted secret in a file that only skep can read, and th
   expect(await deployer.observe(ref, {}, NEVER)).toMatchObject([
     { doing: null, last: { kind: 'deploy', problem: null } },
   ]);
+});
+
+it('a step makes all of its own requests on one connection, and has another ready for the docker client', async () => {
+  const dial = vi.fn(engine.provider.dial);
+  const deployer = createStacks({ specs, env: {}, run: programs(async () => 0) });
+  const hash = await wanted(deployer);
+  const clean = { kind: 'clean-deployment', stack: 'shop', hash, services: [], why: 'it is healthy' } as const;
+  const dials: number[] = [];
+  for (const next of [step(hash), clean]) {
+    const ended = new Promise((resolve) => deployer.hints(resolve, NEVER));
+    deployer.start(ref, { ...engine.provider, dial }, next, NEVER);
+    await ended;
+    expect(await deployer.observe(ref, {}, NEVER)).toMatchObject([{ last: { kind: next.kind, problem: null } }]);
+    dials.push(dial.mock.calls.length);
+    dial.mockClear();
+  }
+  expect(dials).toEqual([2, 1]);
+});
+
+it("a provider's hints wait while services are submitted, and the end of the submission does not", async () => {
+  const delays: (number | undefined)[] = [];
+  let hint = (_: ClusterName): void => {};
+  const infrastructure = {
+    hints(onHint: typeof hint) {
+      hint = onHint;
+    },
+  };
+  const run = programs(async () => {
+    hint(ref.cluster);
+    hint(ref.cluster.slice(0, -1) as ClusterName);
+    return 0;
+  });
+  const deployer = createStacks({ specs, env: {}, run });
+  forwardPacedHints([{ infrastructure }], deployer, (_, delayMs) => delays.push(delayMs), NEVER);
+  const ended = new Promise((resolve) => deployer.hints(resolve, NEVER));
+  deployer.start(ref, engine.provider, step(await wanted(deployer)), NEVER);
+  await ended;
+  hint(ref.cluster);
+  expect(delays).toEqual([1_000, undefined, 0, undefined]);
 });
 
 it('the next observation reports why docker rejected a stack', async () => {

@@ -178,7 +178,11 @@ function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: 
   const problem = healthProblem ?? firstRunningJob(services, declared, situation.swarm);
   if (problem === null) return null;
   const elapsedMs = situation.now - Math.max(record.at, lastRestoredAt(stack));
-  const recheckMs = recheckAfter(elapsedMs);
+  const monitoredMs = Math.max(
+    ...others.map(({ deployment }) => (deployment?.startedAt ?? 0) + (deployment?.monitorMs ?? 0) - situation.now),
+  );
+  // The next wave is due when the last monitor period ends, which no event reports.
+  const recheckMs = Math.min(recheckAfter(elapsedMs), monitoredMs > 0 ? monitoredMs : Number.POSITIVE_INFINITY);
   if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: problem, recheckMs };
   return { ...timedOut(problem, declared), recheckMs };
 }

@@ -81,7 +81,7 @@ export function createLoopWorld(clock: FakeClock = createFakeClock(), lease: Mem
     failedPrepares: 0,
   };
   let hint = (): void => {};
-  let providerHint = (_: ClusterName): void => {};
+  let providerHint = (_: ClusterName, _delayMs?: number): void => {};
 
   const store: StatusStore = {
     async prepare() {
@@ -178,7 +178,7 @@ export function createLoopWorld(clock: FakeClock = createFakeClock(), lease: Mem
   return Object.assign(world, {
     start,
     hint: () => hint(),
-    providerHint: (name: string) => providerHint(name as ClusterName),
+    providerHint: (name: string, delayMs?: number) => providerHint(name as ClusterName, delayMs),
     times: (key: string) => passes.filter((pass) => pass.key === key).map(({ at }) => at),
   });
 }

@@ -229,6 +229,23 @@ describe('a compose stack', () => {
     expect(plan({ services, note: fresh, tasks: [] }).steps).toEqual([]);
   });
 
+  it('is reconciled again when the monitor period ends that its next wave waits for', () => {
+    const api = { ...DESIRED.services[0], name: 'shop_api', dependsOn: ['shop_web'] };
+    const look = { desired: ok({ ...DESIRED, services: [...DESIRED.services, api] }) as never };
+    const attempt = { hash: 'h2', queued: ['shop_web', 'shop_api'], submitted: { shop_web: 0 } };
+    const note = { ...NOTE, hash: '', at: START - 8_000, isClean: false, attempt };
+    const runningFor = (ms: number) =>
+      plan({
+        look,
+        note,
+        stack: { order: 'DependsOn' },
+        services: [aStackService('shop_web', {}, { startedAt: START - ms })],
+      });
+    expect(runningFor(1_000)).toMatchObject({ steps: [], states: [{ recheckMs: 800 }] });
+    expect(runningFor(4_950)).toMatchObject({ steps: [], states: [{ recheckMs: 50 }] });
+    expect(runningFor(5_000).steps).toMatchObject([{ kind: 'deploy', services: ['shop_api'] }]);
+  });
+
   it('is not healthy until its tasks have run for a while, and fails when that takes too long', () => {
     const services = [aStackService('shop_web', {}, { startedAt: START - 1_000 })];
     const note = { ...NOTE, isClean: false };
