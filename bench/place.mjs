@@ -1,6 +1,6 @@
 // Shared by the benchmarks: an engine like that of the tests, a running controller with its own directories, and statistics.
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,13 +8,19 @@ import { fileURLToPath } from 'node:url';
 
 export const root = fileURLToPath(new URL('..', import.meta.url));
 export const image = process.env.BENCH_IMAGE ?? 'skep-node:28.5';
+/** `BENCH_SKEP` names another built checkout to measure. */
+export const program = join(process.env.BENCH_SKEP ?? root, 'bin/skep.js');
 const script = `${root}/test/env/engine`;
 
 /**
  * Needs root. `through` may put a proxy between controller and engine: it gets the engine's socket and answers another one.
- * `images`: what the engine holds; see test/env/engine. `env`: more variables for the controller.
+ * `images`: what the engine holds; see test/env/engine. `env`: more variables for the controller. `nodeFlags`: flags of its
+ * Node.js. `logLevel`: with `debug`, `steps` can read the controller's log.
  */
-export async function openPlace(name, { through = async (host) => host, images = image.split(':')[1], env = {} } = {}) {
+export async function openPlace(
+  name,
+  { through = async (host) => host, images = image.split(':')[1], env = {}, nodeFlags = [], logLevel = 'warn' } = {},
+) {
   const up = execFileSync(script, ['up', name, '--images', images], { encoding: 'utf8' });
   const host = /DOCKER_HOST=(\S+)/.exec(up)[1];
   const net = /SUBNETS=(\d+\.\d+)\./.exec(execFileSync(script, ['env', name], { encoding: 'utf8' }))[1];
@@ -22,11 +28,12 @@ export async function openPlace(name, { through = async (host) => host, images =
   const [specs, status, state] = ['clusters', 'status', 'state'].map((folder) => join(base, folder));
   mkdirSync(specs);
   const paths = ['--specs', specs, '--status', status, '--state', state];
-  const more = ['--deletion-grace', '1s', '--max-deletions', '1000', '--log-level', 'warn'];
-  const controller = spawn(process.execPath, ['bin/skep.js', 'run', ...paths, ...more], {
+  const more = ['--deletion-grace', '1s', '--max-deletions', '1000', '--log-level', logLevel];
+  const log = join(base, 'log');
+  const controller = spawn(process.execPath, [...nodeFlags, program, 'run', ...paths, ...more], {
     cwd: root,
     env: { ...process.env, ...env, DOCKER_HOST: await through(host) },
-    stdio: ['ignore', 'ignore', 'ignore'],
+    stdio: ['ignore', 'ignore', openSync(log, 'w')],
   });
   await sleep(2_000);
   const statusOf = (cluster) => {
@@ -59,6 +66,17 @@ export async function openPlace(name, { through = async (host) => host, images =
       renameSync(join(specs, `.${cluster}`), join(specs, `${cluster}.yaml`));
       return began;
     },
+    statusOf,
+    /** The steps that the controller started since then, in ms since the epoch, each as `[time, kind]`. */
+    steps: (since) =>
+      readFileSync(log, 'utf8')
+        .split('\n')
+        .slice(0, -1)
+        .flatMap((line) => (line.startsWith('{') ? JSON.parse(line) : []))
+        .filter(
+          ({ code, durationMs, time }) => code === 'SKP301' && durationMs === undefined && Date.parse(time) >= since,
+        )
+        .map(({ time, what }) => [Date.parse(time), what]),
     until,
     untilPhase: (cluster, phase) => until(cluster, phase, (seen) => seen.phase === phase),
     async remove(cluster) {
@@ -93,6 +111,18 @@ ${spec}  local:
 ${local}`;
 }
 
+/** Converts a reading of `/proc/uptime`, which containers share with this machine, to ms since the epoch. */
+export const timeOfUptime = (seconds) =>
+  Date.now() - 1_000 * (Number.parseFloat(readFileSync('/proc/uptime', 'utf8')) - seconds);
+
+/** Prints `[time, label]` pairs in order, in seconds after `began`. */
+export function printTimeline(title, began, events) {
+  const phases = events
+    .toSorted(([a], [b]) => a - b)
+    .map(([at, label]) => `${((at - began) / 1_000).toFixed(2)} ${label}`);
+  console.log(`  ${title}: ${phases.join(', ')}`);
+}
+
 const at = (values, share) =>
   [...values].sort((a, b) => a - b)[Math.min(values.length - 1, Math.ceil(share * values.length) - 1)];
 
@@ -101,8 +131,8 @@ export const host = () => `${cpus().length} cores, ${Math.round(totalmem() / 2 *
 
 export const machine = () => `${host()}, ${image}`;
 
-/** Runs `skep` and `script` in alternating order, after a pair to warm up; prints each pair, median and p90. Times in ms. */
-export async function comparePairs(pairs, skep, script, { warmUps = 1 } = {}) {
+/** Runs `skep` and `script` in alternating order, after a pair to warm up; prints each pair, median and p90. */
+export async function comparePairs(pairs, skep, script, { warmUps = 1, unit = 'ms' } = {}) {
   console.log(machine());
   const rows = [];
   for (let i = 1 - warmUps; i <= pairs; i++) {
@@ -111,17 +141,17 @@ export async function comparePairs(pairs, skep, script, { warmUps = 1 } = {}) {
     const s = first ?? (await skep(i));
     if (i === 0) continue;
     rows.push({ s, b });
-    console.log(`pair ${i}: skep ${s.toFixed(0)} ms, script ${b.toFixed(0)} ms, ratio ${(s / b).toFixed(3)}`);
+    console.log(`pair ${i}: skep ${s.toFixed(0)} ${unit}, script ${b.toFixed(0)} ${unit}, ratio ${(s / b).toFixed(3)}`);
   }
   const line = (label, values, digits) =>
     console.log(`${label}: median ${at(values, 0.5).toFixed(digits)}, p90 ${at(values, 0.9).toFixed(digits)}`);
   line(
-    'skep ms',
+    `skep ${unit}`,
     rows.map((r) => r.s),
     0,
   );
   line(
-    'script ms',
+    `script ${unit}`,
     rows.map((r) => r.b),
     0,
   );

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { comparePairs, document, image, openPlace, root } from './place.mjs';
+import { comparePairs, document, image, openPlace, printTimeline, root, timeOfUptime } from './place.mjs';
 
 const [PAIRS = 5, OUTAGE_PAIRS = 3] = process.argv.slice(2).map(Number);
 const BYTES_PER_SECOND = 2 ** 20;
@@ -27,7 +27,7 @@ while :; do
   [ $result = new ] && exit; sleep 0.05
 done`;
 
-const place = await openPlace('bench-re', { images: `${image.split(':')[1]},service` });
+const place = await openPlace('bench-re', { images: `${image.split(':')[1]},service`, logLevel: 'debug' });
 const host = `${place.subnet(0).split('.', 2).join('.')}.255.1`;
 const [direct, throttled] = [`${host}:5443`, `${host}:5444`];
 const folder = mkdtempSync(join(tmpdir(), 'skep-bench-registry-'));
@@ -114,6 +114,19 @@ async function watch(stack, version, count) {
   };
 }
 
+async function printPhases(stack, count, began, ended) {
+  const names = namesOf(count).map((name) => `${stack}_${name}`);
+  const services = JSON.parse(await onManager('docker service inspect "$0" "$@"', ...names));
+  const updates = services.map(({ UpdateStatus }) => Date.parse(UpdateStatus?.StartedAt));
+  const steps = place.steps(began).filter(([at, kind]) => at < ended && kind !== 'write-record');
+  printTimeline(stack === 'ours' ? 'skep' : 'script', began, [
+    ...steps,
+    [Math.min(...updates), 'first update'],
+    [Math.max(...updates), 'last update'],
+    [ended, 'all answer'],
+  ]);
+}
+
 /** Returns the time for which a service did not answer, and the time until all answered with the new version, in ms. */
 async function release(stack, count, mebibytes) {
   const version = await push(mebibytes);
@@ -122,6 +135,7 @@ async function release(stack, count, mebibytes) {
   const rounds = await finish();
   const gaps = rounds.map(([at, result], i) => (result === 'down' && i > 0 ? at - rounds[i - 1][0] : 0));
   await settle();
+  await printPhases(stack, count, timeOfUptime(began), timeOfUptime(rounds.at(-1)[0]));
   return { outageMs: 1_000 * gaps.reduce((sum, gap) => sum + gap, 0), totalMs: 1_000 * (rounds.at(-1)[0] - began) };
 }
 
