@@ -8,9 +8,13 @@ export interface WallClock {
   readonly firstInstantOf: (localTime: number) => number;
 }
 
+/** Creating a format takes longer than the rest of a schedule's evaluation, which every reconciliation does. */
+const formats = new Map<string, Intl.DateTimeFormat>();
+
 /** Pure. Throws on an invalid time zone. Assumes at most one offset change per day, which holds for every zone. */
 export function wallClockOf(timeZone: string): WallClock {
-  const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+  const format = formats.get(timeZone) ?? new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+  formats.set(timeZone, format);
   /** The UTC offset, in ms. */
   function utcOffsetAt(time: number): number {
     const [, sign, hours, minutes] = /GMT([+-])(\d\d):(\d\d)/.exec(format.format(time)) ?? [];
