@@ -8,6 +8,7 @@ import { isJoining, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { type Change, liveServiceOf } from './change.ts';
 import { canShareNode, isPermanentlyPinned } from './groups.ts';
+import { isJobLeftBehind, recordedNodesOf } from './jobs-on-data.ts';
 import { discardsData, hasLocally, isRemote, itemsOf, liveServicesBySource, nodeNamed } from './users.ts';
 
 /** The nodes that have one source of a service. */
@@ -49,6 +50,10 @@ export function locate(user: DataUser, change: Change): readonly Location[] {
   const { situation } = change;
   const service = liveServiceOf(user, change);
   if (user.isGlobal || (service && userOf(service).isGlobal)) return [];
+  if (service && isJobLeftBehind(service, situation))
+    return user.sources
+      .map((source) => ({ source, nodes: recordedNodesOf(source, situation), isUsed: false }))
+      .filter(({ nodes }) => nodes.length > 0);
   const nodes = dataNodesFor(user, situation);
   const hostnames = (list: readonly MemberNode[]) => list.map(({ member }) => member.hostname);
   // A task may have started after its engine was queried.

@@ -6,6 +6,7 @@ import { STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { mustJobWait } from '../data/jobs-on-data.ts';
 import { cronjobService, nextCronjobRun } from '../schedules/job-takeover.ts';
 import { cachedStartTimes } from '../schedules/times.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
@@ -83,7 +84,8 @@ export function planJobs(
     if ((times.last(now) ?? 0) > jobRecord.until) recheckDelays.push(EXTERNAL_START_RECHECK_MS);
     const { run } = jobRecord;
     if (!run) continue;
-    const shouldStart = !hasRunStarted(jobRecord, service) && !isBusy(service.labels[STACK_LABEL]);
+    const shouldStart =
+      !hasRunStarted(jobRecord, service) && !isBusy(service.labels[STACK_LABEL]) && !mustJobWait(service, situation);
     recheckDelays.push(
       shouldStart ? REQUEUE_MS : Math.min(Math.max((now - run.at) / 10, RECHECK_MS.atFirst), RECHECK_MS.atLast),
     );

@@ -4,7 +4,7 @@ import { pinnedNodeFromConstraints, pinnedNodeFromLabels, withPinnedNode } from 
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { acceptsTasks, canPlace, capacitiesOf, capacityAfterPlacing } from '../drains/placement.ts';
+import { acceptsTasks, canPlace, capacitiesOf, capacityAfterPlacing, isJob } from '../drains/placement.ts';
 
 /** The services and volumes of a move, with its source and destination nodes. */
 export type Movable = Pick<Move, 'service' | 'from' | 'to' | 'sources' | 'replicas' | 'others'>;
@@ -22,9 +22,11 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
     return fail(
       `${name} has no local data to move; use a placement constraint instead, such as node.hostname==${destination}`,
     );
-  const group = servicesSharingVolumes(service, swarm);
-  const sources = [...new Set(group.flatMap(({ localData }) => localData))];
-  const unmovableReason = group
+  const users = servicesSharingVolumes(service, swarm);
+  const sources = [...new Set(users.flatMap(({ localData }) => localData))];
+  // See `data/jobs-on-data.ts`.
+  const group = users.filter((user) => !isJob(user));
+  const unmovableReason = users
     .map((groupMember) => reasonUnmovable(groupMember, service))
     .find((reason) => reason !== null);
   if (unmovableReason) return fail(unmovableReason);
@@ -37,7 +39,7 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
     return fail(
       `${conflictingService.name} on ${hostnameOfService(conflictingService, swarm)} and ${name} on ${from} use separate volumes with the same name; deploy ${conflictingService.name} with a different volume name first`,
     );
-  const destinationProblem = checkDestination(group, destination, swarm);
+  const destinationProblem = checkDestination(users, destination, swarm);
   if (destinationProblem !== null) return fail(destinationProblem);
   const others = group.flatMap((groupMember) =>
     groupMember === service ? [] : [[groupMember.name, groupMember.replicas ?? 1] as const],
@@ -65,8 +67,10 @@ function reasonUnmovable(
 ): string | null {
   const subject =
     name === requestedService.name ? name : `${name}, which uses the same volume as ${requestedService.name},`;
-  if (mode !== 'replicated' || (replicas ?? 0) > 1)
-    return `${subject} has more than one replica, or is a global service or a job; skep moves only replicated services with one replica`;
+  if (mode === 'replicated-job' && name === requestedService.name)
+    return `${name} is a job; to move its data, move a service that shares its volume`;
+  if (mode.startsWith('global') || (mode === 'replicated' && (replicas ?? 0) > 1))
+    return `${subject} has more than one replica, or is a global service; skep moves only replicated services with one replica`;
   const unsupportedSource = pluginData?.[0] ?? localData.find((source) => /^\/|\{\{/.test(source));
   return unsupportedSource === undefined
     ? null
@@ -97,6 +101,7 @@ function checkDestination(group: readonly ServiceView[], destination: string, sw
     const pinnedService = { ...service, ...withPinnedNode(service, destination) };
     if (!meetsConstraints(pinnedService.constraints, member))
       return `${destination} does not meet the constraints of ${service.name}: ${pinnedService.constraints.join(' and ')}`;
+    if (isJob(service)) continue;
     if (!capacity || !canPlace(capacity, pinnedService))
       return `${destination} lacks the CPU, memory or host port that ${service.name} reserves`;
     capacity = capacityAfterPlacing(capacity, pinnedService);

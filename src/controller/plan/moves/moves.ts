@@ -8,7 +8,11 @@ import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { isGoneFrom } from '../data/follow.ts';
+import { jobsInMove } from '../data/jobs-on-data.ts';
+import { nodeNamed } from '../data/users.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
+import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { mayMove, reasonNotAcceptingTasks } from './may-move.ts';
 import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './move.ts';
@@ -75,7 +79,11 @@ function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Inte
   const common = { asked: requestedAt, limitMs, since: now, roundAt: now, rounds: 0, failures: 0 };
   const movable = mayMove(service, to, swarm);
   const problem = movable.ok
-    ? composeConstraintConflict(servicesInMove(movable.value), to, situation)
+    ? composeConstraintConflict(
+        [...servicesInMove(movable.value), ...jobsInMove(movable.value, swarm).map(({ name }) => name)],
+        to,
+        situation,
+      )
     : movable.problem;
   if (!movable.ok || problem !== null)
     return { service, to, from: '', sources: [], replicas: 0, ...common, phase: 'over', why: problem ?? '' };
@@ -85,11 +93,19 @@ function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Inte
   const wasUnpinned = swarm.services.some((view) => view.name === service && pinnedNodeFromConstraints(view) === null);
   return {
     ...movable.value,
+    sources: movable.value.sources.filter((source) => !isAbsentJobVolume(source, movable.value.from, situation)),
     ...common,
     phase: 'copy',
     ...(isFresh && { isFresh }),
     ...(wasUnpinned && { wasUnpinned }),
   };
+}
+
+/** A volume that only a job mounts does not exist until the job has run on that node. */
+function isAbsentJobVolume(source: string, hostname: string, situation: LiveSituation): boolean {
+  const node = nodeNamed(hostname, situation);
+  const users = situation.swarm.services.filter(({ localData }) => localData.includes(source));
+  return users.every(isJob) && node !== undefined && isGoneFrom(node, { source, users: [] });
 }
 
 /** Why the next deployment of the stack would be held after the move. Null: the compose file allows the destination. */
@@ -230,15 +246,25 @@ function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObse
     ),
     result,
     obstacle:
-      reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ?? newVolumeUser(move, swarm),
+      reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
+      newVolumeUser(move, swarm) ??
+      runningJob(move, swarm),
   };
 }
 
 /** A service that was deployed during the move would keep writing to the old volume. Null: there is none. */
 function newVolumeUser(move: Move, { services }: SwarmView): string | null {
-  const others = services.filter(({ name }) => !servicesInMove(move).includes(name));
+  const others = services.filter((service) => !servicesInMove(move).includes(service.name) && !isJob(service));
   const volumeUser = others.find(({ localData }) => localData.some((source) => move.sources.includes(source)));
   return volumeUser
     ? `${volumeUser.name} started using a volume of ${move.service} during the move; repeat the move to take both services`
     : null;
+}
+
+/** skep does not interrupt a job, and the final copy would miss its writes. Null: none runs. */
+function runningJob(move: Move, swarm: SwarmView): string | null {
+  const job = jobsInMove(move, swarm).find(({ id }) =>
+    swarm.tasks.some((task) => task.serviceId === id && task.nodeId !== null && occupiesNode(task)),
+  );
+  return job ? `job ${job.name} is using a volume of ${move.service}; repeat the move once it has finished` : null;
 }

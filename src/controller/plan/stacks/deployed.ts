@@ -5,10 +5,10 @@ import type { StackRecord } from '../../../model/stack-record.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { recheckAfter, SLOW_RECHECK_MS } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
-import { deploy } from './deploying.ts';
 import { evaluateDrift } from './drift.ts';
 import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, taskCountsOf } from './health.ts';
 import { firstFailedJob, firstRunningJob } from './one-shot.ts';
+import { deployAtOnce } from './order.ts';
 import { servicesAwaitingPin } from './pinned-nodes.ts';
 import { withUnpinning } from './pins.ts';
 import { releasesOf } from './release-list.ts';
@@ -173,7 +173,7 @@ function pinToFirstNode(
   const isBusy = observed.doing !== null || services.some(({ updating }) => updating);
   if (names.length === 0 || isBusy || remainingBackoffMs(observed.name, desired.hash, situation) > 0) return null;
   return {
-    ...deploy(stack, names, `pinning ${names.join(', ')} to the node with the data`, stackRecord),
+    ...deployAtOnce(stack, names, `pinning ${names.join(', ')} to the node with the data`, stackRecord),
     isAgain: true,
   };
 }

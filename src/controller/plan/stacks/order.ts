@@ -137,14 +137,37 @@ function nextWave(
     const why = `${reason}; in the order ${inDependencyOrder(queued, desired.services).join(', ')}`;
     return { ...plan, steps: plan.steps.map((step) => ({ ...step, why })) };
   }
+  const steps = plan.steps.map((step) => limitTo(selected, step, stack));
+  const earlier = { queued: [...new Set([...(current?.queued ?? []), ...queued])], submitted };
+  return { ...plan, steps, note: withWaveSubmitted(stack, plan.note, wave, earlier) };
+}
+
+/** Deploys these services at once, whatever their dependencies. For changes that restart no task. */
+export function deployAtOnce(
+  stack: StackSituation,
+  names: readonly string[],
+  reason: string,
+  previous: StackRecord,
+): StackPlan {
+  const plan = deploy(stack, names, reason, previous);
+  if (!isOrdered(stack) || !plan.steps || !plan.note) return plan;
+  return { ...plan, note: withWaveSubmitted(stack, plan.note, names, { queued: names, submitted: {} }) };
+}
+
+function withWaveSubmitted(
+  { desired, liveServices, situation }: StackSituation,
+  record: StackRecord,
+  wave: readonly string[],
+  { queued, submitted }: Required<Pick<DeploymentAttempt, 'queued' | 'submitted'>>,
+): StackRecord {
+  const versions = wave.map((name) => [name, liveServices.find((service) => service.name === name)?.version ?? 0]);
   const attempt: DeploymentAttempt = {
-    ...(plan.note.attempt ?? { hash: desired.hash }),
-    queued: [...new Set([...(current?.queued ?? []), ...queued])],
-    submitted: { ...submitted, ...Object.fromEntries(wave.map((name) => [name, liveOf(name)?.version ?? 0])) },
+    ...(record.attempt ?? { hash: desired.hash }),
+    queued,
+    submitted: { ...submitted, ...Object.fromEntries(versions) },
     isSubmitting: true,
   };
-  const steps = plan.steps.map((step) => limitTo(selected, step, stack));
-  return { ...plan, steps, note: { ...plan.note, at: situation.now, attempt } };
+  return { ...record, at: situation.now, attempt };
 }
 
 /** Direct and indirect. */

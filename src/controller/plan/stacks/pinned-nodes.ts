@@ -1,6 +1,7 @@
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { lacksPinConstraint } from '../../../model/policy/pinned-node.ts';
 import { changeOf } from '../data/change.ts';
+import { isJobLeftBehind } from '../data/jobs-on-data.ts';
 import { placementOf } from '../data/placement.ts';
 import { isJob } from '../drains/placement.ts';
 import type { StackSituation } from './verdict.ts';
@@ -15,12 +16,16 @@ export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
   const hasHome = desired.services.some(({ data }) => data?.hasHome);
   const unpinned = desired.services.filter(({ name, data }) => {
     const service = liveServices.find((candidate) => candidate.name === name);
-    if (!data || !service || !lacksPinConstraint(service)) return false;
-    // A deployment would interrupt a running job.
+    if (!service) return false;
+    const needsPin = data !== undefined && lacksPinConstraint(service) && (data.hasHome || (hasHome && isDeploying));
+    // A deployment would interrupt a running job, and run a one-shot job again.
     if (isScheduled(service.labels))
-      return (data.hasHome || (hasHome && isDeploying)) && service.deployment?.run?.open === 0;
+      return isJobLeftBehind(service, situation)
+        ? !service.deployment?.run?.open
+        : needsPin && service.deployment?.run?.open === 0;
     return (
-      (data.hasHome || (hasHome && isDeploying && !isJob(service))) &&
+      needsPin &&
+      !isJob(service) &&
       situation.swarm.tasks.some(
         (task) => task.serviceId === service.id && task.desired === 'running' && task.state === 'running',
       )

@@ -1,0 +1,37 @@
+import { userOf } from '../../../model/data/data-users.ts';
+import type { Move } from '../../../model/data/move.ts';
+import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
+import { pinOf } from '../../../model/policy/pin.ts';
+import { pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { isJob } from '../drains/placement.ts';
+import type { LiveSituation } from '../situation.ts';
+import { currentCopies } from './current-copies.ts';
+
+/**
+ * Any update runs a one-shot job again, so moves and restores do not update the jobs that share a volume. A job follows the
+ * data with its next deployment, and a scheduled job does not start until it has.
+ */
+
+export const jobsInMove = ({ sources }: Pick<Move, 'sources'>, { services }: SwarmView): readonly ServiceView[] =>
+  services.filter((service) => isJob(service) && service.localData.some((source) => sources.includes(source)));
+
+/** The host names of the nodes that have the source's current data, according to the record. */
+export const recordedNodesOf = (source: string, situation: LiveSituation): readonly string[] =>
+  nodesOfCopies(copiesOfSources(currentCopies(situation), [source]).filter(isCurrent));
+
+/** Whether skep has pinned the job to a node that its data has since left. */
+export function isJobLeftBehind(service: ServiceView, situation: LiveSituation): boolean {
+  const { labels } = service;
+  const node = pinnedNodeFromLabels(labels) ?? pinnedNodeFromConstraints({ constraints: pinOf(labels) });
+  if (node === null || !isJob(service)) return false;
+  const locations = userOf(service).sources.map((source) => recordedNodesOf(source, situation));
+  return locations.some((nodes) => nodes.length > 0 && !nodes.includes(node));
+}
+
+/** Whether a run would write to data that is about to be replaced, or has been. The first round of a move may take hours. */
+export function mustJobWait(service: ServiceView, situation: LiveSituation): boolean {
+  const { move } = situation.record.backups ?? {};
+  const isCatchingUp = move !== undefined && move.phase !== 'over' && move.rounds > 0;
+  return (isCatchingUp && jobsInMove(move, situation.swarm).includes(service)) || isJobLeftBehind(service, situation);
+}
