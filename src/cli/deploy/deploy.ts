@@ -57,9 +57,12 @@ export async function deploy(
   } else {
     const controller = await readController(paths.status);
     if (!isAlive(controller, context.clock.now())) {
+      const elsewhere = controller
+        ? ''
+        : `\nIf a controller on another computer manages ${cluster}, bring the files there instead, including those that stay out of git.`;
       printStderr(
         context,
-        `The files are written, but no controller is running here to deploy them. ${startControllerAdvice(controller)}`,
+        `The files are written, but no controller is running here to deploy them. ${startControllerAdvice(controller)}${elsewhere}`,
       );
       return EXIT.failure;
     }
@@ -114,7 +117,9 @@ function describePlan(plan: DeployPlan, show: (path: string) => string): readonl
     ]),
     ...section('Warnings:', warnings),
     ...section('Ports:', describeExposure(ports, spec)),
-    ...(project.existing ? [] : section('On a swarm:', SWARM_NOTES.slice(ports.length > 0 ? 0 : 1))),
+    ...(project.existing
+      ? []
+      : section('On a swarm:', SWARM_NOTES.slice(ports.every(({ isHostMode }) => isHostMode) ? 1 : 0))),
     '',
   ];
 }

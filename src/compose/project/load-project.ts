@@ -47,7 +47,7 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   const fromEnv = env === null ? {} : reader.env(resolve(directory, env), '', { inherited, earlier: {} });
   const scope = { directory: dirname(paths[0] ?? directory), values: { ...fromEnv, ...builtIn } };
   const variables: VariableUse = {
-    advice: env === null ? "set the stack's env to a file that defines it" : `set it in ${env}`,
+    advice: env === null ? "set it in .env, or in another file that the stack's env names" : `set it in ${env}`,
     unset: new Map(),
   };
   const { model, name } = mergeFiles(paths, scope, reader, variables);
@@ -60,6 +60,9 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   }
   const enabled = profiles ?? fromEnv.COMPOSE_PROFILES?.split(',').map((profile) => profile.trim()) ?? [];
   const all = model.services as Items<Service>;
+  const known = [...new Set([...all.values()].flatMap(({ value }) => value.profiles ?? []))];
+  for (const profile of (profiles ?? []).filter((name) => name !== '*' && !known.includes(name)))
+    reader.warnings.add(`no service has the profile ${profile} (profiles: ${known.join(', ') || 'none'})`);
   const active = [...all].filter(
     ([
       ,

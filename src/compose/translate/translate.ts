@@ -1,11 +1,12 @@
 import { resolve } from 'node:path';
 import { LABEL } from '../../model/swarm/labels.ts';
+import { isWithin } from '../project/entries.ts';
 import type { Project, ProjectDeclaration } from '../project/load-project.ts';
 import type { Reader } from '../project/reader.ts';
 import type { Service } from '../project/schema.ts';
 import { mountsOf as dataMountsOf, dataOf } from '../service-data.ts';
 import type { ComposeService, StackFile } from '../stack-file.ts';
-import { declaredFilesOf } from './content.ts';
+import { declaredFilesOf, projectPathOf } from './content.ts';
 import { deployOf } from './deploy.ts';
 import { SERVICE_KEYS } from './keys.ts';
 import { lifecycleOf } from './lifecycle.ts';
@@ -54,6 +55,10 @@ export function translate(
   const sections = Object.entries(translation.sections).map(([name, items]) => [name, Object.fromEntries(items)]);
   const resources = Object.fromEntries(sections) as Omit<StackFile, 'services'>;
   const services = translated.map(([key, service]) => [key, withPin(stack, service, resources)]);
+  const binds = [...project.services.values()].flatMap(({ value }) => value.volumes ?? []);
+  for (const path of translation.dataPaths)
+    if (!binds.some(({ isRelative, source = '' }) => isRelative && isWithin(path, source)))
+      reader.warnings.add(`data lists ${projectPathOf(path, translation)}, but no service mounts it`);
   for (const [text, { location, subjects }] of translation.warnings)
     reader.warnings.add(`${location}: ${[...subjects].join(', ')}: ${text}`);
   return { file: { services: Object.fromEntries(services), ...resources }, generated: translation.generated };

@@ -10,6 +10,8 @@ export interface PublishedPort {
   readonly port: number;
   readonly protocol: string;
   readonly isDatabase: boolean;
+  /** True: only the nodes with a task of the service answer, without the routing mesh. */
+  readonly isHostMode: boolean;
 }
 
 /** MySQL, PostgreSQL, SQL Server, Redis, MongoDB, Elasticsearch, Memcached, CouchDB, ClickHouse and Cassandra. */
@@ -17,8 +19,8 @@ const DATABASE_PORTS = [3306, 5432, 1433, 6379, 27_017, 9200, 11_211, 5984, 8123
 
 export const publishedPortsOf = ({ services }: StackFile): readonly PublishedPort[] =>
   Object.entries(services).flatMap(([service, { ports = [], image }]) =>
-    ports.map(({ published: port = 0, target = 0, protocol = 'tcp' }) => ({
-      ...{ service, port, protocol },
+    ports.map(({ published: port = 0, target = 0, protocol = 'tcp', mode }) => ({
+      ...{ service, port, protocol, isHostMode: mode === 'host' },
       isDatabase: DATABASE_PORTS.includes(target) || declaredMethod({}, image) !== null,
     })),
   );
@@ -33,17 +35,18 @@ export function describeExposure(ports: readonly PublishedPort[], { spec }: Clus
   });
 }
 
-function reachOf({ port, protocol }: PublishedPort, { provider, aws, cloud, local }: ClusterSpec['spec']) {
+function reachOf({ port, protocol, isHostMode }: PublishedPort, { provider, aws, cloud, local }: ClusterSpec['spec']) {
   const open = (text: string) => ({ text, isOpen: true });
   const closed = (text: string) => ({ text, isOpen: false });
+  const nodes = isHostMode ? 'each node that runs the service' : 'every node';
   if (isSimulated(provider)) return closed('simulated');
   if (TRAITS[provider].usesLocalEngine) {
     const isShared = local?.publish.some((mapping) => mapping.endsWith(`:${port}`));
     return isShared ? open('as spec.local.publish says') : closed('reachable only from this computer');
   }
   if (cloud)
-    return open("open on every node, to all that the cloud's firewall lets in; skep does not change that firewall");
-  if (!aws) return open('open on all addresses of every node, even if ufw or firewalld denies it');
+    return open(`open on ${nodes}, to all that the cloud's firewall lets in; skep does not change that firewall`);
+  if (!aws) return open(`open on all addresses of ${nodes}, even if ufw or firewalld denies it`);
   if (aws.template !== null) return open('open to all that the security groups of your template let in');
   const { balancer, network } = aws;
   const isBalanced =
@@ -51,7 +54,7 @@ function reachOf({ port, protocol }: PublishedPort, { provider, aws, cloud, loca
   const direct = network.allow.flatMap((rule) => (rule.port === port && rule.protocol === protocol ? rule.from : []));
   const routes = [
     ...(balancer && isBalanced ? [`to ${balancer.from.join(', ')} through the load balancer`] : []),
-    ...(direct.length > 0 ? [`to ${direct.join(', ')} on every node`] : []),
+    ...(direct.length > 0 ? [`to ${direct.join(', ')} on ${nodes}`] : []),
   ];
   return routes.length > 0
     ? open(`open ${routes.join(', and ')}`)

@@ -1,4 +1,4 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { diskEntries, type Entry, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
@@ -44,6 +44,10 @@ export async function locateProject(
   specs: string,
 ): Promise<LocatedProject> {
   if (!existsSync(request.directory)) throw badInput(`${request.directory} does not exist`);
+  if (!statSync(request.directory).isDirectory())
+    throw badInput(
+      `${request.directory} is a file. Name its directory, and add --file ${basename(request.directory)}.`,
+    );
   const [real, realSpecs] = [realpathSync(request.directory), realpathSync(specs)];
   const isInPlace = isWithin(realSpecs, real);
   const source = isInPlace ? join(specs, relative(realSpecs, real)) : real;

@@ -61,6 +61,8 @@ export interface DeployPlan {
 
 /** Writes nothing. */
 export async function planDeployment(request: DeployRequest, paths: Paths, caller: Caller): Promise<DeployPlan> {
+  if (/^\.|\//.test(request.cluster))
+    throw badInput(`${request.cluster} is not a cluster name. Name the cluster first, and then the directory.`);
   const located = await findClusterSpec(request.cluster, paths);
   if (!located.document.spec)
     throw badInput(`the spec of ${request.cluster} has errors: ${SKEP.validate(located.file.path)}`);
@@ -90,9 +92,10 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
   const absent = (existing?.privateFiles ?? [])
     .map((path) => resolve(specDirectory, path))
     .filter((path) => read(path).kind === 'missing');
+  const absentEnv = project.env !== null && read(project.env).kind === 'missing' ? [project.env] : [];
   if (absent.length > 0 && !request.isRemovalAccepted)
     throw badInput(
-      `The last deployment used files that are not in git, and that ${source} lacks: ${absent.map((path) => relative(home, path)).join(', ')}. Nothing was written.\n` +
+      `The last deployment used files that are not in git, and that ${source} lacks: ${[...absentEnv, ...absent].map((path) => relative(home, path)).join(', ')}. Nothing was written.\n` +
         'Add them, or if the project no longer needs them, add --force.',
     );
 
@@ -106,18 +109,21 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     sources.flatMap((path) => [path, ...(read(path).kind === 'directory' ? (filesIn(path, read) ?? []) : [])]),
   );
   const proposed = proposeData(loaded, declaredData, ignoredBinds, read).filter(
-    (path) => !absent.some((file) => isWithin(path, file)),
+    // The loader reports a path that it may not read because it is outside the project.
+    (path) => !absent.some((file) => isWithin(path, file)) && (isWithin(home, path) || read(path).kind !== 'refused'),
   );
   const dataPaths = [...new Set([...declaredData, ...proposed])];
   const data = dataPaths.map((path) => projectPathOf(path, { project: loaded }));
   const filled = dataPaths.filter(
     (path) => !absolute(existing?.data).includes(path) && filesIn(path, read)?.length !== 0,
   );
-  if (filled.length > 0 && !request.isEmptyAccepted)
-    throw badInput(
-      `These data directories have files, which skep does not copy: ${filled.map((path) => projectPathOf(path, { project: loaded })).join(', ')}. Nothing was written.\n` +
-        'To keep the data, follow docs/guides/from-compose.md. If a directory has only configuration, mount it with :ro. To start with empty volumes, add --empty.',
-    );
+  const dataErrors =
+    filled.length > 0 && !request.isEmptyAccepted
+      ? [
+          `These data directories have files, which skep does not copy: ${filled.map((path) => projectPathOf(path, { project: loaded })).join(', ')}.`,
+          'To keep the data, follow docs/guides/from-compose.md. If a directory has only configuration, mount it with :ro. To start with empty volumes, add --empty.',
+        ]
+      : [];
 
   const { compose, env } = pathsFrom(specDirectory);
   const routes = routesWith(existing?.routes, request.routes);
@@ -141,8 +147,9 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
   const rendered = await renderProject(local, { directory: home, read, run: runProgram, decrypt }, caller.signal);
   if (!rendered.ok) {
     const problem = rendered.isEnvMissing && project.env ? `${inSource(project.env)} does not exist` : rendered.problem;
-    throw badInput([...(rendered.errors ?? [problem]), 'Nothing was written.'].join('\n'));
+    throw badInput([...(rendered.errors ?? [problem]), ...dataErrors, 'Nothing was written.'].join('\n'));
   }
+  if (dataErrors.length > 0) throw badInput([...dataErrors, 'Nothing was written.'].join('\n'));
   assertRoutable(routes, rendered.value.file);
 
   const used = [...(await readDecryptedProject(local, home, read, decrypt)).files].filter(([path]) =>

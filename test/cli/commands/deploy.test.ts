@@ -172,6 +172,31 @@ describe('skep deploy', () => {
     expect(output().match(/is outside of/g)).toHaveLength(2);
   });
 
+  it('reports a bind outside the project as that, together with data directories and other errors', async () => {
+    const compose = 'services: {a: {image: a, privileged: true, volumes: ["../outside:/o", "./db:/var/lib/db"]}}';
+    const project = await aProject({ 'compose.yaml': compose, 'compose.override.yaml': '{}', 'db/rows': '1' });
+    expect(await project.deploy('--yes')).toBe(2);
+    for (const part of [/compose.yaml:1:\d+: .*privileged/, /outside of the project directory/, /not copy: \.\/db\.\n/])
+      expect(project.output()).toMatch(part);
+    expect(project.isUntouched()).toBe(true);
+  });
+
+  it('warns about a profile and a data directory that the project does not have', async () => {
+    const project = await aProject();
+    await project.deploy('--profile', 'serach', '--data', './uplaods');
+    expect(project.output()).toContain('no service has the profile serach');
+    expect(project.output()).toContain('data lists ./uplaods, but no service mounts it');
+  });
+
+  it.each([
+    [['prod', 'My.Shop/compose.yaml'], '--file compose.yaml'],
+    [['./My.Shop'], 'Name the cluster first'],
+  ])('explains the arguments %j', async (args, text) => {
+    const project = await aProject();
+    expect(await project.harness.run('deploy', ...args)).toBe(2);
+    expect(project.output()).toContain(text);
+  });
+
   it('does not copy a file that the controller would read as a cluster spec', async () => {
     const { deploy, isUntouched } = await aProject({ 'conf/other.yaml': specOf('other') });
     expect([await deploy('--yes'), isUntouched()]).toEqual([2, true]);
