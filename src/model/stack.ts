@@ -1,4 +1,5 @@
 import type { Result } from '../base/result.ts';
+import type { DataHold } from './data/data-hold.ts';
 import type { StorageFacts } from './data/storage.ts';
 import type { DatabaseSetup } from './data/version-change.ts';
 import type { MachineId } from './ids.ts';
@@ -251,6 +252,7 @@ export interface StackState {
   readonly change?: string;
   /** The digest that confirms a choice which skep does not recommend, if the hold offers one. */
   readonly alternativeChange?: string;
+  readonly dataHold?: DataHold;
   /** The dependency that delays the deployment. */
   readonly waitsFor?: 'Cluster' | 'Stacks';
   /** True if the swarm was unreachable, so this is the last known state. */

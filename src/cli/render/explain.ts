@@ -165,11 +165,23 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
 
 function stackRemediation(
   cluster: string,
-  { name, because, change, alternativeChange, isRetryable }: NonNullable<StatusFile['status']['stacks']>[number],
+  {
+    name,
+    because,
+    change,
+    alternativeChange,
+    dataHold,
+    isRetryable,
+  }: NonNullable<StatusFile['status']['stacks']>[number],
   status: StatusFile['status'],
 ) {
   if (change && alternativeChange)
     return [`upgrade the database of stack ${name}: ${SKEP.confirmUpgrade(cluster, change)}`];
+  if (dataHold)
+    return [
+      ...dataHold.advice.map((advice) => `stack ${name}: ${advice}`),
+      ...(change ? [`stack ${name}: or run ${SKEP.confirm(cluster, change)}, which ${dataHold.outcome}`] : []),
+    ];
   if (change !== undefined) return [`approve the held change to stack ${name}: ${SKEP.confirm(cluster, change)}`];
   const legacy = status.controller?.writer === undefined ? legacyRetryAdvice(because) : undefined;
   const command = isRetryable ? SKEP.retry(cluster, `stack/${name}`) : legacy;

@@ -25,6 +25,9 @@ export function summarize({ batches, differences }: Forecast): Summary {
     if (step.kind !== 'deploy') continue;
     for (const subject of step.services.map((name) => `service ${name}`))
       (isNew(subject) ? created : changed).add(subject);
+    // A forecast ends with a stack's first step, before the services that its files no longer declare are removed.
+    for (const { sign, subject } of differences)
+      if (sign === '-' && subject.startsWith(`service ${step.stack}_`)) removed.add(subject);
   }
   const change = [...changed].filter((name) => !created.has(name) && !removed.has(name)).length;
   const nodes = created.size + removed.size + change;

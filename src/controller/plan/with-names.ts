@@ -10,7 +10,11 @@ export function withClusterName(plan: Plan, cluster: string): Plan {
       sizes: Object.fromEntries(Object.entries(sizes).map(([pool, status]) => [pool, withName(status, cluster)])),
     }),
     ...(stacks && {
-      stacks: stacks.map((stack) => ({ ...stack, because: withName(stack.because, cluster) })),
+      stacks: stacks.map(({ because, dataHold, ...stack }) => ({
+        ...stack,
+        because: withName(because, cluster),
+        ...(dataHold && { dataHold: { ...dataHold, advice: dataHold.advice.map((text) => withName(text, cluster)) } }),
+      })),
     }),
     ...(jobs && { jobs: jobs.map((job) => ({ ...job, because: withName(job.because, cluster) })) }),
     holds: plan.holds.map((hold) => ({ ...hold, release: withName(hold.release, cluster) })),

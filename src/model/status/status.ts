@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { dataHoldSchema } from '../data/data-hold.ts';
 import { FORMER_HOLD_REASONS, HOLD_REASONS, HOLD_RELEASE_INTENTS } from '../hold.ts';
 import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
@@ -116,6 +117,7 @@ const stack = z.strictObject({
   services: z.array(declaredServiceSchema).optional().describe('The services in its files; if absent: unknown'),
   change: z.string().optional().describe('The value for skep confirm NAME --change; if absent: nothing to confirm'),
   isRetryable: z.literal(true).optional().describe('A retry of the stack may help; if absent: it would not'),
+  dataHold: dataHoldSchema.optional().describe('Present if the stack is held because its files could lose data'),
   alternativeChange: z
     .string()
     .optional()

@@ -1,6 +1,9 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { type BackupMethod, declaredMethod } from '../../../model/data/backup-method.ts';
+import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { normalizeSource } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { hasProtectedData } from '../drains/local-data.ts';
@@ -15,11 +18,19 @@ export function backupMethodOf(service: ServiceView): BackupMethod | null {
 
 const hasOptedOut = ({ labels }: ServiceView): boolean => labels[LABEL.backup] === 'none';
 
-/** The service has data or an invalid `skep.backup` label, and no backup method. */
-export const lacksMethod = (service: ServiceView): boolean =>
+/** The service has an invalid `skep.backup` label, or data that no service backs up. */
+export const lacksMethod = (service: ServiceView, swarm: SwarmView): boolean =>
   backupMethodOf(service) === null &&
   !hasOptedOut(service) &&
-  (service.labels[LABEL.backup] !== undefined || (service.localData.length > 0 && hasProtectedData(service)));
+  (service.labels[LABEL.backup] !== undefined ||
+    (hasProtectedData(service) && service.localData.some((source) => !isBackedUpByOther(service, source, swarm))));
+
+/** A backup has one node's copy of the source, so the service must not use a copy on another node. */
+const isBackedUpByOther = (service: ServiceView, source: string, swarm: SwarmView): boolean =>
+  swarm.services.some((other) => {
+    if (!backsUp(userOf(other), normalizeSource(source))) return false;
+    return new Set([service, other].flatMap((user) => nodesRunning(user, swarm))).size <= 1;
+  });
 
 /** Why `skep.backup: stop` cannot work for this service. Null if it can. */
 export function reasonCannotStop(service: ServiceView, { services }: SwarmView): string | null {

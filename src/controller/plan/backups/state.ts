@@ -40,7 +40,9 @@ export const statesOf = (
   situation.swarm.services.flatMap((service) => {
     const entry = backups.services[service.name];
     if (entry) return [stateOf(service, entry, backups, declared, situation)];
-    return lacksMethod(service) ? [{ ...NO_BACKUPS, service: service.name, because: noMethodReason(service) }] : [];
+    return lacksMethod(service, situation.swarm)
+      ? [{ ...NO_BACKUPS, service: service.name, because: noMethodReason(service) }]
+      : [];
   });
 
 const NO_BACKUPS = {

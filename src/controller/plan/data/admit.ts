@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import type { DataHold } from '../../../model/data/data-hold.ts';
 import { sha256 } from '../../../model/hash.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import { confirmation } from '../confirmation.ts';
@@ -19,7 +20,7 @@ export interface Admission {
   /** All findings, confirmed or not. */
   readonly findings: readonly Finding[];
   /** Null if the deployment may start. `change` is omitted if no confirmation allows it. */
-  readonly hold: { readonly because: string; readonly change?: string } | null;
+  readonly hold: { readonly because: string; readonly change?: string; readonly dataHold: DataHold } | null;
   /** The keys of the confirmed findings, for the stack's record: a confirmation is consumed by the next write. */
   readonly allowed: readonly string[];
 }
@@ -72,8 +73,9 @@ export function admit(
   const outcome = open.every(({ givesUp }) => givesUp)
     ? 'deploys the stack without the data, which stays in place'
     : 'deploys the files as they are';
+  const advice = [...new Set(open.map((finding) => finding.advice))];
   const hold = isFinal
-    ? { because: text }
-    : { because: `${text}; ${SKEP.confirm('NAME', digest)} ${outcome}`, change: digest };
+    ? { because: text, dataHold: { advice } }
+    : { because: `${text}; ${SKEP.confirm('NAME', digest)} ${outcome}`, change: digest, dataHold: { advice, outcome } };
   return { placements, findings: all, hold, allowed };
 }

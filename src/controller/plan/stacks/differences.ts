@@ -1,3 +1,4 @@
+import { type DataUser, declaredUserOf, userOf } from '../../../model/data/data-users.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { Difference } from '../../../model/plan.ts';
 import {
@@ -146,6 +147,17 @@ export const takeoverRestartsOf = ({
     return reason === '' ? [] : [`${declared.name} (${reason})`];
   });
 
+/** Names the removed services whose volumes a new one takes over, because that costs an outage. See `data/one-writer.ts`. */
+function describeHandOver(next: DataUser, removed: readonly ServiceView[]): string {
+  const isWriter = ({ isJob, isDiscarded }: DataUser): boolean => !isJob && !isDiscarded;
+  const handOvers = removed.map(userOf).flatMap((old) => {
+    const sources = old.writes.filter((source) => next.writes.includes(source));
+    if (sources.length === 0 || !isWriter(old) || !isWriter(next)) return [];
+    return `; takes over ${sources.join(', ')} from ${old.name}, which stops first`;
+  });
+  return handOvers.join('');
+}
+
 /**
  * The services that a deployment would create, change or remove, for the user-facing diff.
  * @param swarm null if the cluster does not exist yet
@@ -156,6 +168,7 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
     const seen = swarm ? servicesOf(name, swarm) : [];
     if (desired?.ok === false) return [{ sign: '!', subject: `stack ${name}`, change: desired.problem }];
     const services = desired?.value.services ?? [];
+    const removed = seen.filter((live) => !services.some((service) => service.name === live.name));
     const differences = changedServices({ desired: { services }, liveServices: seen }).map(
       ({ name: service }): Difference => {
         const [liveService, declared] = [
@@ -173,11 +186,10 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
           : {
               sign: '+',
               subject: `service ${service}`,
-              change: `new in stack ${name}${declared ? describeJobSchedule(declared, swarm) : ''}`,
+              change: `new in stack ${name}${declared ? describeJobSchedule(declared, swarm) + describeHandOver(declaredUserOf(name, declared), removed) : ''}`,
             };
       },
     );
-    const removed = seen.filter((live) => !services.some((service) => service.name === live.name));
     return [
       ...differences,
       ...removed.map(

@@ -6,8 +6,9 @@ import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { describePhase } from '../backups/outcome.ts';
+import { jobsInMove } from '../data/jobs-on-data.ts';
 import { isStoppedByMove } from '../moves/move.ts';
-import { isLive, type Situation } from '../situation.ts';
+import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { withBackupResults } from './backup-first.ts';
 import { advanceDeployment } from './deployment.ts';
 import { deploymentStatusOf } from './deployment-record.ts';
@@ -78,6 +79,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...((plan.isRetryable || plan.failure) && ({ isRetryable: true } as const)),
       ...(change && { change }),
       ...(plan.alternativeChange && { alternativeChange: plan.alternativeChange }),
+      ...(state === 'Held' && plan.dataHold && { dataHold: plan.dataHold }),
       ...(rolledBack.length > 0 && { rolledBack }),
       ...(waitsFor && { waitsFor }),
       ...(isUnseen && { isUnseen }),
@@ -169,14 +171,19 @@ function evaluateStack(
 /** The services that skep has stopped for a data operation, or null. */
 function stoppedForDataOperation({
   record,
-}: Situation): { readonly services: readonly string[]; readonly what: string } | null {
+  swarm,
+}: LiveSituation): { readonly services: readonly string[]; readonly what: string } | null {
   const { operation, work, move } = record.backups ?? {};
   const stopped = [...servicesStoppedBy(operation), ...(work?.still ? [work.service] : [])];
   if (stopped.length > 0 && operation?.kind === 'restore' && operation.upgrade)
     return { services: stopped, what: `is stopped for a change of its major version: ${describePhase(operation)}` };
   if (stopped.length > 0) return { services: stopped, what: `is stopped for a ${operation?.kind ?? 'backup'}` };
   if (!move || !isStoppedByMove(move)) return null;
-  return { services: servicesInMove(move), what: `is moving from ${move.from} to ${move.to} with its data` };
+  const jobs = jobsInMove(move, swarm).map(({ name }) => name);
+  return {
+    services: [...servicesInMove(move), ...jobs],
+    what: `is moving from ${move.from} to ${move.to} with its data`,
+  };
 }
 
 /**

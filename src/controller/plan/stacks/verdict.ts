@@ -1,4 +1,5 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
+import type { DataHold } from '../../../model/data/data-hold.ts';
 import type { DeploymentRecord, FailureReason } from '../../../model/deployment.ts';
 import type { Drift } from '../../../model/plan.ts';
 import { retriedAt } from '../../../model/retry.ts';
@@ -21,6 +22,7 @@ export interface StackPlan
   readonly recheckMs?: number;
   readonly change?: string;
   readonly alternativeChange?: string;
+  readonly dataHold?: DataHold;
   readonly waitsFor?: NonNullable<StackState['waitsFor']>;
   readonly isUnseen?: true;
   readonly steps?: readonly StackStep[];

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { summarize } from '../../../../src/cli/render/summary.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
 import { aDataCluster, type Files, HOME, mount, PGDATA, postgres } from './data-cluster.ts';
@@ -348,5 +349,52 @@ describe('missing data', () => {
     await cluster.commit(shop({ site: app('new', labelled(HOME)) }), 6);
     expect(await cluster.confirm()).toMatchObject(HEALTHY);
     expect(await cluster.commit(before, 6)).toMatchObject(held('instead of shop_new'));
+  });
+});
+
+describe('a service with skep.data: home', () => {
+  it.each(['Parallel', 'DependsOn'])('is pinned by one deployment after its first, in the order %s', async (order) => {
+    const cluster = await aDataCluster(shop({ db: postgres('data', labelled(HOME)) }, { stack: { order } }));
+    expect(cluster.stack()).toMatchObject(HEALTHY);
+    const reasons = cluster.sim.events.flatMap(
+      ({ data }) => /^deploy stack shop \((.*)\)$/.exec(`${data?.what}`)?.[1] ?? [],
+    );
+    expect(reasons).toEqual(['new: shop_db', 'pinning shop_db to the node with the data']);
+  });
+});
+
+describe('a service without a backup method', () => {
+  const backer = app('uploads', labelled({ 'skep.backup': 'files' }));
+  const notBackedUp = async (volumes: readonly object[]) => {
+    const cluster = await aDataCluster(shop({ web: backer, cdn: { image: 'nginx', volumes } }), BACKUPS);
+    return cluster.status().backups?.flatMap(({ service, state }) => (state === 'None' ? service : []));
+  };
+
+  it('is not reported if another service backs up all its volumes', async () => {
+    expect(await notBackedUp([mount('uploads')])).toEqual([]);
+  });
+
+  it('is reported if it has another volume too', async () => {
+    expect(await notBackedUp([mount('uploads'), mount('cache', '/cache')])).toEqual(['shop_cdn']);
+  });
+});
+
+describe('the status of a held stack', () => {
+  it('has the edit that keeps the data, and what a confirmation does', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    expect((await cluster.commit(shop({ db: postgres('rows') }), 5))?.dataHold).toEqual({
+      advice: [expect.stringContaining('name: shop_data')],
+      outcome: expect.stringContaining('without the data'),
+    });
+  });
+});
+
+describe('the plan of a renamed service', () => {
+  it('names the volume that it takes over, and counts the removal', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    await cluster.commit(shop({ pg: postgres() }), 1);
+    const forecast = cluster.sim.lastForecast();
+    expect(forecast?.differences[0]?.change).toContain('takes over shop_data from shop_db');
+    expect(forecast && summarize(forecast)).toEqual({ make: 1, change: 0, takeAway: 1 });
   });
 });
