@@ -25,10 +25,16 @@ export function endpointsOf(desired: Desired | null, observed: Observed): string
     ...(ports?.declared ?? []).map((text) => `${ports?.at}:${text}`),
     ...followed,
     ...(swarm
-      ? published.flatMap((publication) => nodeEndpointsOf(publication, swarm, desired, probed, machines))
+      ? published
+          .flatMap(perService)
+          .flatMap((publication) => nodeEndpointsOf(publication, swarm, desired, probed, machines))
       : []),
   ];
 }
+
+/** Services that publish one port do so in host mode, each on its own nodes. */
+const perService = ({ port, services }: Publication): readonly Publication[] =>
+  services.map((service) => ({ port, services: [service] }));
 
 const formatPort = (port: string): string => port.replace('/tcp', '');
 const servicesOf = ({ services }: Publication): string => ` (${services.join(', ')})`;

@@ -41,7 +41,7 @@ const copySchema = z.object({
   users: z.array(z.string()),
   /** The stack of the main writer. */
   stack: optional(z.string()),
-  /** Only for a guarded copy: the image of the main writer. Only that of a database has its tag. */
+  /** The image of the main writer. Only that of a database has its tag. */
   image: optional(z.string()),
   isPinned: flag,
   backup: optional(z.enum(BACKUP_METHODS)),
@@ -82,7 +82,7 @@ export const isTemplate = (source: string): boolean => source.includes('{{');
 /** Whether the copy has the data that its users should get, even if its disk is missing. */
 export const isCurrent = ({ mark }: Copy): boolean => mark === undefined || mark === 'lost';
 
-/** Whether skep holds a deployment that would start its users on other data. */
+/** Whether skep knows that the data matters. It then also follows a bind mount or a network volume, and reports a lost disk. */
 export const isGuarded = ({ isPinned, backup, database }: Copy): boolean => Boolean(isPinned ?? backup ?? database);
 
 export const nodesOfCopies = (copies: readonly Copy[]): readonly string[] =>

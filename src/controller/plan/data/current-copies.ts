@@ -114,7 +114,8 @@ export function withFacts(copy: Copy, services: readonly ServiceView[], situatio
     ...(isPinned && { isPinned }),
     ...(backup && { backup }),
     ...(database && { database }),
-    ...((isPinned || backup || database) && { ...(stack && { stack }), ...(image && { image }) }),
+    ...(stack && { stack }),
+    ...(image && { image }),
   };
 }
 

@@ -6,19 +6,21 @@ import {
   copiesOfSources,
   describeCopy,
   isBind,
+  isCurrent,
   isGuarded,
   isTemplate,
 } from '../../../model/data/volumes.ts';
 import { type Change, type Finding, liveUserOf } from './change.ts';
 import { hasLocally, holdsData, liveServicesBySource, nodeNamed } from './users.ts';
 
-/** A service never starts on empty, older or another service's data in place of guarded data. */
+/** A service never starts on empty, older or another service's data in place of its own. */
 
 export function replacedData(change: Change): readonly Finding[] {
   if (change.situation.desired.spec.spec.backups?.restoreBeforeStart === false) return [];
-  const guarded = change.known.filter(isGuarded);
+  const single = change.known.filter((copy) => isGuarded(copy) || isOnlyCopy(copy, change));
   return change.declared.flatMap((next) => {
     if (next.isJob || next.isDiscarded) return [];
+    const guarded = next.replicas > 1 && !next.hasHome ? single.filter(isGuarded) : single;
     const live = liveUserOf(next, change);
     const own = guarded.filter(({ users }) => users.includes(next.name));
     const added = next.writes.filter(
@@ -29,6 +31,10 @@ export function replacedData(change: Change): readonly Finding[] {
     return replaced.length > 0 ? findingOf(next, added, replaced, change) : olderData(next, added, change);
   });
 }
+
+/** No label need ask for the protection of such a volume. One on each of several nodes is usually a cache. */
+const isOnlyCopy = ({ source, disk }: Copy, { copies }: Change): boolean =>
+  disk !== undefined && !isBind(source) && copiesOfSources(copies, [source]).filter(isCurrent).length === 1;
 
 /** A new name must not end the hold or the report of a service whose data is missing. */
 export function unresolvedPredecessors(change: Change): readonly Finding[] {
@@ -108,8 +114,15 @@ function predecessorsOf(
     rollback && name !== next.stack ? name : [],
   );
   const staying = change.future.filter(({ stack }) => !rolledBack.includes(stack ?? ''));
-  const keyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
-  return guarded.filter(({ source, users: [writer = ''], stack, image = '', database, releasedAt }) => {
+  return guarded.filter((copy) => {
+    const {
+      source,
+      users: [writer = ''],
+      stack,
+      image = '',
+      database,
+      releasedAt,
+    } = copy;
     if (staying.some((user) => holdsData(user) && user.writes.includes(source))) return false;
     // A service that keeps its name is compared with its own data.
     if (staying.some(({ name }) => name === writer)) return false;
@@ -121,6 +134,8 @@ function predecessorsOf(
     // Without a volume, it is a client unless it replaces the server in this commit.
     if (database)
       return isEmptyServer && database.product === product && (location !== null || releasedAt === undefined);
+    // Many services of a stack share an image, so that alone links a new one only to data that is guarded or still in use.
+    if (releasedAt !== undefined && !isGuarded(copy)) return false;
     return empty.length > 0 && nameAndTagOf(image).name === nameAndTagOf(next.image).name;
   });
 }
@@ -133,12 +148,34 @@ function isEmpty(source: string, { known, copies, situation }: Change): boolean 
   );
 }
 
+/** The name of a service or a volume in its compose file. */
+const keyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
+
+/** Each replaced volume with the empty one that takes its place. Null if that is not certain for all of them. */
+function renamesOf(
+  next: DataUser,
+  added: readonly string[],
+  replaced: readonly Copy[],
+  change: Change,
+): readonly (readonly [old: string, volume: string])[] | null {
+  const copies = [...new Map(replaced.map((copy) => [copy.source, copy])).values()];
+  const dataVolume = next.database?.location?.source;
+  const matches = copies.map(({ source, stack, database }) =>
+    database && dataVolume ? dataVolume : added.find((volume) => keyOf(volume, next.stack) === keyOf(source, stack)),
+  );
+  const [spare, ...more] = added.filter((volume) => !matches.includes(volume));
+  const isOnlyChoice = more.length === 0 && matches.filter((match) => match === undefined).length === 1;
+  const renames = copies.flatMap(({ source }, i) => {
+    const volume = matches[i] ?? (isOnlyChoice ? spare : undefined);
+    const isRenamed = volume !== undefined && added.includes(volume) && isEmpty(volume, change);
+    return isRenamed && ![volume, source].some(isBind) ? [[source, volume] as const] : [];
+  });
+  return new Set(renames.map(([, volume]) => volume)).size === copies.length ? renames : null;
+}
+
 function findingOf(next: DataUser, added: readonly string[], replaced: readonly Copy[], change: Change): Finding {
   const sources = [...new Set(replaced.map(({ source }) => source))];
-  const [old = ''] = sources;
-  const volume = next.database?.location?.source ?? added[0];
-  const isRenamed =
-    volume !== undefined && added.includes(volume) && isEmpty(volume, change) && ![volume, old].some(isBind);
+  const renames = renamesOf(next, added, replaced, change);
   const data = replaced.map(describeCopy).join(', ');
   const [writer = next.name] = replaced[0]?.users ?? [];
   const origin = writer === next.name ? '' : `, which ${writer} wrote`;
@@ -152,8 +189,8 @@ function findingOf(next: DataUser, added: readonly string[], replaced: readonly 
       added.length === 0
         ? `its files would start ${next.name} without ${data}${origin}`
         : `its files would start ${next.name} on ${added.join(', ')} instead of ${data}${origin}, and Docker does not copy the data`,
-    advice: isRenamed
-      ? `to keep the data, set "name: ${old}" on the volume ${volume.replace(`${next.stack}_`, '')}${afterwards}`
+    advice: renames
+      ? `to keep the data, set ${renames.map(([old, volume]) => `"name: ${old}" on the volume ${keyOf(volume, next.stack)}`).join(' and ')}${afterwards}`
       : `to keep the data, mount ${sources.join(', ')} again`,
     copies: replaced,
     givesUp: true,

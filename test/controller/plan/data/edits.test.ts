@@ -398,3 +398,30 @@ describe('the plan of a renamed service', () => {
     expect(forecast && summarize(forecast)).toEqual({ make: 1, change: 0, takeAway: 1 });
   });
 });
+
+describe('a volume of a service without any label', () => {
+  const redis = (volume: string, more: object = {}) => ({ image: 'redis:7', volumes: [mount(volume)], ...more });
+
+  it.each<[string, Record<string, Files>]>([
+    ['its volume', shop({ cache: redis('other') })],
+    ['the service and its volume', shop({ store: redis('other') })],
+    ['its stack', { store: { services: { cache: redis('data') } } }],
+  ])('is not left behind by a new name for %s', async (_, files) => {
+    const cluster = await aDataCluster(shop({ cache: redis('data') }));
+    expect(await cluster.commit(files, 8)).toMatchObject(held('name: shop_data'));
+  });
+
+  it('gets its own old name in the advice, next to the other volumes of its service', async () => {
+    const services = { db: postgres('data', { volumes: [mount('logs', '/logs'), mount('data', PGDATA)] }) };
+    const cluster = await aDataCluster(shop(services));
+    const { because } = (await cluster.commit({ store: { services } }, 8)) ?? {};
+    for (const key of ['logs', 'data']) expect(because).toContain(`"name: shop_${key}" on the volume ${key}`);
+  });
+
+  it('does not hold a service with the same image that is added after its own was removed', async () => {
+    const web = { image: 'web:1' };
+    const cluster = await aDataCluster(shop({ web, cache: redis('data') }));
+    await cluster.commit(shop({ web }), 8);
+    expect(await cluster.commit(shop({ web, queue: redis('jobs') }))).toMatchObject(HEALTHY);
+  });
+});

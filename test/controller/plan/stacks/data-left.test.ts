@@ -162,7 +162,6 @@ describe('a pinned service whose volume is renamed', () => {
     ['it only gets another volume', { data: { ...RENAMED, sources: ['shop_db', 'shop_pg'] } }],
     ['the old volume does not exist', { data: RENAMED, disks: [], runsOn: null }],
     ['the old volume is disposable', { data: RENAMED, kind: 'free' }],
-    ['it is neither pinned nor backed up', { data: RENAMED, service: { constraints: [] } }],
   ])('is not held when %s', (_, change) => expect(plan(change)).toMatchObject(DEPLOYED));
 });
 

@@ -67,7 +67,7 @@ export interface RoleLabels {
   readonly target: string;
   /** The key of the volume in the file, or the host path. */
   readonly key: string;
-  /** `true` if skep promises to protect the data: it is a known database, pinned, or backed up. */
+  /** `true` if skep promises to protect the data: it is on a local volume, a known database, pinned, or backed up. */
   readonly guarded: string;
   /** `true` if the files have `skep.backup: none`. */
   readonly unsaved: string;
@@ -102,6 +102,7 @@ function renderService(service: Service, app: Application, hasBackups: boolean) 
   const isGuarded = users.some(
     (user) =>
       user.isHome ||
+      (!volume?.bind && !volume?.kind && user.role?.use !== 'scratch') ||
       (user.role?.use === 'server' && databaseImageOf(user.image) !== null) ||
       (hasBackups && user.backup !== undefined && user.backup !== 'none'),
   );
