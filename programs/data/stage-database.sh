@@ -108,7 +108,7 @@ check_extensions() {
   missing=$(awk 'FILENAME == ARGV[1] { known[$0]; next }
     !($1 in known) { known[$1]; printf "%s%s (used in the database %s)", count++ ? ", " : "", $1, substr($0, length($1) + 2) }' \
     "$TMPDIR/extensions" "$TMPDIR/live-extensions")
-  [ -z "$missing" ] || fail "the new image lacks these extensions: $missing"
+  [ -z "$missing" ] || fail "the new image lacks these extensions: $missing. Use an image that has them, or remove them with DROP EXTENSION"
 }
 
 not_on_a_volume() {

@@ -60,8 +60,9 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
           ).conflicts('change'),
         )
         .option('--yes-i-know <name>', 'with --as-is: skip the prompt by repeating the cluster name'),
-    async runInstead(name, { upgrade, asIs, yesIKnow }, paths, context) {
-      const { confirmAsIs, confirmUpgrade } = await import('../intents/confirm-upgrade.ts');
+    async runInstead(name, { change, upgrade, asIs, yesIKnow }, paths, context) {
+      const { confirmAsIs, confirmAsIsByChange, confirmUpgrade } = await import('../intents/confirm-upgrade.ts');
+      if (change !== undefined) return confirmAsIsByChange(name, change, yesIKnow, paths, context);
       if (asIs !== undefined) return confirmAsIs(name, asIs, yesIKnow, paths, context);
       return upgrade === undefined ? null : confirmUpgrade(name, upgrade, paths, context);
     },

@@ -39,6 +39,27 @@ export async function confirmAsIs(
   return EXIT.success;
 }
 
+/**
+ * skep 0.7 took the digest of `--as-is` with `--change`, so scripts still may. In a terminal it asks, as `--as-is` does.
+ * Returns the exit code, or null to continue with the plain confirmation.
+ */
+export async function confirmAsIsByChange(
+  name: string,
+  digest: string,
+  confirmation: string | undefined,
+  paths: Paths,
+  context: CliContext,
+): Promise<number | null> {
+  const stacks = (await readStatus(paths.status, name))?.status.stacks ?? [];
+  if (!stacks.some(({ alternativeChange }) => alternativeChange === digest)) return null;
+  if (context.isStdinTTY) return confirmAsIs(name, digest, confirmation, paths, context);
+  printStderr(
+    context,
+    `Warning: ${digest} is the digest of --as-is. It deploys a new major version of a database without converting its data.`,
+  );
+  return null;
+}
+
 /** `skep confirm --upgrade`. Returns the exit code: 0 only once the stack is healthy with the new files. */
 export async function confirmUpgrade(name: string, digest: string, paths: Paths, context: CliContext): Promise<number> {
   const { clock, signal } = context;

@@ -114,6 +114,15 @@ describe('skep confirm for a held major version', () => {
     expect([await run('confirm', 'demo', '--change', digest), isConfirmed()]).toEqual([0, true]);
   });
 
+  it('asks in a terminal if --change has the digest of --as-is, and warns in a script', async () => {
+    const { run, context, stderr, isConfirmed } = await cluster(SPEC, { stacks: [held] });
+    Object.assign(context, { isStdinTTY: true });
+    expect([await run('confirm', 'demo', '--change', 'c3d4'), isConfirmed()]).toEqual([1, false]);
+    Object.assign(context, { isStdinTTY: false });
+    await run('confirm', 'demo', '--change', 'c3d4');
+    expect(stderr.text()).toContain('digest of --as-is');
+  });
+
   it.each([
     [0, 'Succeeded', { state: 'Healthy' }],
     [1, 'Succeeded', { state: 'Healthy', hash: 'reverted' }],
