@@ -44,7 +44,9 @@ export async function renderProject(
   const envPath = stack.env === null ? null : resolve(directory, stack.env);
   if (envPath !== null && missingFiles.includes(envPath))
     return { ...fail(`the env file ${envPath} does not exist`), isEnvMissing: true };
-  if (loaded.errors.size > 0) return { ...failWith([...loaded.errors]), missingFiles };
+  // An empty variable explains errors such as a mount without a source.
+  const hints = project.unsetVariables === undefined ? [] : [`note: ${project.unsetVariables}`];
+  if (loaded.errors.size > 0) return { ...failWith([...loaded.errors, ...hints]), missingFiles };
 
   const secrets = new Set(filesIn({ services: {}, secrets: loaded.file.secrets ?? {} }));
   const digests = new Map<string, string>();

@@ -94,7 +94,7 @@ function describePlan(plan: DeployPlan, show: (path: string) => string): readonl
   const { located, project, entry, spec, services, removedServices, warnings, ports, files, copy } = plan;
   const section = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
-  const inHome = (list: readonly string[]): string => nameList(list.map((path) => relative(project.home, path)));
+  const inHome = (list: readonly string[]): string => list.map((path) => relative(project.home, path)).join(', ');
   const listed = (label: string, list: readonly string[] = []) =>
     list.length === 0 ? [] : [`${label}: ${inHome(list)}`];
   return [
@@ -115,6 +115,10 @@ function describePlan(plan: DeployPlan, show: (path: string) => string): readonl
       ),
       ...listed('changed since skep copied them, and those changes will be lost', copy?.edited),
     ]),
+    ...section(
+      'These directories become new volumes on one node, and the services do not use the local ones:',
+      plan.newData,
+    ),
     ...section('Warnings:', warnings),
     ...section('Ports:', describeExposure(ports, spec)),
     ...(project.existing

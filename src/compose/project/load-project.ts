@@ -33,6 +33,8 @@ export interface Project {
   readonly secrets: Items<Definition<'secrets'>>;
   /** `file:line:column` of a path such as `['services', 'web', 'ports']`. `word` selects an item of a list. */
   locate(path: readonly string[], word?: string): string;
+  /** The warning about variables without a value, if there are any. */
+  readonly unsetVariables: string | undefined;
 }
 
 /**
@@ -52,7 +54,9 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   };
   const { model, name } = mergeFiles(paths, scope, reader, variables);
   const unset = [...variables.unset].map(([variable, location]) => `${variable} (${location})`);
-  if (unset.length > 0) reader.warnings.add(`unset variables default to an empty string: ${unset.join(', ')}`);
+  const unsetVariables =
+    unset.length > 0 ? `unset variables default to an empty string: ${unset.join(', ')}` : undefined;
+  if (unsetVariables) reader.warnings.add(unsetVariables);
 
   function locate([section, key = '', ...rest]: readonly string[], word?: string): string {
     const item = SECTIONS.includes(section as Section) ? model[section as Section].get(key) : undefined;
@@ -87,7 +91,7 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   return {
     ...(model as Pick<Project, Exclude<Section, 'services'>>),
     ...{ name: fromEnv.COMPOSE_PROJECT_NAME || name, directory: scope.directory, values: fromEnv },
-    ...{ services: new Map(services), locate },
+    ...{ services: new Map(services), locate, unsetVariables },
   };
 }
 

@@ -20,6 +20,9 @@ const EMPTY_TEMPLATE = Buffer.from('{{/**/}}');
 
 export const hasPrivateKey = (bytes: Buffer): boolean =>
   /-----BEGIN [A-Z ]*PRIVATE KEY|AGE-SECRET-KEY-1/.test(bytes.toString('latin1'));
+/** `prod.env` and `.env.production`, but not the samples that projects publish. */
+export const isEnvFileName = (path: string): boolean =>
+  /\.env$|^\.env\.(?!(example|sample|template|dist)$)/.test(basename(path));
 /** Pushed files have no modes, so the content decides. */
 const isProgram = (bytes: Buffer): boolean => /^(#!|\x7fELF)/.test(bytes.toString('latin1', 0, 4));
 
@@ -123,12 +126,22 @@ export function bindContent(
       target,
     );
   const nested = otherTargets.filter((other) => other !== target && isWithin(target, other));
-  for (const path of paths) {
+  const markers = emptyDirectoriesUnder(source, reader.entry).flatMap((directory) => {
+    const marker = join(directory, '.gitkeep');
+    if (reader.entry(marker).kind === 'file') return marker;
+    warn(
+      'volumes',
+      `the empty directory ${projectPathOf(directory, translation)} does not reach the nodes: add .gitkeep to it`,
+      target,
+    );
+    return [];
+  });
+  for (const path of [...paths, ...markers]) {
     const fileTarget = posix.join(target, relative(source, path).split(sep).join('/'));
     if (nested.some((other) => isWithin(other, fileTarget))) continue;
     const found = reader.entry(path);
     const isSecret =
-      found.kind === 'file' && (path.endsWith('.env') || isSopsEncrypted(found.bytes) || hasPrivateKey(found.bytes));
+      found.kind === 'file' && (isEnvFileName(path) || isSopsEncrypted(found.bytes) || hasPrivateKey(found.bytes));
     const bytes = reader.file(path, isSecret ? 'secret' : 'content', locate('volumes', target));
     if (bytes === null) continue;
     if (found.kind === 'file' && found.isExecutable && !isProgram(bytes) && /\.(sh|bash|py)$/.test(path))
@@ -159,4 +172,13 @@ export function filesUnder(root: string, read: ReadEntry): readonly string[] | n
     return entry.names.every((name) => SKIPPED_NAME.test(name) || visit(join(path, name), depth + 1));
   }
   return visit(root, 0) ? files : null;
+}
+
+/** The subdirectories that have nothing to deliver. Call `filesUnder` first, which bounds the search. */
+function emptyDirectoriesUnder(root: string, read: ReadEntry, isRoot = true): readonly string[] {
+  const entry = read(root);
+  if (entry.kind !== 'directory') return [];
+  const names = entry.names.filter((name) => !SKIPPED_NAME.test(name));
+  if (names.length === 0) return isRoot ? [] : [root];
+  return names.flatMap((name) => emptyDirectoriesUnder(join(root, name), read, false));
 }

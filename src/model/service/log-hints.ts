@@ -32,7 +32,7 @@ const KNOWN_ERRORS: readonly (readonly [pattern: RegExp, meaning: string, nextSt
   [
     /read-only file system|EROFS/i,
     'it writes to a read-only file or directory',
-    "configs and a Compose project's own files are read-only: mount a volume there, or list the directory under the stack's data",
+    "with read_only: true, mount a tmpfs or a volume at that path. Configs and a Compose project's own files are read-only too: mount a volume there, or list the directory under the stack's data",
   ],
   [
     /permission denied|EACCES/i,

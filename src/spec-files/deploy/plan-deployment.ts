@@ -1,3 +1,4 @@
+import { realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../base/caller.ts';
@@ -9,7 +10,7 @@ import { readDecryptedProject, readProject } from '../../compose/read-project.ts
 import { describeStackError } from '../../compose/render.ts';
 import { renderProject } from '../../compose/render-project.ts';
 import { createSopsDecryptor, isSopsEncrypted } from '../../compose/sops.ts';
-import { hasPrivateKey, projectPathOf } from '../../compose/translate/content.ts';
+import { hasPrivateKey, isEnvFileName, projectPathOf } from '../../compose/translate/content.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -52,6 +53,8 @@ export interface DeployPlan {
   readonly spec: ClusterSpec;
   readonly services: readonly string[];
   readonly removedServices: readonly string[];
+  /** The directories that become volumes with this run. */
+  readonly newData: readonly string[];
   readonly warnings: readonly string[];
   readonly ports: readonly PublishedPort[];
   readonly files: readonly CopiedFile[];
@@ -156,13 +159,17 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     isFromSource(path),
   );
   const ignored = await ignoredOf(used.map(([path]) => path));
-  const files = used.map(([path, { role, bytes: content }]): CopiedFile => {
+  // The copy of a symbolic link has the content of its target, which git did not.
+  const realPathOf = (path: string): string => realpathSync(inSource(path));
+  const secrets = used.filter(([path, { role }]) => role === 'env' || role === 'secret' || ignored.has(path));
+  const secretPaths = new Set(secrets.map(([path]) => realPathOf(path)));
+  const files = used.map(([path, { bytes: content }]): CopiedFile => {
     const bytes = content ?? Buffer.alloc(0);
     if (source !== home && /\.(ya?ml|json)$/.test(path) && bytes.includes('ClusterSpec'))
       throw badInput(
         `${inSource(path)} mentions ClusterSpec, so the controller would read its copy as a cluster spec. Nothing was written.`,
       );
-    const isSensitive = role === 'env' || role === 'secret' || hasPrivateKey(bytes) || ignored.has(path);
+    const isSensitive = secretPaths.has(realPathOf(path)) || isEnvFileName(realPathOf(path)) || hasPrivateKey(bytes);
     return { path, bytes, isPrivate: isSensitive && !isSopsEncrypted(bytes) };
   });
   const copy = source === home ? null : await planCopy(files, project.manifest);
@@ -192,6 +199,7 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
       files,
     },
     ...{ removedServices: [...before].filter((key) => !services.includes(key)), warnings: rendered.value.notices },
+    newData: data.filter((_, index) => !absolute(existing?.data).includes(dataPaths[index] ?? '')),
     copy,
   };
 }

@@ -181,6 +181,14 @@ describe('skep deploy', () => {
     expect(project.isUntouched()).toBe(true);
   });
 
+  it('copies the .gitkeep of an empty subdirectory, and warns about one that has none', async () => {
+    const { harness, deploy, path, output } = await aProject({ 'conf/sites/.gitkeep': '' });
+    await mkdir(join(harness.dir, 'My.Shop/conf/extra'));
+    await deploy('--yes');
+    expect(existsSync(path('stacks/myshop/conf/sites/.gitkeep'))).toBe(true);
+    expect(output()).toContain('the empty directory ./conf/extra');
+  });
+
   it('warns about a profile and a data directory that the project does not have', async () => {
     const project = await aProject();
     await project.deploy('--profile', 'serach', '--data', './uplaods');
@@ -298,6 +306,15 @@ describe('the private files of a project', () => {
     expect([await deploy('--yes'), read('stacks/myshop/conf/app.conf')]).toEqual([WRITTEN, 'swordfish']);
     expect(staged()).toContain('for everyone');
     expect(staged()).not.toContain('swordfish');
+  });
+
+  it('include a link to the env file, and env files by their name', async () => {
+    const { harness, deploy, read } = await aProject({ 'conf/.env.production': 'A=1', 'conf/.env.example': 'A=' });
+    await symlink('../.env', join(harness.dir, 'My.Shop/conf/settings'));
+    await deploy('--yes');
+    const ignored = read('stacks/myshop/.gitignore').split('\n');
+    expect(ignored).toEqual(expect.arrayContaining(['/conf/settings', '/conf/.env.production']));
+    expect(ignored).not.toContain('/conf/.env.example');
   });
 
   it('leave no digest in git, and are still replaced without a question', async () => {
