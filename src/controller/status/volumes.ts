@@ -26,8 +26,11 @@ function statusOf(copy: Copy, record: ClusterRecord, swarm: SwarmView): VolumeSt
   const { source, disk, database, mark, users: recorded } = copy;
   const mounting = isCurrent(copy) ? swarm.services.filter((service) => userOf(service).sources.includes(source)) : [];
   const holders = mounting.filter(({ name }) => recorded.includes(name));
-  // The record does not name jobs.
-  const users = [...holders, ...mounting.filter((service) => userOf(service).isJob)].map(({ name }) => name);
+  // The record does not name jobs and global services.
+  const globals = mounting.filter((service) => userOf(service).isGlobal && !userOf(service).isJob);
+  const users = [...new Set([...holders, ...globals, ...mounting.filter((service) => userOf(service).isJob)])].map(
+    ({ name }) => name,
+  );
   const { services = {}, released = {} } = record.backups ?? {};
   const backups = [
     ...mounting
@@ -40,7 +43,7 @@ function statusOf(copy: Copy, record: ClusterRecord, swarm: SwarmView): VolumeSt
   return {
     name: source,
     node: disk?.node ?? null,
-    state: stateOf(copy, holders, record, swarm),
+    state: stateOf(copy, holders, record, swarm, globals.length > 0),
     users,
     ...(users.length === 0 && lastUser !== undefined && { lastUser }),
     contents: mark === 'emptied' ? 'empty' : database ? describeDatabase(database) : 'files',
@@ -53,6 +56,7 @@ function stateOf(
   holders: readonly ServiceView[],
   { backups }: ClusterRecord,
   swarm: SwarmView,
+  hasGlobalUser: boolean,
 ): VolumeStatus['state'] {
   const { move, operation } = backups ?? {};
   const moving = [
@@ -62,7 +66,7 @@ function stateOf(
   if (!isCurrent(copy)) return 'Superseded';
   if (holders.some(({ name }) => moving.includes(name))) return 'Moving';
   if (copy.mark === 'lost') return 'Lost';
-  if (holders.length === 0) return 'Released';
+  if (holders.length === 0 && !hasGlobalUser) return 'Released';
   const { disk } = copy;
   if (!disk) return 'Bound';
   if (!swarm.members.some(({ hostname, state }) => hostname === disk.node && state !== 'down')) return 'Unreachable';

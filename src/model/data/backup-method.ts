@@ -30,5 +30,6 @@ const BY_IMAGE = new Map<string, BackupMethod>([
 export function declaredMethod(labels: Readonly<Record<string, string>>, image = ''): BackupMethod | null {
   const label = labels[LABEL.backup];
   if (label !== undefined) return BY_LABEL.get(label) ?? null;
+  if (labels[LABEL.database] === 'client') return null;
   return BY_IMAGE.get(image.split('/').at(-1)?.split(/[:@]/)[0] ?? '') ?? null;
 }

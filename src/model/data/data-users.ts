@@ -38,6 +38,8 @@ export interface DataUser {
   readonly backup: BackupMethodName | 'none' | null;
   /** Set if its image or mounts are those of a database server. It is one only if `location` is set. */
   readonly database: (DataDirectory & { readonly product: DatabaseProduct }) | null;
+  /** Source → mount target, if it is a database that skep knows only by its image or its backup method. */
+  readonly otherDatabase: Readonly<Record<string, string>> | null;
 }
 
 const users = new WeakMap<object, DataUser>();
@@ -54,7 +56,8 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
   const isJob = mode.endsWith('-job');
   const isGlobal = mode.startsWith('global');
   const image = service.image?.split('@')[0] ?? '';
-  const database = isJob || labels[LABEL.database] === 'client' ? null : databaseOf(service, image);
+  const isClient = isJob || labels[LABEL.database] === 'client';
+  const database = isClient ? null : databaseOf(service, image);
   const user: DataUser = {
     ...{ name, image, isJob, isGlobal, stack: labels[STACK_LABEL] },
     sources: sources.map(normalizeSource),
@@ -70,6 +73,7 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
     constraints: withoutPinnedNode(service).constraints,
     backup: labels[LABEL.backup] === 'none' ? 'none' : (declaredMethod(labels, image)?.way ?? null),
     database: discardedData.includes(database?.location?.source ?? '') ? null : database,
+    otherDatabase: isClient || isDiscarded(labels) ? null : (service.otherDatabaseTargets ?? null),
   };
   users.set(service, user);
   return user;

@@ -35,3 +35,7 @@ export function databaseImageOf(image: string): DatabaseImage | null {
   const { name } = nameAndTagOf(image);
   return IMAGES.find(([pattern]) => pattern.test(`/${name}`))?.[1] ?? null;
 }
+
+/** Whether the image is that of a database whose files skep cannot interpret, but which needs them to itself. */
+export const isOtherDatabaseImage = (image: string): boolean =>
+  /\/(redis(-stack(-server)?)?|valkey|keydb|mongo|mongodb)$/.test(`/${nameAndTagOf(image).name}`);

@@ -2,7 +2,7 @@ import { LABEL } from '../swarm/labels.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, LOCAL_VOLUME_DRIVER } from '../swarm/local-data-item.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { holdsDatabase, volatileDirectoryOf } from './database-directory.ts';
-import { databaseImageOf } from './database-image.ts';
+import { databaseImageOf, isOtherDatabaseImage } from './database-image.ts';
 
 /**
  * Describes what a service stores. Real engines, the simulated swarm and the compose loader all use it, so that a
@@ -42,6 +42,7 @@ export type Storage = Pick<
   | 'discardedData'
   | 'databaseData'
   | 'database'
+  | 'otherDatabaseTargets'
   | 'volatileDirectory'
 >;
 
@@ -73,6 +74,8 @@ export function storageOf({ image, env, mounts, labels }: StorageSpec): Storage 
     lists.databaseData.length > 0 ||
     labels[LABEL.backup] === 'postgres' ||
     (writable.length > 0 && (labels[LABEL.backup] === 'mysql' || databaseImageOf(image) !== null));
+  const needsStill = ['freeze', 'stop'].includes(labels[LABEL.backup] ?? '');
+  const isOtherDatabase = !isDatabase && writable.length > 0 && (needsStill || isOtherDatabaseImage(image));
   // Of two mounts of one volume, the one with the data directory counts.
   const ordered = mounts.toSorted(
     (a, b) => Number(holdsDatabase(a.target, env)) - Number(holdsDatabase(b.target, env)),
@@ -88,6 +91,7 @@ export function storageOf({ image, env, mounts, labels }: StorageSpec): Storage 
     ...(isDatabase && {
       database: { image, targets: Object.fromEntries(targets), ...(dataDirectory && { dataDirectory }) },
     }),
+    ...(isOtherDatabase && { otherDatabaseTargets: Object.fromEntries(targets) }),
     ...(volatileDirectory && { volatileDirectory }),
   };
 }

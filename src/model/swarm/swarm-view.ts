@@ -126,6 +126,8 @@ export interface ServiceView {
   readonly networkData?: readonly string[];
   /** Volumes with the label `skep.data: discard`. */
   readonly discardedData?: readonly string[];
+  /** The writable mounts of a database such as Redis or SQLite, by source. Omitted for other services, and by older agents. */
+  readonly otherDatabaseTargets?: Readonly<Record<string, string>>;
   /** Writable volumes and bind mounts at a path where database images keep their data. */
   readonly databaseData?: readonly string[];
   /** Only for services that seem to be a database, by their mounts, image or backup method. Omitted by older agents. */

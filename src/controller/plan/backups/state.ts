@@ -9,6 +9,7 @@ import {
   type ServiceBackupRecord,
 } from '../../../model/data/backups.ts';
 import { dataDiskOf, describeMissingDisk } from '../../../model/data/data-disks.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -146,14 +147,20 @@ function summarizeState(
     const delay = runningNode(service, entry, situation)
       ? 'the next backup has not started yet'
       : 'no task of the service is running on a reachable node';
-    return { state: 'Old', because: failed?.why ?? delay };
+    return { state: 'Old', because: failed ? failed.why + clientHint(service, entry) : delay };
   }
-  if (failed) return { state: 'Failed', because: `${failed.why}; skep will retry` };
+  if (failed) return { state: 'Failed', because: `${failed.why}; skep will retry${clientHint(service, entry)}` };
   if (!entry.good) return { state: 'Waiting', because: describeFirstBackup(situation) };
   if (unproved && situation.now - (proof?.at ?? since) > 2 * durationMs(declared.prove))
     return { state: 'Unproved', because: unproved.why };
   return { state: 'Good', because: '' };
 }
+
+/** For a service that has a database's image, but no volume at its data directory, and whose dump has never worked. */
+const clientHint = (service: ServiceView, { good }: ServiceBackupRecord): string =>
+  !good && !(LABEL.backup in service.labels) && !userOf(service).database?.location
+    ? `. If ${service.name} runs no database server, label it ${LABEL.database}: client`
+    : '';
 
 /** Restore tests and pruning leave the state as it is. */
 const affectsService = (operation: Operation, service: string): boolean =>

@@ -6,8 +6,9 @@ import { confirmation } from '../confirmation.ts';
 import type { Change, Finding } from './change.ts';
 import { changedDatabases, endedBackups } from './contents.ts';
 import { secondServers } from './one-writer.ts';
+import { otherDatabaseChanges } from './other-databases.ts';
 import { type Placement, placementOf } from './placement.ts';
-import { replacedData, unresolvedPredecessors } from './replaced-data.ts';
+import { globalSuccessors, replacedData, unresolvedPredecessors } from './replaced-data.ts';
 
 /**
  * The gate for every deployment: waves, retries, drift correction and rollbacks. It holds only what a deployment makes worse,
@@ -54,6 +55,8 @@ export function admit(
     ...replaced,
     ...unresolvedPredecessors(change),
     ...changedDatabases(change),
+    ...otherDatabaseChanges(change),
+    ...globalSuccessors(change),
     ...endedBackups(change).filter((finding) => !isReplaced(finding)),
     ...[...placements.values()].flatMap((placement) => placement.findings),
   ];

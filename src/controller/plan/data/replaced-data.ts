@@ -10,6 +10,7 @@ import {
   isGuarded,
   isTemplate,
 } from '../../../model/data/volumes.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { type Change, type Finding, liveUserOf } from './change.ts';
 import { hasLocally, holdsData, liveServicesBySource, nodeNamed } from './users.ts';
 
@@ -73,6 +74,29 @@ export function unresolvedPredecessors(change: Change): readonly Finding[] {
   );
 }
 
+/** A global service that takes over one node's volume gets an empty one on every other node. */
+export function globalSuccessors(change: Change): readonly Finding[] {
+  const { declared, future, copies, situation } = change;
+  return declared.flatMap((next) => {
+    if (!next.isGlobal || next.isJob || next.isDiscarded || liveUserOf(next, change)?.isGlobal) return [];
+    const eligible = situation.swarm.members.filter((member) => meetsConstraints(next.constraints, member));
+    return copiesOfSources(copies, next.writes).flatMap((copy): readonly Finding[] => {
+      const isTakenOver = !future.some(({ name, isGlobal }) => !isGlobal && copy.users.includes(name));
+      const others = eligible.flatMap(({ hostname }) => (hostname === copy.disk?.node ? [] : hostname));
+      const isSingle = copy.disk && isCurrent(copy) && (isGuarded(copy) || isOnlyCopy(copy, change));
+      if (!isSingle || !isTakenOver || others.length === 0) return [];
+      return [
+        {
+          subject: `global ${next.name} ${copy.source}`,
+          problem: `its files would also start ${next.name} on ${others.join(', ')}, without the data in ${describeCopy(copy)}`,
+          advice: `to keep the data in one place, remove deploy.mode: global from ${next.name}`,
+          copies: [copy],
+        },
+      ];
+    });
+  });
+}
+
 /** The copies that the service writes, or last wrote, and that it gets something else for. */
 function droppedBy(
   next: DataUser,
@@ -83,12 +107,15 @@ function droppedBy(
 ): readonly Copy[] {
   const inUse = own.filter(({ source }) => live?.writes.includes(source));
   const former = inUse.length > 0 ? inUse : own.filter(({ users }) => users[0] === next.name);
-  return former.filter(({ source, users, database }) => {
+  return former.filter((copy) => {
+    const { source, users, database } = copy;
     if (next.sources.includes(source)) return false;
     const wasServer = database !== undefined && users[0] === next.name;
     if (wasServer && next.database && (!live || isServerOn(live, source))) return true;
     const isStillUsed = future.some(({ name, writes }) => users.includes(name) && writes.includes(source));
-    return added.length > 0 && holdsData(next) && !isTemplate(source) && (wasServer || !isStillUsed);
+    // Without any volume in its place, the service writes to its container.
+    const isReplaced = added.length > 0 || (isGuarded(copy) && inUse.includes(copy));
+    return isReplaced && holdsData(next) && !isTemplate(source) && (wasServer || !isStillUsed);
   });
 }
 

@@ -1,3 +1,4 @@
+import { isOtherDatabaseImage } from '../../../model/data/database-image.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { pinOf, withPin } from '../../../model/policy/pin.ts';
 import { pinToNode } from '../../../model/policy/pinned-node.ts';
@@ -148,11 +149,10 @@ function withPlacements(
   { declared }: Change,
   keepsTasks: (name: string) => boolean,
 ): LiveSettings {
-  const placed = declared.flatMap(({ name, constraints: own, database, isDiscarded }) => {
+  const placed = declared.flatMap(({ name, image, constraints: own, database, otherDatabase, isDiscarded }) => {
     const placement = placements.get(name);
-    const isStopFirst = Boolean(
-      placement && database?.location && !isDiscarded && name in settings && !keepsTasks(name),
-    );
+    const isServer = database?.location ?? (otherDatabase && isOtherDatabaseImage(image));
+    const isStopFirst = Boolean(placement && isServer && !isDiscarded && name in settings && !keepsTasks(name));
     const { home, pin } = placement ?? {};
     if (home === undefined && !pin && !isStopFirst) return [];
     const current = settings[name] ?? { constraints: [], labels: {} };

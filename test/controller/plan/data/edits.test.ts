@@ -425,3 +425,52 @@ describe('a volume of a service without any label', () => {
     expect(await cluster.commit(shop({ web, queue: redis('jobs') }))).toMatchObject(HEALTHY);
   });
 });
+
+describe('a pinned service', () => {
+  const redis = (target = '/data', deploy: object = {}) => ({
+    ...{ image: 'redis:7', volumes: [mount('data', target)] },
+    ...labelled(HOME, deploy),
+  });
+
+  it.each<[string, object, object, string]>([
+    ['loses its mount', { web: app('data', labelled(HOME)) }, { web: { image: 'app:1' } }, 'without shop_data'],
+    [
+      'is Redis and gets a second replica',
+      { kv: redis() },
+      { kv: redis('/data', { replicas: 2 }) },
+      'several replicas',
+    ],
+    ['is Redis and gets another mount target', { kv: redis() }, { kv: redis('/redis') }, 'instead of /data'],
+    ['is renamed Redis with another mount target', { kv: redis() }, { store: redis('/redis') }, 'instead of /data'],
+    [
+      'is replaced by a global service',
+      { db: postgres('data', labelled(HOME)) },
+      { pg: postgres('data', { deploy: { mode: 'global' } }) },
+      'would also start shop_pg on',
+    ],
+  ])('is held until a confirmation if it %s', async (_, before, after, text) => {
+    const cluster = await aDataCluster(shop(before));
+    expect(await cluster.commit(shop(after), 5)).toMatchObject(held(text));
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    const mounted = cluster.containers().flatMap(({ writes }) => writes);
+    const unused = cluster.status().volumes?.filter(({ state }) => state === 'Released');
+    expect(unused?.filter(({ name }) => mounted.includes(name))).toEqual([]);
+  });
+});
+
+describe('a database whose data may now be discarded', () => {
+  it('gets another volume without a hold', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres('data', labelled(HOME)) }));
+    expect(await cluster.commit(shop({ db: postgres('other', labelled({ 'skep.data': 'discard' })) }))).toMatchObject(
+      HEALTHY,
+    );
+  });
+});
+
+describe('a sidecar with a database image', () => {
+  it('gets no dump once it is labelled as a client', async () => {
+    const dump = { image: 'postgres:17', volumes: [mount('dumps')], ...labelled({ 'skep.database': 'client' }) };
+    const cluster = await aDataCluster(shop({ dump }), BACKUPS);
+    expect(cluster.status().backups).toMatchObject([{ service: 'shop_dump', state: 'None' }]);
+  });
+});

@@ -157,8 +157,7 @@ describe('a pinned service whose volume is renamed', () => {
   });
 
   it.each<[string, Case]>([
-    ['it drops a volume and is no database', { data: { ...RENAMED, sources: [] } }],
-    ['its data may now be discarded', { data: null, service: { databaseData: ['shop_db'] } }],
+    ['it drops a volume and is no longer pinned', { data: { ...RENAMED, sources: [] }, service: { constraints: [] } }],
     ['it only gets another volume', { data: { ...RENAMED, sources: ['shop_db', 'shop_pg'] } }],
     ['the old volume does not exist', { data: RENAMED, disks: [], runsOn: null }],
     ['the old volume is disposable', { data: RENAMED, kind: 'free' }],
