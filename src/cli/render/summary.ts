@@ -1,5 +1,6 @@
 import { never } from '../../base/result.ts';
 import type { Forecast } from '../../model/plan.ts';
+import { PROXY_SERVICE } from '../../model/sites/route.ts';
 import type { Step } from '../../model/step.ts';
 import { isPending, type Planned } from '../../operations/preview/planned.ts';
 
@@ -29,6 +30,9 @@ export function summarize({ batches, differences }: Forecast): Summary {
     for (const { sign, subject } of differences)
       if (sign === '-' && subject.startsWith(`service ${step.stack}_`)) removed.add(subject);
   }
+  // The proxy follows the routes without a step.
+  const proxy = differences.find(({ subject }) => subject === `service ${PROXY_SERVICE}`);
+  if (proxy) (proxy.sign === '+' ? created : proxy.sign === '-' ? removed : changed).add(proxy.subject);
   const change = [...changed].filter((name) => !created.has(name) && !removed.has(name)).length;
   const nodes = created.size + removed.size + change;
   return { make: created.size, change: nodes === 0 && batches.length > 0 ? 1 : change, takeAway: removed.size };

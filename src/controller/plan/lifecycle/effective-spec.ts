@@ -18,6 +18,7 @@ import { isLive, type LiveSituation, type PlanFacts, type Situation } from '../s
 import { firstDeploymentWarnings } from '../stacks/checks.ts';
 import { serviceDifferences } from '../stacks/differences.ts';
 import { driftDifferences } from '../stacks/drift.ts';
+import { routeDifferences } from '../stacks/route-differences.ts';
 import { activePauses } from './deletion-due.ts';
 import { evaluateDeletion } from './may-be-deleted.ts';
 
@@ -174,7 +175,7 @@ export function differencesOf(
   if (situation && isLive(situation)) differences.push(...liveDifferences(situation));
   // No services exist before the cluster is first Ready. After that, an unreachable swarm leaves their state unknown.
   else if (!record?.firstReadyAt) differences.push(...serviceDifferences(stacks, null));
-  return [...differences, ...immutableDifferences(desired, record)];
+  return [...differences, ...routeDifferences(desired.spec, record?.spec), ...immutableDifferences(desired, record)];
 }
 
 /** Differences that are corrected in place, without creating or removing anything. */
