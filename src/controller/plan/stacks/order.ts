@@ -137,7 +137,8 @@ function nextWave(
     const why = `${reason}; in the order ${inDependencyOrder(queued, desired.services).join(', ')}`;
     return { ...plan, steps: plan.steps.map((step) => ({ ...step, why })) };
   }
-  const steps = plan.steps.map((step) => limitTo(selected, step, stack));
+  const why = wave.length < queued.length && `${reason}; starting with ${selected.join(', ')}`;
+  const steps = plan.steps.map((step) => limitTo(selected, { ...step, ...(why && { why }) }, stack));
   const earlier = { queued: [...new Set([...(current?.queued ?? []), ...queued])], submitted };
   return { ...plan, steps, note: withWaveSubmitted(stack, plan.note, wave, earlier) };
 }

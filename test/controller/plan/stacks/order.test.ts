@@ -32,6 +32,17 @@ describe('a stack with order: DependsOn', () => {
     }
   });
 
+  it('reports which services a wave submits', async () => {
+    const cluster = await aReleaseCluster(ORDERED);
+    await cluster.deploy(shop('1', '1', '1'), 60_000);
+    const waves = cluster.status().done?.filter(({ what }) => /deploy/i.test(what));
+    expect(waves?.map(({ why }) => /starting with (.*)/.exec(why)?.[1])).toEqual([
+      undefined,
+      'shop_migrate',
+      'shop_db',
+    ]);
+  });
+
   it('leaves the application on its old version after a failed migration, which only a retry runs again', async () => {
     const cluster = await aReleaseCluster(ORDERED);
     await cluster.deploy(shop('1', '1', '1'), 60_000);
