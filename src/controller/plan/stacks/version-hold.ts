@@ -54,6 +54,7 @@ function hold(pending: PendingChange, entry: ServiceBackupRecord | undefined): S
       ? `${to} cannot read the existing data`
       : 'it converts its files irreversibly';
   const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirmAsIs('NAME', digests.deploy)}`;
+  const revert = `to retain the data as it is, return the image to ${from}`;
   if (obstacle !== null) {
     // Without `change`, no command or page recommends the deployment that takes the database down.
     const undo =
@@ -62,14 +63,14 @@ function hold(pending: PendingChange, entry: ServiceBackupRecord | undefined): S
         : '';
     return {
       state: 'Held',
-      because: `${cause}; skep cannot convert the data: ${obstacle}; ${asItIs}${undo}`,
+      because: `${cause}; skep cannot convert the data: ${obstacle}; ${revert}; ${asItIs}${undo}`,
       alternativeChange: digests.deploy,
     };
   }
   const steps = setup ? `stop the database, and load a dump of its data into ${to}` : 'back it up, and then deploy';
   return {
     state: 'Held',
-    because: `${cause}${setup ? describeCheck(pending, entry) : ''}; ${asItIs}; to ${failure ? 'try again once the cause is corrected' : steps}, run ${SKEP.confirmUpgrade('NAME', digests.upgrade)}`,
+    because: `${cause}${setup ? describeCheck(pending, entry) : ''}; ${failure ? `${revert}; ` : ''}${asItIs}; to ${failure ? 'try again once the cause is corrected' : steps}, run ${SKEP.confirmUpgrade('NAME', digests.upgrade)}`,
     change: digests.upgrade,
     alternativeChange: digests.deploy,
   };
