@@ -2,6 +2,7 @@ import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { refusalOf, risksOf } from '../../model/rollback-risks.ts';
+import { legacyDeploymentCause } from '../../model/status/legacy-text.ts';
 import type { RollbackTarget } from '../../model/status/rollback-status.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
@@ -39,8 +40,9 @@ export async function listDeployments(
     item.result,
     item.commit?.slice(0, 8) ?? '-',
     item.author ?? '-',
-    // What follows the first clause is advice that may be out of date.
-    [item.subject ?? item.summary, ...(item.message?.split('; ', 1) ?? [])].join(': '),
+    [item.subject ?? item.summary, ...(item.message ? [item.cause ?? legacyDeploymentCause(item.message)] : [])].join(
+      ': ',
+    ),
   ]);
   const header = ['STARTED', 'STACK', 'RESULT', 'COMMIT', 'AUTHOR', 'CHANGE'];
   print(

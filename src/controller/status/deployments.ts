@@ -25,7 +25,7 @@ export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<Clus
 
 /** Copies what the record says about the deployment, for as long as it is the stack's latest. */
 function withResult(entry: Deployment, stack: Stack | undefined, now: number): Deployment {
-  const { message: _, ...rest } = entry;
+  const { message: _, cause: _cause, ...rest } = entry;
   const endedAt = isoTime(now);
   if (entry.result === 'Superseded') return entry;
   if (stack?.deployment?.hash !== entry.hash) {
@@ -37,7 +37,8 @@ function withResult(entry: Deployment, stack: Stack | undefined, now: number): D
   const { result = entry.result, services = entry.services } = stack.deployment;
   if (result === entry.result) return { ...entry, ...(services && { services }) };
   const message = result === 'Unknown' ? WATCH_INCOMPLETE : (stack.lateFailure ?? stack.because);
-  return { ...rest, result, endedAt, ...(services && { services }), ...(result !== 'Succeeded' && { message }) };
+  const failure = result !== 'Succeeded' && { message, cause: stack.deployment.cause ?? message };
+  return { ...rest, result, endedAt, ...(services && { services }), ...failure };
 }
 
 const WATCH_INCOMPLETE = 'the stack became healthy, but an outage that it did not cause lasted beyond the watch';

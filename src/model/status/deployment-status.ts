@@ -20,6 +20,7 @@ export const deploymentStatusSchema = z.strictObject({
   hash: z.string().describe('Identifies its entry in `deployments`'),
   phase: z.enum(DEPLOYMENT_PHASES).describe('Deployment phase: see docs/guides/releases.md'),
   result: z.enum(DEPLOYMENT_RESULTS).optional().describe('As in `deployments`; if absent: in progress'),
+  cause: z.string().optional().describe('Why it failed or was rolled back, without advice; if absent: neither'),
   services: deployedServicesSchema,
   outage: z
     .string()

@@ -33,3 +33,6 @@ export const legacyRetryAdvice = (because: string): string | undefined => /skep 
 /** Replaced by `refusedService` in the record of a deployment's check. */
 export const legacyRefusedService = (refusal: string): string | undefined =>
   /^no node can run the image of (\S+): /.exec(refusal)?.[1];
+
+/** Replaced by `deployments[].cause`. */
+export const legacyDeploymentCause = (message: string): string => message.split('; ')[0] ?? message;

@@ -21,6 +21,7 @@ export const deploymentSchema = z.strictObject({
   summary: z.string().describe('What was deployed, and why; never the values of variables'),
   services: deployedServicesSchema,
   message: z.string().optional().describe('Why it failed or was rolled back'),
+  cause: z.string().optional().describe('`message` without its advice; if absent: no message, or written by skep 0.7'),
   commit: z.string().optional().describe("The last commit to the stack's files; if absent: not caused by a commit"),
   author: z.string().optional().describe('The commit author'),
   subject: z.string().optional().describe('The commit subject'),

@@ -47,10 +47,12 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
         recheckMs: isUsable ? RECHECK_MS : REQUEUE_MS,
         note,
       };
-    const because = `job ${name} has not run, because it needs a backup of ${service} first: ${backup.problem}; skep repeats the backup in ten minutes, or after ${SKEP.retry('NAME', `stack/${observed.name}`)}`;
+    const cause = `job ${name} has not run, because it needs a backup of ${service} first: ${backup.problem}`;
+    const because = `${cause}; skep repeats the backup in ten minutes, or after ${SKEP.retry('NAME', `stack/${observed.name}`)}`;
     return {
       state: 'Failed',
       because,
+      cause,
       isRetryable: true,
       recheckMs: backup.endedAt + MAX_AGE_MS - situation.now,
       note,

@@ -64,6 +64,7 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
   const refused = (problem: string): StackPlan => ({
     state: 'Failed',
     because: `${problem}; no service was changed; correct the files, or run ${SKEP.confirm('NAME', change)} to deploy anyway`,
+    cause: problem,
     change,
   });
   const services = pulls.map(({ service }) => service);

@@ -141,7 +141,8 @@ function evaluateOutstanding(
     const { count = 0 } =
       situation.record.corrections[backoffKeyOf({ stack: observed.name, hash: desired.hash })] ?? {};
     const message = `${failure}; retrying at ${formatUtcTime(situation.now + dueMs)}`;
-    return { state: count < ATTEMPTS_BEFORE_FAILED ? 'Deploying' : 'Failed', because: message, recheckMs: dueMs };
+    const state = count < ATTEMPTS_BEFORE_FAILED ? 'Deploying' : 'Failed';
+    return { state, because: message, ...(failure && { cause: failure }), recheckMs: dueMs };
   }
   const { record, warnings } = checked;
   const plan = deployNextWave(stack, names, reason, record, extras);

@@ -148,13 +148,13 @@ function describe(
   { by, why, services }: Rollback,
   target: string,
   stack: string,
-): Pick<StackPlan, 'state' | 'because'> {
+): Pick<StackPlan, 'state' | 'because' | 'cause'> {
   const subject = services ? `${services.join(', ')} ` : '';
   if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
     const exit = state === 'Held' || state === 'Failed' ? `; ${cancelHint(stack)}` : '';
     return { state, because: `rolling ${subject}back to ${target}: ${because}${exit}` };
   }
-  const cause = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
-  const summary = `returned ${subject}to ${target} ${cause}; ${because}`;
-  return { state: 'RolledBack', because: `${summary}; the stack stays there until its files change` };
+  const origin = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
+  const cause = `returned ${subject}to ${target} ${origin}`;
+  return { state: 'RolledBack', because: `${cause}; ${because}; the stack stays there until its files change`, cause };
 }

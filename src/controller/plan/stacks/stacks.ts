@@ -19,7 +19,7 @@ import { withEventsSince } from './releases.ts';
 import { evaluateRemovedStack } from './removed.ts';
 import { evaluateRollback } from './rollback.ts';
 import { afterRollback, applyRollbackRequest } from './rollback-requests.ts';
-import { backoffKeyOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { backoffKeyOf, causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { withWayBack } from './way-back.ts';
 
 /** The steps and states of a cluster's stacks. */
@@ -72,7 +72,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const rolledBack = isLive(situation)
       ? rolledBackIn(servicesOf(observed.name, situation.swarm), records[observed.name])
       : [];
-    const deployment = deploymentIn(plan);
+    const deployment = withCause(deploymentIn(plan), plan);
     const { rollbackRequest } = records[observed.name] ?? {};
     const optionalFields = {
       ...(deployment && { deployment }),
@@ -112,6 +112,11 @@ function deploymentIn({ note, rollback, outage }: StackPlan): StackState['deploy
   if (!undoing || deployment.hash === undoing.from) return deploymentStatusOf(deployment, outage);
   return { hash: undoing.from, phase: deployment.phase, ...(rollback?.isComplete && { result: 'RolledBack' }) };
 }
+
+const withCause = (deployment: StackState['deployment'], plan: StackPlan): StackState['deployment'] =>
+  deployment?.result === 'Failed' || deployment?.result === 'RolledBack'
+    ? { ...deployment, cause: plan.note?.deployment?.failure ?? causeOf(plan) }
+    : deployment;
 
 /** Includes the rollback of a failed manual update, after which the stack matches its files again. */
 const rolledBackIn = (services: readonly ServiceView[], stackRecord: StackRecord | undefined): string[] =>

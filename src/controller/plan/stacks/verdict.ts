@@ -33,11 +33,16 @@ export interface StackPlan
   readonly notices?: readonly string[];
   /** Set if services failed before the stack was healthy. `summary` is `because` without the advice. */
   readonly failure?: { readonly reason: FailureReason; readonly summary: string };
+  /** Why the stack is Failed or RolledBack, without advice. Omitted if `failure` has it, or `because` has no advice. */
+  readonly cause?: string;
   /** The outage that explains why the stack is failing. */
   readonly outage?: string;
   /** True: skep waits to see whether an outage explains why the stack is failing. */
   readonly isUndecided?: true;
 }
+
+/** What the history retains about a failure. Its advice would soon be out of date. */
+export const causeOf = ({ cause, failure, because }: StackPlan): string => cause ?? failure?.summary ?? because;
 
 /** A plan within one phase of a deployment. */
 export interface DeploymentPlan extends StackPlan {

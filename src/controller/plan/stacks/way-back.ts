@@ -7,7 +7,7 @@ import { releasesOf, withReleases } from './release-list.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
 import { startRollback } from './rollback-requests.ts';
 import { wayBackStatusOf } from './rollback-targets.ts';
-import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /** Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk. */
 
@@ -20,6 +20,7 @@ export function withWayBack(stack: StackSituation, previous: StackRecord, plan: 
   const status = wayBackStatusOf(stack, note);
   const described = {
     ...withRecentCrashes(stack, note, plan),
+    cause: causeOf(plan),
     note,
     ...(current?.failure && { lateFailure: current.failure }),
     ...status,

@@ -73,6 +73,11 @@ describe('a rollback', () => {
     await cluster.deploy({ web: web('fails') });
     await cluster.deploy({ web: unplaceable });
     expect(await advice()).toContain('skep rollback demo shop');
+    const history = cluster.status().deployments?.filter(({ result }) => result === 'Failed');
+    expect(history?.map(({ cause }) => cause)).toContainEqual(expect.stringMatching(/shop_web.*exit/));
+    expect((await cluster.skep('deployments', 'demo')).stdout, 'old advice').not.toMatch(
+      /skep (retry|confirm|rollback)/,
+    );
   });
 
   it('undoes a healthy deployment too, and never returns to that one afterwards', async () => {
