@@ -73,7 +73,7 @@ export async function runScenario(
 ): Promise<ScenarioResult> {
   const sim = createSimulation(scenario.seed, withMinRecheckDelay(plan, scenario.leastRecheckMs ?? 0), {
     hasHosts: scenario.hosts !== undefined,
-    hasPeople: scenario.operator !== undefined,
+    hasPeople: scenario.operator !== undefined || scenario.hasRollbacks === true,
   });
   onStart(sim);
   const controllers = createControllers(sim);

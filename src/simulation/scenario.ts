@@ -51,6 +51,8 @@ export interface Scenario {
   readonly stackOptions?: Readonly<Record<string, string>>;
   /** Timeout in ms for the clusters to settle. The default covers all generated specs. */
   readonly patienceMs?: number;
+  /** It has the application and the operator of the search for rollbacks. */
+  readonly hasRollbacks?: true;
 }
 
 export interface OperatorOptions {
@@ -170,6 +172,14 @@ export type ScenarioEvent = { readonly cluster: number } & (
       readonly command: 'rollback' | 'move' | 'restore' | 'partition' | 'lose-node';
       readonly roll: number;
     }
+  /** A user rolls a stack back, cancels that, retries it, or runs a command that its status names. */
+  | {
+      readonly kind: 'way-back';
+      readonly command: 'rollback' | 'earlier' | 'service' | 'cancel' | 'retry' | 'advice';
+      readonly roll: number;
+    }
+  /** The node of a stack's database is partitioned from the network. */
+  | { readonly kind: 'cut-database'; readonly ms: number }
   /** A service's tasks exit with an error. */
   | { readonly kind: 'end-tasks'; readonly roll: number }
   /** The service is updated to tasks that do not start. */

@@ -1,12 +1,13 @@
 // long: searches for a broken invariant in many schedules, on all cores, and prints what was met.
 //
-// Usage: node test/simulation/long.mjs [--hosts | --cloud | --aws | --operator | --stacks | --data | --edits | --routine | --replicas | --copies] [--seeds 2000] [--from 1] [--processes N] [--seed N] [--plant NAME,… or all [--record]]
+// Usage: node test/simulation/long.mjs [--hosts | --cloud | --aws | --operator | --stacks | --data | --rollbacks | --edits | --routine | --replicas | --copies] [--seeds 2000] [--from 1] [--processes N] [--seed N] [--plant NAME,… or all [--record]]
 // --hosts: schedules of clusters on servers that people have. They have seeds of their own.
 // --cloud: schedules of clusters on machines that a program makes, whose cloud has faults.
 // --aws: schedules of clusters in Auto Scaling groups, with an operator at the AWS console.
 // --stacks: schedules of clusters with compose stacks, and pools that grow for them.
 // --data: schedules of services with data, which move.
 // --edits: schedules in which people edit the Compose files of services with data, and an oracle follows the data.
+// --rollbacks: schedules of good and bad releases between node failures, with an operator who rolls back, cancels and retries.
 // --routine: schedules of the other kinds without their faults, in which no alert may be sent.
 // --operator: somebody does what skep says. On servers that people have, and on machines that skep makes.
 // --replicas: schedules of time and store faults for replicas that share a lease, instead of whole controllers.
@@ -82,6 +83,7 @@ async function all(from, seeds, processes) {
       ...(values.stacks ? ['--stacks'] : []),
       ...(values.data ? ['--data'] : []),
       ...(values.edits ? ['--edits'] : []),
+      ...(values.rollbacks ? ['--rollbacks'] : []),
       ...(values.routine ? ['--routine'] : []),
       ...(values.cloud ? ['--cloud'] : []),
       ...(values.aws ? ['--aws'] : []),
@@ -130,6 +132,7 @@ const { values } = parseArgs({
     stacks: { type: 'boolean', default: false },
     data: { type: 'boolean', default: false },
     edits: { type: 'boolean', default: false },
+    rollbacks: { type: 'boolean', default: false },
     routine: { type: 'boolean', default: false },
     cloud: { type: 'boolean', default: false },
     aws: { type: 'boolean', default: false },
@@ -142,7 +145,7 @@ const { values } = parseArgs({
   },
 });
 const room =
-  ['replicas', 'copies', 'hosts', 'cloud', 'aws', 'operator', 'stacks', 'data', 'edits', 'routine']
+  ['replicas', 'copies', 'hosts', 'cloud', 'aws', 'operator', 'stacks', 'data', 'edits', 'rollbacks', 'routine']
     .find((name) => values[name])
     ?.concat('/') ?? '';
 if (values.work) await work(...values.work.split(',').map(Number));

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { INVARIANTS } from '../../src/simulation/invariants/all.ts';
 import { COPY_INVARIANTS } from './search/copies/checker.ts';
 import { EDIT_INVARIANTS } from './search/edits/oracle.ts';
+import { ROLLBACK_INVARIANTS } from './search/rollbacks/invariants.ts';
 import { PLANTS } from './support/plants.ts';
 
 const timesIn = (file: string, text: string): number =>
@@ -14,7 +15,7 @@ describe('planted bugs', () => {
   it.each(PLANTS)('$name: its expression occurs exactly once in the source', ({ file, from, to, breaks }) => {
     expect(timesIn(file, from), `${from} in src/${file}.ts: change plants.json with it`).toBe(1);
     expect(to).not.toBe(from);
-    expect(Object.keys({ ...INVARIANTS, ...COPY_INVARIANTS, ...EDIT_INVARIANTS })).toEqual(
+    expect(Object.keys({ ...INVARIANTS, ...COPY_INVARIANTS, ...EDIT_INVARIANTS, ...ROLLBACK_INVARIANTS })).toEqual(
       expect.arrayContaining([...breaks]),
     );
   });

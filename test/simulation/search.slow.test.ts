@@ -38,6 +38,9 @@ const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
 /** Of edits to Compose files: 0.7 s each. */
 const EDIT_SCHEDULES = Number(process.env.SKEP_TEST_EDIT_SCHEDULES ?? 20);
 
+/** Of releases and rollbacks: 1.4 s each. */
+const ROLLBACK_SCHEDULES = Number(process.env.SKEP_TEST_ROLLBACK_SCHEDULES ?? 6);
+
 /** In which somebody does what skep says: 0.65 s each. */
 const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 20);
 
@@ -60,6 +63,13 @@ describe('the search for invariant violations', () => {
 
   it(`finds none in ${STACK_SCHEDULES} schedules of clusters with stacks`, { timeout: LIMIT_MS }, () => {
     const args = [LONG, '--stacks', '--seeds', String(STACK_SCHEDULES)];
+    const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
+    expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
+    expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
+  });
+
+  it(`finds none in ${ROLLBACK_SCHEDULES} schedules of releases and rollbacks`, { timeout: LIMIT_MS }, () => {
+    const args = [LONG, '--rollbacks', '--seeds', String(ROLLBACK_SCHEDULES)];
     const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
     expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);

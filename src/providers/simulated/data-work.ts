@@ -12,6 +12,8 @@ import type { World, WorldHelper, WorldMachine } from './world.ts';
 
 const JOB_DURATION_MS = 3_000;
 const DEFAULT_BACKUP_BYTES = 1_000_000;
+/** A major upgrade compares the rows of its dump with those that it has loaded. */
+const COUNTED_ROWS = { proof: { of: 'rows', count: 1 } } as const;
 /** Invented figures for active services. The data grows with the square root of its age, to about 330 MB in a day. */
 const ACTIVE_DATA = { initialBytes: 40e6, bytesAfterOneSecond: 1e6, copiedBytesPerMs: 20_000, bytesPerItem: 410 };
 
@@ -100,7 +102,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
         { id: snapshotId, service, at: begunAt, way: act.way, marks: act.marks ?? [], ...content },
       ];
       const made = backups().find((snapshot) => snapshot.id === snapshotId);
-      return { problem: null, ...(made && { made }), backups: backups() };
+      return { problem: null, ...(made && { made }), ...(act.countRows && COUNTED_ROWS), backups: backups() };
     }
     case 'forget':
       world.copies = snapshots.filter((snapshot) => !act.backups.includes(snapshot.id));
@@ -113,7 +115,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       const copy = snapshots.find((snapshot) => snapshot.id === act.backup);
       if (!copy) return { problem: 'the repository has no such snapshot' };
       machine.setAside = { ...machine.setAside, [`staged${act.mark}`]: copy.at };
-      return { problem: null };
+      return { problem: null, ...(act.upgrade && COUNTED_ROWS) };
     }
     case 'swap':
       return swap(world, machine, act);

@@ -25,6 +25,13 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
   const isAbandoned = (slot: readonly WorldTask[]): boolean =>
     !slot.some((task) => task.desired !== 'shutdown' || task.state === 'complete') && slot.at(-1)?.state === 'failed';
   const abandoned = [...groupedBy(tasks, ({ slot }) => slot).values()].filter(isAbandoned).length;
+  const crashes = tasks
+    .flatMap((task) =>
+      task.crashedAt !== undefined && matchesServiceSpec(task, service)
+        ? { at: task.crashedAt, on: task.node ?? '' }
+        : [],
+    )
+    .sort((a, b) => a.at - b.at);
   return {
     specHash: specHashOf(service, program),
     monitorMs: MONITOR_MS,
@@ -38,6 +45,7 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
         ...(isOfCurrentSpec && { isOfThis: isOfCurrentSpec }),
       },
     }),
+    ...(crashes.length > 0 && { crashedAt: crashes.map(({ at }) => at), crashedOn: crashes.map(({ on }) => on) }),
     ...(completed > 0 && { done: completed }),
     ...(abandoned > 0 && { givenUp: abandoned }),
     ...(run && { run }),

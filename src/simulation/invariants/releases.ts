@@ -1,6 +1,6 @@
 import { desiredFrom } from '../../compose/stack-file.ts';
 import { isAwaitingRestore } from '../../model/policy/pinned-node.ts';
-import type { DesiredService } from '../../model/stack.ts';
+import { type DesiredService, STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
@@ -88,7 +88,10 @@ export const S36: Invariant = (trace) => {
       const previous = servicesIn(before).find(({ id }) => id === job.id);
       if (!jobs.has(`${job.name} ${hashOf(job)}`) || previous?.version === job.version) return [];
       const last = submissions.get(job.id);
-      const retry = before?.record?.intents.findLast(({ kind }) => kind === 'retry')?.id;
+      const own = `stack/${job.labels[STACK_LABEL]}`;
+      const retry = before?.record?.intents.findLast(
+        ({ kind, subject = own }) => kind === 'retry' && subject === own,
+      )?.id;
       const isRepeated =
         previous !== undefined && previous.version === last?.version && hashOf(previous) === hashOf(job);
       submissions.set(job.id, { version: job.version, retry: isRepeated ? retry : undefined });

@@ -18,7 +18,7 @@ export async function checkScenario(story: Scenario, plan?: PlannerFunction): Pr
     people = createPeople(stage);
     return people;
   });
-  const hasEdits = story.events.some(({ what }) => what.kind === 'commit');
-  const broken = ran.broken.filter(({ invariant }) => !hasEdits || !REPLACED_RULES.includes(invariant));
+  const hasOracle = story.hasRollbacks || story.events.some(({ what }) => what.kind === 'commit');
+  const broken = ran.broken.filter(({ invariant }) => !hasOracle || !REPLACED_RULES.includes(invariant));
   return { ...ran, broken: [...broken, ...(people?.judge(ran.trace) ?? [])] };
 }

@@ -8,6 +8,7 @@ import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
 import { judgeAccount } from '../cloud/violations.ts';
 import { createAuthor } from '../edits/author.ts';
 import type { Operator } from '../operator/operator.ts';
+import type { createReleaseOperator } from '../rollbacks/operator.ts';
 import { performOnFiles } from './files.ts';
 import { performOnHosts, standUpHosts } from './hosts.ts';
 import { performIntent } from './intents.ts';
@@ -26,6 +27,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   const groups = createGroups(sim.clock, sim.worlds);
   let operator: Operator | null = null;
   let author: ReturnType<typeof createAuthor> | null = null;
+  let releaser: ReturnType<typeof createReleaseOperator> | null = null;
   return {
     async prepare() {
       if (account) sim.overrides.provider = cloudProviderOver(account, textsInMemory());
@@ -33,6 +35,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
       await standUpHosts(sim, scenario);
     },
     async begin() {
+      if (scenario.hasRollbacks) releaser = (await import('../rollbacks/operator.ts')).createReleaseOperator(stage);
       if (!scenario.operator) return;
       // Its file loads the command line and the web page too.
       const { createOperator } = await import('../operator/operator.ts');
@@ -80,6 +83,9 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
         case 'operate':
           author ??= createAuthor(stage, name);
           return author.perform(act);
+        case 'way-back':
+        case 'cut-database':
+          return (await releaser?.perform(act)) ?? { what: 'the story has no releases' };
         case 'network':
           return performOnNetworks(sim, name, act);
         case 'cloud':
@@ -97,7 +103,12 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
     async end() {
       await author?.end();
       await operator?.end();
+      await releaser?.end();
     },
-    judge: (trace) => [...(account ? judgeAccount(account, trace) : []), ...(author?.judge() ?? [])],
+    judge: (trace) => [
+      ...(account ? judgeAccount(account, trace) : []),
+      ...(author?.judge() ?? []),
+      ...(releaser?.judge(trace) ?? []),
+    ],
   };
 }

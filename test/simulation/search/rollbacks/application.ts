@@ -1,0 +1,98 @@
+import { isEngineUp, machineOfNode } from '../../../../src/providers/simulated/reach.ts';
+import { matchesServiceSpec } from '../../../../src/providers/simulated/workload.ts';
+import type { World, WorldSwarm } from '../../../../src/providers/simulated/world.ts';
+import type { RoleLabels } from '../edits/application.ts';
+
+/** A web application with a database and a migration. The tag of a bad release says how it fails. */
+
+/**
+ * - `fails`: its tasks do not start, and Docker pauses the update. `reverts`: Docker rolls it back instead.
+ * - `crashes`: its tasks exit after a while.
+ * - `sick`: it is healthy for Docker, and responds with 500.
+ */
+const BAD_TAGS = ['fails', 'reverts', 'crashes', 'sick'] as const;
+type Version = { readonly tag: (typeof BAD_TAGS)[number] | `${number}`; readonly revision: number };
+
+export interface Release {
+  readonly db: string;
+  readonly web: Version;
+  readonly api: Version;
+  /** The job has the version of `web`, as in the manual. */
+  readonly migration?: {
+    readonly fails: boolean;
+    readonly isCompatible: boolean;
+    readonly backsUpFirst: boolean;
+  };
+}
+
+export const SITE = 'http://alpha.test/shop_web/sick';
+export const DATA = 'orders';
+const PG_DIRECTORY = '/var/lib/postgresql/data';
+
+/** The stack's file, in the format of `docker stack config`. */
+export function render({ db, web, api, migration }: Release): string {
+  const role: RoleLabels = {
+    ...{ data: DATA, use: 'server', target: PG_DIRECTORY, key: DATA },
+    ...{ guarded: 'true', unsaved: 'false' },
+  };
+  const app = (name: string, { tag, revision }: Version) => ({
+    image: `${name}:${tag}`,
+    environment: { REVISION: String(revision) },
+    deploy: {
+      replicas: 2,
+      ...(tag === 'reverts' && {
+        labels: { 'skep.simulated': 'fails' },
+        update_config: { failure_action: 'rollback' },
+      }),
+    },
+  });
+  const migrate = migration && {
+    image: `migrate:${migration.fails ? 'fails' : web.revision}`,
+    depends_on: ['db'],
+    deploy: {
+      mode: 'replicated-job',
+      restart_policy: { condition: 'none' },
+      labels: {
+        ...(migration.isCompatible && { 'skep.backward-compatible': 'true' }),
+        ...(migration.backsUpFirst && { 'skep.backup-first': 'db' }),
+      },
+    },
+  };
+  const services = {
+    db: {
+      image: db,
+      labels: role,
+      volumes: [{ type: 'volume', source: DATA, target: PG_DIRECTORY }],
+      deploy: { labels: { 'skep.data': 'home' }, placement: { constraints: ['node.role==worker'] } },
+    },
+    migrate,
+    web: { ...app('web', web), depends_on: [migrate ? 'migrate' : 'db'] },
+    api: app('api', api),
+  };
+  return JSON.stringify({ services, volumes: { [DATA]: {} } });
+}
+
+export const isBad = (file: string): boolean => BAD_TAGS.some((tag) => file.includes(`:${tag}"`));
+
+/** The node of the database, if a client can reach it there. */
+export function databaseNodeOf(world: World) {
+  const [swarm] = world.swarms;
+  const db = swarm?.services.find(({ name }) => name === 'shop_db');
+  const task = swarm?.tasks.find(({ service, state }) => service === db?.id && state === 'running');
+  const machine = task?.node && machineOfNode(world, task.node);
+  return machine && isEngineUp(machine) && machine.island === null ? machine.id : undefined;
+}
+
+/** The tasks that exit now: those of a crashing release, and those of `web` while it cannot reach its database. */
+export function exitingTasksOf(world: World): WorldSwarm['tasks'] {
+  const { services = [], tasks = [] } = world.swarms[0] ?? {};
+  const exiting = services.filter(
+    ({ name, image }) => image?.endsWith(':crashes') || (name === 'shop_web' && !databaseNodeOf(world)),
+  );
+  return tasks.filter(
+    (task) =>
+      task.state === 'running' &&
+      task.desired === 'running' &&
+      exiting.some((service) => service.id === task.service && matchesServiceSpec(task, service)),
+  );
+}

@@ -1,0 +1,47 @@
+import { DEPLOYMENT_PHASES } from '../../../../src/model/deployment.ts';
+import type { StackState } from '../../../../src/model/stack.ts';
+import { reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
+import { type About, countersOf } from '../about.ts';
+
+const ever = (least: number, check: (stack: StackState) => unknown): About[string] => ({
+  least,
+  isIn: ({ trace }) => reconcileEntriesOf(trace).some(({ plan }) => plan.stacks?.[0] && check(plan.stacks[0])),
+});
+
+/** Counts what the next controller finds in the record. */
+const killedIn = (phase: string): About[string] => ({
+  least: 10,
+  isIn: ({ trace }) =>
+    reconcileEntriesOf(trace).some(({ by, observed: { record } }, i, all) => {
+      const { deployment, rollback } = (record.ok && record.value?.deployments?.shop) || {};
+      return by !== (all[i - 1]?.by ?? by) && (rollback ? 'rollback' : deployment?.phase) === phase;
+    }),
+});
+
+const ABOUT: About = {
+  'skep rolls back by itself': ever(50, ({ rollback }) => rollback?.isComplete && rollback.by === null),
+  'an operator rolls back': ever(100, ({ rollback }) => rollback?.isComplete && rollback.by !== null),
+  'a rollback is limited to a service': ever(20, ({ rollback }) => rollback?.isComplete && rollback.services),
+  'a rollback is held': ever(5, ({ rollback, state }) => rollback && state === 'Held'),
+  'a rollback is cancelled': ever(20, ({ because }) => because === 'the rollback was cancelled'),
+  'a rollback to another major version is refused': ever(10, ({ rollbackTargets = [] }) =>
+    rollbackTargets.some(({ steps }) => steps.some(({ refusal }) => refusal)),
+  ),
+  'a major version is held': ever(50, ({ alternativeChange }) => alternativeChange),
+  'a failed version is held': ever(
+    10,
+    ({ rollback, state, change, alternativeChange }) => !rollback && state === 'Held' && change && !alternativeChange,
+  ),
+  'an outage explains a failure': ever(50, ({ deployment }) => deployment?.outage),
+  'a crash within the watch fails a release': ever(10, ({ deployment }) =>
+    deployment?.services?.some(({ failure }) => failure === 'Crashed'),
+  ),
+  'an HTTP check fails a release': ever(10, ({ deployment }) =>
+    deployment?.services?.some(({ failure }) => failure === 'CheckFailed'),
+  ),
+  ...Object.fromEntries(
+    [...DEPLOYMENT_PHASES, 'rollback'].map((phase) => [`the controller is killed in ${phase}`, killedIn(phase)]),
+  ),
+};
+
+export const { noCounts, addRan, addCounts, tellCounts, shortfalls } = countersOf(ABOUT, 'of releases and rollbacks');

@@ -1,0 +1,95 @@
+import { seededRandom } from '../../../../src/base/random.ts';
+import { diceOf } from '../../../../src/simulation/dice.ts';
+import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
+import { composeName } from '../../../../src/simulation/stacks/compose.ts';
+import { isBad, type Release, render, SITE } from './application.ts';
+
+/** Draws releases and database upgrades, between node failures, and an operator who rolls back, cancels and retries. */
+
+const STREAM = 0xbacc;
+const SECOND = 1_000;
+/** The first deployment is healthy by then. */
+const FIRST_RELEASE_MS = 100 * SECOND;
+const COMMANDS = ['rollback', 'earlier', 'service', 'cancel', 'retry', 'advice', 'advice', 'advice'] as const;
+const CALLS = ['records.swap', 'records.swap', 'stacks.deploy'];
+
+export function generateRollbackScenario(seed: number): Scenario {
+  const { chance, pick, between, roll } = diceOf(seededRandom(seed ^ STREAM));
+  const [hasMigration, hasBackups, hasCheck, rollsBack] = [chance(0.5), chance(0.6), chance(0.6), chance(0.7)];
+  const isOrdered = hasMigration || chance(0.3);
+  const backsUpFirst = hasBackups && chance(0.4);
+  const migrationOf = (fails: boolean) =>
+    hasMigration && { migration: { fails, backsUpFirst, isCompatible: chance(0.7) } };
+  const shop = {
+    name: 'shop',
+    timeout: '1m',
+    watch: '1m',
+    ...(isOrdered && { order: 'DependsOn' }),
+    ...(rollsBack && { onFailure: 'Rollback' }),
+    ...(hasCheck && { httpChecks: [{ url: SITE }] }),
+  };
+  const documentOf = (current: Release): string =>
+    JSON.stringify({
+      apiVersion: 'skep/v1alpha1',
+      kind: 'ClusterSpec',
+      metadata: { name: 'alpha', labels: {} },
+      spec: {
+        provider: 'simulated',
+        managers: { count: 1 },
+        workers: [{ name: 'web', count: 2 }],
+        simulated: { bootTime: '2s' },
+        ...(hasBackups && { backups: { to: 'rest:http://store/', env: 'backup.env', at: '0 2 * * *' } }),
+        stacks: [
+          { ...shop, compose: [render(current)] },
+          // No request for the other stack may run this job again.
+          { name: 'mail', compose: [composeName('send', 1, 'flop')], order: 'DependsOn' },
+        ],
+      },
+    });
+  const events: TimedEvent[] = [];
+  const happen = (at: number, what: EventKind): void =>
+    void events.push({ at: Math.round(at), what: { cluster: 0, ...what } });
+
+  const version = { tag: '1', revision: 1 } as const;
+  let release: Release = { db: 'postgres:15', web: version, api: version, ...migrationOf(false) };
+  const first = documentOf(release);
+  let at = FIRST_RELEASE_MS;
+  for (let revision = 2, last = pick([2, 3, 3, 4]); revision <= last; revision += 1) {
+    const good = `${revision}` as const;
+    const bad = pick(['fails', 'reverts', 'crashes'] as const);
+    // Somebody else may edit the stack before the bad version is corrected.
+    const isOtherEdit = chance(isBad(render(release)) ? 0.5 : 0.2);
+    if (!isOtherEdit) {
+      const tag = chance(0.55) ? good : hasCheck && chance(0.4) ? 'sick' : bad;
+      release = { ...release, web: { tag, revision }, ...migrationOf(chance(0.1)) };
+    }
+    if (isOtherEdit || chance(0.4)) release = { ...release, api: { tag: chance(0.8) ? good : bad, revision } };
+    if (chance(0.4)) release = { ...release, db: pick([`postgres:15.${revision}`, 'postgres:17']) };
+    happen(at, { kind: 'edit', text: documentOf(release) });
+    if (chance(0.5)) {
+      const [from, ms] = [at + between(-10 * SECOND, 70 * SECOND), between(10 * SECOND, 100 * SECOND)];
+      happen(from, chance(0.6) ? { kind: 'cut-database', ms } : { kind: 'cut', roll: roll(), role: 'worker', ms });
+    }
+    for (let n = pick([0, 0, 1, 2]); n > 0; n -= 1) {
+      const call = { on: pick(CALLS), calls: pick([1, 1, 2, 3]), side: pick(['before', 'after'] as const) };
+      const downMs = between(500, 10 * SECOND);
+      happen(at + between(-SECOND, 90 * SECOND), { kind: 'die', ...call, downMs, roll: roll() });
+    }
+    at += between(10 * SECOND, 100 * SECOND);
+    for (let n = pick([0, 1, 2, 3]); n > 0; n -= 1) {
+      happen(at, { kind: 'way-back', command: pick(COMMANDS), roll: roll() });
+      at += between(2 * SECOND, 40 * SECOND);
+    }
+  }
+  events.sort((a, b) => a.at - b.at);
+  const quietAt = Math.round(Math.max(at, events.at(-1)?.at ?? 0));
+  return {
+    seed,
+    files: { 'alpha.yaml': first },
+    events,
+    quietAt,
+    patienceMs: 10 * 60 * SECOND,
+    leastRecheckMs: 3_000,
+    hasRollbacks: true,
+  };
+}

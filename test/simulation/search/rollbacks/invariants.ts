@@ -1,0 +1,111 @@
+import { releasesOf } from '../../../../src/controller/plan/stacks/release-list.ts';
+import { SKEP } from '../../../../src/model/commands.ts';
+import { LABEL } from '../../../../src/model/swarm/labels.ts';
+import type { World } from '../../../../src/providers/simulated/world.ts';
+import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
+import { type Change, changesOf, type Invariant, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
+import { isBad, SITE } from './application.ts';
+
+const shopIn = (world: World | null) => world?.record?.deployments?.shop;
+
+/** The rollback that a write of the record starts, if no operator asked for it. */
+function automaticRollbackIn({ before, after }: Pick<Change, 'before' | 'after'>) {
+  const rollback = shopIn(after)?.rollback;
+  return rollback?.by === null && shopIn(before)?.rollback?.at !== rollback.at ? rollback : undefined;
+}
+
+const R1: Invariant = (trace) =>
+  changesOf(trace, 'write-record').flatMap((change) => {
+    const rollback = automaticRollbackIn(change);
+    const [file = ''] = change.after?.record?.spec.spec.stacks?.[0]?.compose ?? [];
+    if (!rollback || isBad(file)) return [];
+    return { invariant: 'R1', at: change.at, why: `a good release is rolled back, because ${rollback.why}` };
+  });
+
+const versionsIn = (world: World | null): ReadonlyMap<string, string | undefined> =>
+  new Map(world?.swarms.flatMap(({ services }) => services.map(({ name, labels }) => [name, labels[LABEL.deployed]])));
+
+const rollbackOfOtherServices: Invariant = (trace) => {
+  const writes = changesOf(trace, 'write-record');
+  return changesOf(trace, 'deploy').flatMap(({ at, before, after }) => {
+    const rollback = shopIn(before)?.rollback;
+    if (!rollback?.isStarted) return [];
+    const earlier = writes.filter((write) => write.at <= at);
+    const isAutomatic = earlier.some((write) => automaticRollbackIn(write)?.from === rollback.from);
+    const requests = earlier
+      .flatMap((write) => write.after?.record?.intents ?? [])
+      .filter(({ kind, change, cancel }) => kind === 'rollback' && !cancel && change === `shop.${rollback.from}`);
+    if (isAutomatic || requests.some(({ services }) => !services)) return [];
+    const [was, allowed] = [versionsIn(before), requests.flatMap(({ services = [] }) => services)];
+    // A deployment of the files may still arrive after the rollback has started.
+    const release = releasesOf(shopIn(before)).find(({ hash }) => hash === rollback.to);
+    return [...versionsIn(after)].flatMap(([name, hash]) =>
+      hash !== was.get(name) && hash === release?.services[name] && !allowed.includes(name)
+        ? { invariant: 'R2', at, why: `${name} is rolled back, but only ${allowed.join(', ')} was asked for` }
+        : [],
+    );
+  });
+};
+
+/** The operator's requests are all for `shop`, so the failed job of `mail` is submitted once. */
+const retryOfOtherStack: Invariant = (trace) =>
+  changesOf(trace, 'deploy').flatMap(({ at, before, after }) => {
+    const [was, is] = [before, after].map((world) =>
+      world?.swarms[0]?.services.find(({ name }) => name === 'mail_send'),
+    );
+    return was && was.version !== is?.version
+      ? { invariant: 'R2', at, why: 'the job of another stack runs again' }
+      : [];
+  });
+
+/** At the end of a schedule, the operator also takes the exits of whatever hold is left. */
+const R3: Invariant = (trace) => [
+  ...reconcileEntriesOf(trace).flatMap(({ at, cluster, plan }) =>
+    (plan.stacks ?? []).flatMap(({ name, state, rollback, because }) => {
+      const isOffered = [cluster, 'NAME'].some((one) => because.includes(SKEP.rollback(one, name, { cancel: true })));
+      return state === 'Held' && rollback && !isOffered ? { invariant: 'R3', at, why: `no exit in: ${because}` } : [];
+    }),
+  ),
+  ...changesOf(trace, 'write-record').flatMap(({ at, before, after }) => {
+    const [was, is] = [shopIn(before), shopIn(after)];
+    const handled = after?.record?.intents.find(({ id }) => id === is?.rollbackRequest?.id);
+    const isIgnored = handled?.cancel && was?.rollbackRequest?.id !== handled.id && was?.rollback && is?.rollback;
+    return isIgnored ? { invariant: 'R3', at, why: 'the rollback outlasts its cancellation' } : [];
+  }),
+];
+
+/** Three failed checks, and the time that skep waits for Docker to notice a lost node. */
+const VERDICT_MS = 50_000;
+
+/** A watch that saw nothing but errors, from a site that worked before, does not end with a success. */
+const R4: Invariant = (trace) => {
+  const statusOf = (world: World | null | undefined) => siteStatusIn(world ?? null, new URL(SITE));
+  const hasFaults = trace.entries.some((entry) => entry.kind === 'act' && /^(cut|die)/.test(entry.action ?? ''));
+  const looks = hasFaults ? [] : reconcileEntriesOf(trace);
+  return looks.flatMap(({ at, plan, worlds }, i) => {
+    const { deployment, rollback } = plan.stacks?.[0] ?? {};
+    if (rollback || deployment?.phase !== 'done' || deployment.result !== 'Succeeded') return [];
+    const first = looks.findLastIndex(
+      (look, j) => j < i && look.plan.stacks?.[0]?.deployment?.hash !== deployment.hash,
+    );
+    const hasWorked = [looks[first], looks[first + 1]].every(
+      (look) => look?.observed.httpChecks?.[0]?.state === 'Passing',
+    );
+    const recent = looks.slice(0, i).filter((look) => look.at >= at - VERDICT_MS);
+    const isBroken = [worlds, ...recent.map((look) => look.worlds)].every((seen) => statusOf(seen?.after) === 500);
+    const hasEnded = looks[i - 1]?.plan.stacks?.[0]?.deployment?.phase === 'watch';
+    return hasWorked && isBroken && hasEnded
+      ? { invariant: 'R4', at, why: 'a release that responds with 500 has Succeeded' }
+      : [];
+  });
+};
+
+export const ROLLBACK_INVARIANTS = {
+  R1: { rule: 'skep never rolls back a good release by itself', check: R1 },
+  R2: {
+    rule: 'a request changes only its subject',
+    check: (trace) => [...rollbackOfOtherServices(trace), ...retryOfOtherStack(trace)],
+  },
+  R3: { rule: 'every hold has an exit that loses no data', check: R3 },
+  R4: { rule: 'a release that is healthy for Docker and broken for clients is reported, and fails', check: R4 },
+} satisfies Record<string, { readonly rule: string; readonly check: Invariant }>;

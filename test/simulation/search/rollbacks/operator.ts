@@ -1,0 +1,157 @@
+import { SKEP } from '../../../../src/model/commands.ts';
+import type { ClusterName } from '../../../../src/model/ids.ts';
+import type { ClusterStatus } from '../../../../src/model/status/status.ts';
+import type { EventOutcome } from '../../../../src/simulation/machine-failures.ts';
+import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
+import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
+import type { Trace, Violation } from '../../../../src/simulation/trace.ts';
+import { commandsIn } from '../../../../src/web/sentence.tsx';
+import { createDesk as createAuthorDesk } from '../edits/desk.ts';
+import { createOracle } from '../edits/oracle.ts';
+import { createDesk } from '../operator/desk.ts';
+import { createScreen } from '../operator/screen.ts';
+import { DATA, databaseNodeOf, exitingTasksOf, SITE } from './application.ts';
+import { ROLLBACK_INVARIANTS } from './invariants.ts';
+
+type Stack = NonNullable<ClusterStatus['stacks']>[number];
+type WayBack = Extract<ScenarioEvent, { kind: 'way-back' }>;
+
+const CLUSTER = 'alpha' as ClusterName;
+const NEVER = new AbortController().signal;
+/** How long a task that is going to exit runs at most. */
+const EXIT_INTERVAL_MS = 12_000;
+/** The exit of one hold can lead to another: of a rollback, of a failed version, and of a major version. */
+const MAX_EXITS = 4;
+/** The commands that, by their own description, give data up. */
+const LOSES_DATA = / --as-is | --undo$/;
+
+/** Runs the application's tasks, and types the commands of its operator into the real command line. */
+export function createReleaseOperator(stage: ScenarioContext) {
+  const { sim, documents, controllers, actions } = stage;
+  const desk = createDesk(sim, documents);
+  const screen = createScreen(sim, desk, controllers);
+  const { status, say, rest, commit } = createAuthorDesk(stage, CLUSTER);
+  const startedAt = sim.clock.now() - sim.clock.monotonic();
+  const violations: Violation[] = [];
+  const oracle = createOracle((invariant, at, why) => void violations.push({ invariant, at: at - startedAt, why }));
+  const report = (invariant: 'R3' | 'R4', why: string) =>
+    violations.push({ invariant, at: sim.clock.monotonic(), why });
+  const world = () => sim.worlds.read(CLUSTER);
+  const shop = (): Stack | undefined => status()?.stacks?.find(({ name }) => name === 'shop');
+  const followJournal = (): void => oracle.follow(world()?.journal?.events ?? []);
+  /** The command line runs beside the schedule, one command at a time. */
+  let typing = Promise.resolve();
+  let [pending, isOver] = [0, false];
+
+  async function runTasks(): Promise<void> {
+    for (; !isOver; await sim.clock.sleep(EXIT_INTERVAL_MS)) {
+      const current = world();
+      if (!current || (current.journal && exitingTasksOf(current).length === 0)) continue;
+      await sim.worlds.change(CLUSTER, null, NEVER, ({ world: draft }) => {
+        if (!draft) return;
+        draft.journal ??= { events: [], running: [] };
+        const exited = { desired: 'shutdown', state: 'failed', changesAt: null, detail: 'task: non-zero exit (1)' };
+        for (const task of exitingTasksOf(draft)) Object.assign(task, exited, { crashedAt: draft.at });
+      });
+    }
+  }
+  void runTasks();
+
+  function type(command: string, isAdvice = false): void {
+    pending += 1;
+    typing = typing.then(async () => {
+      followJournal();
+      if (/ --(as-is|upgrade) /.test(command)) oracle.decide(DATA, 'other format');
+      if (command.endsWith(' --undo')) oracle.decide(DATA, 'older data');
+      const waits = command.startsWith('skep rollback ') ? ['--timeout', '5s'] : [];
+      if (command.startsWith('skep restore ')) waits.push('--no-wait');
+      const confirms = LOSES_DATA.test(command) ? ['--yes-i-know', CLUSTER] : [];
+      const { code, text } = await screen.type([...command.split(' ').slice(1), ...waits, ...confirms]);
+      say(`${command} exits with ${code}: ${text.trim().replaceAll('\n', ' ')}`);
+      if (isAdvice && /unknown (option|command)|missing required/.test(text)) report('R3', `${command}: ${text}`);
+      pending -= 1;
+    });
+  }
+
+  function commandOf({ command, roll }: WayBack, { because, rollbackTargets = [] }: Stack): string | undefined {
+    const oneOf = <T>(items: readonly T[]): T | undefined => items[Math.floor(roll * items.length)];
+    const accepts = (roll * 100) % 1 < 0.5 ? ` --yes-i-know ${CLUSTER}` : '';
+    const service = oneOf(rollbackTargets[0]?.steps ?? [])?.service;
+    return {
+      rollback: SKEP.rollback(CLUSTER, 'shop') + accepts,
+      earlier: SKEP.rollback(CLUSTER, 'shop', { to: oneOf(rollbackTargets)?.id }) + accepts,
+      service: service && SKEP.rollback(CLUSTER, 'shop', { services: [service] }) + accepts,
+      cancel: SKEP.rollback(CLUSTER, 'shop', { cancel: true }),
+      retry: SKEP.retry(CLUSTER, 'stack/shop'),
+      advice: oneOf(commandsIn(because)),
+    }[command];
+  }
+
+  /** Takes an exit that the hold names, and that loses no data. False if it names none. */
+  function takeSafeExit({ because, rollback }: Stack): boolean {
+    const commands = commandsIn(because).filter((command) => !LOSES_DATA.test(command));
+    // The other exit of a held rollback starts an older image on the data.
+    const command = commands.find((one) => !rollback || one.endsWith(' --cancel'));
+    const [, major] = /return the image to PostgreSQL (\d+)/.exec(because) ?? [];
+    if (major && !rollback) {
+      say(`the files return to PostgreSQL ${major}`);
+      commit((documents.text(`${CLUSTER}.yaml`) ?? '').replace(/postgres:[\d.]+/, `postgres:${major}`));
+    } else if (command) type(command, true);
+    return command !== undefined || major !== undefined;
+  }
+
+  async function finishTyping(): Promise<void> {
+    while (pending > 0) await sim.clock.step(1_000);
+  }
+
+  async function leaveHolds(): Promise<void> {
+    for (let exits = 0, held = shop(); held?.state === 'Held'; exits += 1, held = shop()) {
+      const { because } = held;
+      if (exits === MAX_EXITS) return void report('R3', `the exits do not end the hold: ${because}`);
+      if (!takeSafeExit(held)) return void report('R3', `no exit retains the data: ${because}`);
+      await finishTyping();
+      await rest(() => shop()?.because !== because);
+    }
+  }
+
+  /** A site that responds with 500 for a minute, and is checked, is an error of its cluster. */
+  async function checkSite(): Promise<void> {
+    const isBroken = (): boolean => siteStatusIn(world(), new URL(SITE)) === 500;
+    if (!isBroken()) return;
+    await sim.clock.step(60_000);
+    const isReported = status()?.httpChecks?.some(({ state }) => state === 'Failing');
+    if (isBroken() && !isReported) report('R4', 'shop_web responds with 500, and no check is failing');
+  }
+
+  return {
+    async perform(event: WayBack | Extract<ScenarioEvent, { kind: 'cut-database' }>): Promise<EventOutcome> {
+      const [current, stack] = [world(), shop()];
+      if (event.kind === 'way-back') {
+        const command = stack && commandOf(event, stack);
+        if (command) type(command, event.command === 'advice');
+        return { what: `shop is ${stack?.state}, and the operator types ${command ?? 'nothing'}` };
+      }
+      const id = current && databaseNodeOf(current);
+      if (!id) return { what: 'the database is down already' };
+      await actions.cutOff(CLUSTER, id);
+      return {
+        what: `${id} is partitioned, with the database`,
+        undo: () => actions.heal(CLUSTER, id),
+        afterMs: event.ms,
+      };
+    },
+    /** Call once the faults have stopped and the cluster is at rest. */
+    async end(): Promise<void> {
+      await finishTyping();
+      await checkSite();
+      await leaveHolds();
+      isOver = true;
+      desk.clear();
+    },
+    judge(trace: Trace): readonly Violation[] {
+      followJournal();
+      return [...violations, ...Object.values(ROLLBACK_INVARIANTS).flatMap(({ check }) => check(trace))];
+    },
+  };
+}
