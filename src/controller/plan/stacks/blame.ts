@@ -8,6 +8,10 @@ import { type DeploymentPlan, STACK_RECHECK_MS, type StackSituation } from './ve
 
 /** A service crashes as soon as the node of its database fails, but Docker marks that node down only after 15 to 20 s. */
 const NODE_DETECTION_MS = 25_000;
+/** Docker never notices a shorter outage, although it can crash every replica that needs the node. */
+const UNNOTICED_OUTAGE_MS = 20_000;
+/** How long after the start of such a burst of crashes skep waits for the next one. */
+const BURST_PATIENCE_MS = 60_000;
 
 /** Evaluates a deployment that has not been healthy yet. Its failure lasts only as long as the evidence. */
 export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
@@ -39,18 +43,33 @@ export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): De
   const { endsAt } = watchOf(stack, release, deployment);
   const evidence = evidenceOf('late', stack, plan).filter(({ at }) => at > release.at && at <= endsAt);
   const counted = evidence.filter((one) => !outageExplaining(one, deployment, stack.situation.swarm));
-  const isEnough = counted.length > 1 || counted.some(({ isWeak }) => !isWeak);
+  const burstAt = startOfBurst(stack, deployment, counted);
+  const hasRecovered = burstAt !== null && stack.situation.now - burstAt >= BURST_PATIENCE_MS;
+  const isEnough = !hasRecovered && (counted.length > 1 || counted.some(({ isWeak }) => !isWeak));
   const next = withSuspects(deployment, isEnough ? counted : [], stack);
   const [first] = counted;
   if (!first || !isEnough) return withOutageNamed(stack, { ...plan, deployment: next }, evidence);
   const names = new Set(counted.flatMap(({ service, reason }) => (reason === first.reason ? service : [])));
   const failure = `${LATE_FAILURES[first.reason]([...names].join(', '))} after the deployment`;
-  if (!mayBeOutage(stack, next))
+  if (burstAt === null && !mayBeOutage(stack, next))
     return { ...plan, note: withFailure(note, release.hash, failure), deployment: { ...next, failure } };
   // Between two crashes all tasks run.
   const state = plan.state === 'Healthy' ? ({ state: 'Degraded', because: failure } as const) : {};
   return { ...plan, ...state, deployment: next, isUndecided: true, recheckMs: STACK_RECHECK_MS };
 }
+
+/** When the crashes started, if one brief outage of a dependency can explain them all. Otherwise null. */
+function startOfBurst(stack: StackSituation, { services }: DeploymentRecord, evidence: readonly Evidence[]) {
+  if (evidence.length === 0 || !evidence.every(({ service, isWeak }) => isWeak && mayNeedOtherNode(service, stack)))
+    return null;
+  const times = evidence.map(({ at }) => at);
+  // Docker retains only the last few tasks of a crash loop.
+  const start = Math.min(...times, ...Object.values(services).flatMap(({ failure }) => failure?.at ?? []));
+  return Math.max(...times) - start < UNNOTICED_OUTAGE_MS ? start : null;
+}
+
+const mayNeedOtherNode = (name: string, stack: StackSituation): boolean =>
+  stack.situation.swarm.members.length > 1 && requiredBy(name, stack).length > 0;
 
 /** Marks exactly these services as failed. */
 function withSuspects(deployment: DeploymentRecord, evidence: readonly Evidence[], { situation }: StackSituation) {
@@ -66,7 +85,7 @@ const mayBeOutage = (stack: StackSituation, { services }: DeploymentRecord): boo
   stack.situation.swarm.members.length > 1 &&
   Object.entries(services).every(
     ([name, { failure }]) =>
-      !failure || (stack.situation.now - failure.at < NODE_DETECTION_MS && requiredBy(name, stack).length > 0),
+      !failure || (stack.situation.now - failure.at < NODE_DETECTION_MS && mayNeedOtherNode(name, stack)),
   );
 
 /** Puts the root cause first in the message of a stack that is failing because of an outage. */

@@ -92,7 +92,23 @@ describe('crashes within the watch', () => {
   it('fail it once Docker would have noticed the loss of the node of a dependency', () => {
     const at = aRelease(HEALTHY);
     expect(at(21, { crashes: [10, 20] })).toMatchObject({ state: 'Degraded', isRolledBack: false });
-    expect(at(47, { crashes: [10, 20] }).isRolledBack).toBe(true);
+    expect(at(40, { crashes: [10, 20, 35] }).isRolledBack).toBe(false);
+    expect(at(47, { crashes: [10, 20, 35] }).isRolledBack).toBe(true);
+  });
+
+  it('do not fail it if an outage that is too short for Docker to notice can explain them, until they recur', () => {
+    const at = aRelease(HEALTHY);
+    at(12, { crashes: [10, 11] });
+    expect(at(47, { crashes: [10, 11] }).isRolledBack).toBe(false);
+    expect(at(71, { crashes: [10, 11] })).toMatchObject({ state: 'Healthy', isRolledBack: false });
+    expect(at(101, { crashes: [10, 11, 100] }).isRolledBack).toBe(false);
+    expect(at(127, { crashes: [10, 11, 100] }).isRolledBack).toBe(true);
+  });
+
+  it('fail it in a fast crash loop, of which Docker retains only a few seconds', () => {
+    const at = aRelease(HEALTHY);
+    at(16, { crashes: [10, 15] });
+    expect(at(42, { crashes: [35, 40] }).isRolledBack).toBe(true);
   });
 
   it('do not count if a dependency restarted, and the stack is planned again only after the watch', () => {
@@ -129,7 +145,7 @@ describe('crashes within the watch', () => {
     at(100, { db: 'down' });
     at(290);
     at(421, { crashes: [410, 420] });
-    expect(at(450, { crashes: [410, 420] }).isRolledBack).toBe(true);
+    expect(at(450, { crashes: [410, 420, 440] }).isRolledBack).toBe(true);
   });
 
   it('do not count if a dependency restarted between two observations', () => {
