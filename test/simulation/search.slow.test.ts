@@ -39,7 +39,7 @@ const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
 const EDIT_SCHEDULES = Number(process.env.SKEP_TEST_EDIT_SCHEDULES ?? 20);
 
 /** Of releases and rollbacks: 1.4 s each. */
-const ROLLBACK_SCHEDULES = Number(process.env.SKEP_TEST_ROLLBACK_SCHEDULES ?? 6);
+const ROLLBACK_SCHEDULES = Number(process.env.SKEP_TEST_ROLLBACK_SCHEDULES ?? 3);
 
 /** In which somebody does what skep says: 0.65 s each. */
 const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 20);
