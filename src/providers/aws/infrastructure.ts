@@ -10,6 +10,7 @@ import { growGroup } from './autoscaling/resize.ts';
 import { clearMinSize } from './autoscaling/restore.ts';
 import { createBalancer } from './balancer/balancer.ts';
 import { balancerOf, viewPorts } from './balancer/view.ts';
+import { createProtectionReader } from './cloudformation/protection.ts';
 import { removeStack } from './cloudformation/remove.ts';
 import { actionForStatus, describeWait, isCreateFailed } from './cloudformation/stack-status.ts';
 import { createMachinesObserver, type MachinesOptions } from './machines.ts';
@@ -77,6 +78,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
   const machinesOf = createMachinesObserver(options);
   const balancer = createBalancer(options);
   const boundGroups = createBoundGroups(cloudformation, autoscaling);
+  const withProtection = createProtectionReader(cloudformation, clock);
   /** The last observed machine hash, by machine ID. */
   const hashes = new Map<string, string>();
   const refusals = new Map<string, Refusal>();
@@ -98,12 +100,14 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       );
     const swept = await options.sweep(signal);
     if (!swept.ok) return swept;
-    const sweep = swept.value;
     // The sweep used the cluster's role, if it has one. An account without any stack has nothing to mistake for the cluster.
     const declared = ref.spec.spec.aws?.accountId;
-    const actual = declared && [...sweep.stacks.values()][0]?.id.split(':')[4];
+    const actual = declared && [...swept.value.stacks.values()][0]?.id.split(':')[4];
     if (actual && declared !== actual)
       return refused(`skep's credentials are for the account ${actual}, not ${declared}`, 'spec.aws.accountId');
+    const completed = await callAws('the stacks', signal, () => withProtections(ref, swept.value, signal));
+    if (!completed.ok) return completed;
+    const sweep = completed.value;
     const stacks = stacksOf(ref, sweep, owner);
     if (!hasCustomTemplate(ref)) return ok({ sweep, stacks });
     return callAws('the groups', signal, async () => {
@@ -113,6 +117,16 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       }));
       return { sweep, stacks: await Promise.all(bound) };
     });
+  }
+
+  /** A deletion switches the protection off in any case, so it needs no read. */
+  async function withProtections(ref: ClusterRef, sweep: Sweep, signal: AbortSignal): Promise<Sweep> {
+    const unknown = stacksOf(ref, sweep, owner).filter(({ stack }) => stack.isProtected === null);
+    if (ref.isGoing || unknown.length === 0) return sweep;
+    const isDeclared = ref.spec.spec.aws?.terminationProtection ?? true;
+    const stacks = new Map(sweep.stacks);
+    for (const { stack } of unknown) stacks.set(stack.name, await withProtection(stack, isDeclared, signal));
+    return { ...sweep, stacks };
   }
 
   /** @param observedMachines the machines, if already observed */

@@ -59,7 +59,8 @@ export function createSweeps({ cloudformation, autoscaling, clock }: SweepsOptio
       doubted.map(({ name }) => name),
       signal,
     );
-    previous = { stacks, groups: new Map([...listed, ...reread]) };
+    const confirmed = [...reread].map(([name, group]) => [name, withInstancesOf(listed.get(name), group)] as const);
+    previous = { stacks, groups: new Map([...listed, ...confirmed]) };
     return previous;
   }
 
@@ -108,9 +109,19 @@ const hasRegressed = (before: Stack, now: Stack): boolean =>
     (field) => Object.keys(now[field]).length === 0 && Object.keys(before[field]).length > 0,
   );
 
-/** Whether the listing lacks the group of a stack that has one, or an instance that was not yet terminating. */
+/** Whether the listing lacks the group of a stack that has one, or may lack an instance that was not yet terminating. */
 function isGroupInDoubt({ status }: Stack, now: Group | undefined, before: Group | undefined): boolean {
   if (!now) return before !== undefined || /^(CREATE_COMPLETE|UPDATE_|DELETE_FAILED)/.test(status);
-  const ids = new Set([...now.instances, ...now.terminating].map(({ id }) => id));
-  return before ? before.instances.some(({ id }) => !ids.has(id)) : now.instances.length === 0 && now.desired > 0;
+  // The first listing of a group has no predecessor to be compared with.
+  return !before || missingIn(now, before).length > 0;
 }
+
+/** The instances of `earlier` that `group` does not list at all. */
+function missingIn(group: Group, earlier: Group): Group['instances'] {
+  const ids = new Set([...group.instances, ...group.terminating].map(({ id }) => id));
+  return earlier.instances.filter(({ id }) => !ids.has(id));
+}
+
+/** The second read may omit another instance than the first one did. Only an instance that both lack is gone. */
+const withInstancesOf = (first: Group | undefined, second: Group): Group =>
+  first ? { ...second, instances: [...second.instances, ...missingIn(second, first)] } : second;

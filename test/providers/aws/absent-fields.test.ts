@@ -46,20 +46,27 @@ interface Report {
   readonly hasOutputs: boolean;
   readonly hasProtection: boolean;
   /** What the first read lacks. A second read has it. */
-  readonly omitted: 'nothing' | 'stack' | 'Tags' | 'Parameters' | 'group' | 'instances';
+  readonly omitted: 'nothing' | 'stack' | 'Tags' | 'Parameters' | 'EnableTerminationProtection' | 'group' | 'instances';
 }
 const COMPLETE: Report = { status: 'UPDATE_COMPLETE', hasOutputs: true, hasProtection: true, omitted: 'nothing' };
 
 /** The provider, over an account in which the cluster never changes, however AWS describes it. */
 function openAccount() {
   const writes: string[] = [];
-  const state = { reports: [] as readonly Report[], deleted: '', groupReads: 0 };
+  const state = {
+    reports: [] as readonly Report[],
+    deleted: '',
+    groupReads: 0,
+    readsById: 0,
+    unprotected: new Set<string>(),
+  };
   const reportOf = (name: string): Report =>
     state.reports[STACKS.findIndex(([stack]) => stack.name === name)] ?? COMPLETE;
   const list = (values: object, key: string, value: string) =>
     Object.entries(values).map(([each, text]) => ({ [key]: each, [value]: text }));
 
   function describeStacks(id: string | undefined) {
+    if (id) state.readsById++;
     const found = STACKS.filter(([{ name }]) => name !== state.deleted && (id?.endsWith(`/${name}`) ?? true));
     if (found.length === 0)
       throw Object.assign(new Error(`Stack with id ${id} does not exist`), { name: 'ValidationError' });
@@ -73,7 +80,7 @@ function openAccount() {
         },
         ...{ Parameters: list(parameters, 'ParameterKey', 'ParameterValue'), Tags: list(tags, 'Key', 'Value') },
         ...(hasOutputs && { Outputs: list(outputs, 'OutputKey', 'OutputValue') }),
-        ...(hasProtection && { EnableTerminationProtection: true }),
+        ...(hasProtection && { EnableTerminationProtection: !state.unprotected.has(name) }),
       };
       return id ? [stack] : omitted === 'stack' ? [] : [{ ...stack, [omitted]: undefined }];
     });
@@ -103,11 +110,12 @@ function openAccount() {
     if (name === 'DescribeAutoScalingGroupsCommand')
       return { AutoScalingGroups: describeGroups(input.AutoScalingGroupNames ?? []) };
     if (!name.startsWith('Describe')) writes.push(name.replace('Command', ''));
+    if (name === 'UpdateTerminationProtectionCommand') state.unprotected.delete(input.StackName ?? '');
     return {};
   }
 
   let time = 0;
-  const clock = { ...createFakeClock(), monotonic: () => (time += 10_000) };
+  const clock = { ...createFakeClock(), monotonic: () => (time += 2_000) };
   const clients = { cloudformation: { send }, autoscaling: { send }, clock } as unknown as AwsInfrastructureOptions;
   const sweeps = createSweeps(clients);
   const infrastructure = createAwsInfrastructure({
@@ -139,7 +147,15 @@ describe('a healthy cluster of which AWS reports too little', () => {
     ),
     hasOutputs: fc.boolean(),
     hasProtection: fc.boolean(),
-    omitted: fc.constantFrom('nothing', 'stack', 'Tags', 'Parameters', 'group', 'instances'),
+    omitted: fc.constantFrom(
+      'nothing',
+      'stack',
+      'Tags',
+      'Parameters',
+      'EnableTerminationProtection',
+      'group',
+      'instances',
+    ),
   });
   const reports = fc.array(fc.oneof(fc.constant(COMPLETE), report), {
     minLength: STACKS.length,
@@ -162,6 +178,31 @@ describe('a healthy cluster of which AWS reports too little', () => {
     expect(view).toMatchObject({
       value: { shared: { state: 'partial', underWay: expect.stringContaining('outputs') } },
     });
+  });
+});
+
+describe('termination protection that no listing reports', () => {
+  const reports = STACKS.map((): Report => ({ ...COMPLETE, omitted: 'EnableTerminationProtection' }));
+
+  it('is reported as a difference, and switched on once', async () => {
+    const { reconcile, writes, state } = openAccount();
+    state.unprotected.add('skep-one-Base');
+    const views = [await reconcile(reports), await reconcile(reports)];
+    expect(views).toMatchObject([
+      { value: { shared: { state: 'partial', differences: [expect.stringContaining('protection is off')] } } },
+      { value: { shared: { state: 'ready' } } },
+    ]);
+    expect(writes).toEqual(['UpdateTerminationProtection']);
+  });
+
+  it('is read again only after minutes, which finds a change in the console', async () => {
+    const { reconcile, writes, state } = openAccount();
+    await reconcile(reports);
+    state.unprotected.add('skep-one-Pool-web');
+    await reconcile(reports);
+    expect([state.readsById, writes]).toEqual([3, []]);
+    for (let i = 0; i < 12; i++) await reconcile(reports);
+    expect(writes).toEqual(['UpdateTerminationProtection']);
   });
 });
 
