@@ -37,7 +37,7 @@ import { openObjects } from './services/s3.ts';
 import { createParameterService, parameterHandlers } from './services/ssm.ts';
 import { createIdentityService } from './services/sts.ts';
 import { persistentIdOf, type Store } from './store.ts';
-import { type Strictness, strictAutoScaling, strictCloudFormation } from './strict.ts';
+import { type Strictness, strictAutoScaling, strictCloudFormation, strictRefusalOf } from './strict.ts';
 import type { ResourceHandlers } from './template/handler.ts';
 import { taggedImage } from './template/image-tags.ts';
 import type { StackResource } from './template/stack.ts';
@@ -144,6 +144,14 @@ export function openRegion(options: RegionOptions): Region {
     recordsOf,
     handlers,
     missing: missingPrograms,
+    refusalOf(step, stack) {
+      const { type, returnValues } = step.resource;
+      // This is what stops the deletion of a stack whose network has the instances of another stack.
+      const isDeleted = stack.operation.kind === 'delete' && step.action === 'delete';
+      if (isDeleted && type === 'AWS::EC2::SecurityGroup' && groups.isInUse(stack.context, returnValues.ref))
+        return `resource ${returnValues.ref} has a dependent object`;
+      return strict ? strictRefusalOf(step, stack, strict) : null;
+    },
     signal(context, resource, UniqueId, isSuccess) {
       const Status = isSuccess ? 'SUCCESS' : 'FAILURE';
       for (const address of signalAddressesOf(context, resource))

@@ -2,17 +2,29 @@ import type { Clock } from '../base/clock.ts';
 import { pageOf } from './protocol/page.ts';
 import { type Action, type OutputMap, type Service, ServiceError } from './protocol/service.ts';
 import { textAt } from './template/json.ts';
+import type { Stack, Step } from './template/stack.ts';
 
 /**
- * In strict mode, the region is as unhelpful as the documentation and the bug reports of AWS allow: operations take time,
- * outputs are absent unless a stack is complete, reads are stale or throttled, and lists are paged.
+ * In strict mode, the region is as unhelpful as the documentation and the bug reports of AWS allow: operations and
+ * change sets take time, * outputs are absent unless a stack is complete, reads are stale or throttled, lists are paged and lack the termination
+ * protection, and updates can fail.
  */
 export interface Strictness {
   /** How long every stack operation is reported as in progress, at least. */
   readonly operationMs: number;
   /** How long a target group delays the termination of an instance. */
   readonly deregistrationMs: number;
+  /** Whether updates of the stack with this name currently fail at their first resource, and are rolled back. */
+  failsUpdate?(stack: string): boolean;
 }
+
+export const strictRefusalOf = ({ action }: Step, { operation, context }: Stack, strict: Strictness): string | null =>
+  operation.kind === 'update' &&
+  operation.phase === 'forward' &&
+  /create|update/.test(action) &&
+  strict.failsUpdate?.(context.stack)
+    ? 'Resource handler returned message: "Internal error" (HandlerErrorCode: InternalFailure)'
+    : null;
 
 const PAGE_SIZE = 3;
 /** Every nth read is throttled, and every nth listing lacks one entry. Two consecutive listings never lack the same. */
@@ -60,6 +72,7 @@ export function strictCloudFormation(service: Service, { operationMs }: Strictne
   const omit = createOmitter();
   /** The response for a stack's name from before the last write, which the next read by that name gets. */
   const stale = new Map<string, () => OutputMap>();
+  const describedChangeSets = new Set<unknown>();
   const describe: Action = async (...args) => (await service.DescribeStacks?.(...args)) ?? {};
 
   function asReported(stack: OutputMap): OutputMap {
@@ -89,6 +102,18 @@ export function strictCloudFormation(service: Service, { operationMs }: Strictne
     ...Object.fromEntries(
       Object.entries(service).map(([name, action]) => [name, WRITES.includes(name) ? withStaleRead(action) : action]),
     ),
+    async DescribeChangeSet(...args) {
+      const response = (await service.DescribeChangeSet?.(...args)) ?? {};
+      if (describedChangeSets.has(response.ChangeSetId)) return response;
+      describedChangeSets.add(response.ChangeSetId);
+      return {
+        ...response,
+        Status: 'CREATE_IN_PROGRESS',
+        StatusReason: undefined,
+        ExecutionStatus: 'UNAVAILABLE',
+        Changes: [],
+      };
+    },
     async DescribeStacks(input, caller, signal) {
       const [name, token] = [textAt(input, 'StackName'), textAt(input, 'NextToken')];
       const previous = stale.get(`${caller.account} ${name}`);
@@ -97,7 +122,7 @@ export function strictCloudFormation(service: Service, { operationMs }: Strictne
       const stacks = (response.Stacks as readonly OutputMap[]).map(asReported);
       if (name) return { Stacks: stacks };
       const { page, NextToken } = pageOf(stacks, token, PAGE_SIZE, ({ StackId }) => String(StackId));
-      return { Stacks: omit(page), NextToken };
+      return { Stacks: omit(page).map((stack) => ({ ...stack, EnableTerminationProtection: undefined })), NextToken };
     },
   });
 }

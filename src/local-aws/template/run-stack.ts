@@ -19,6 +19,8 @@ interface RunOptions {
   save(stack: Stack): Promise<void>;
   /** Called when a step starts (without a result) and when it finishes. */
   onStep(step: Step, result?: Result<HandlerResult, string>): void;
+  /** Why a step fails before it has any effect, or null. Also asked for resources that are only a name. */
+  refusalOf?(step: Step, stack: Stack): string | null;
   /** Aborts the operation. It can be resumed later, as after a crash. */
   readonly signal: AbortSignal;
 }
@@ -29,7 +31,10 @@ interface FinishedStep {
 }
 
 /** Runs a stack operation until it completes or is rolled back. Also resumes an operation that a crash interrupted. */
-export async function runStack(initial: Stack, { handler, save, onStep, signal }: RunOptions): Promise<Stack> {
+export async function runStack(
+  initial: Stack,
+  { handler, save, onStep, refusalOf, signal }: RunOptions,
+): Promise<Stack> {
   let stack = initial;
   /** Keyed by resource key. */
   const running = new Map<string, Promise<FinishedStep>>();
@@ -37,6 +42,8 @@ export async function runStack(initial: Stack, { handler, save, onStep, signal }
 
   async function runStep(step: Step, stepSignal: AbortSignal): Promise<FinishedStep> {
     const { action, resource } = step;
+    const refusal = refusalOf?.(step, stack);
+    if (refusal) return { step, result: fail(refusal) };
     if (typeOf(resource.type)?.emulation !== 'made') return { step, result: ok({}) };
     if (action === 'retain') return { step, result: ok({ remark: `${resource.returnValues.ref} is retained` }) };
     const result = await handler[action](resource, stepSignal, initial.context).catch((error) => {

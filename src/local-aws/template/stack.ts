@@ -22,7 +22,7 @@ export interface Stack {
 
 /** The current or most recent operation on a stack. */
 interface Operation {
-  readonly kind: 'create' | 'update' | 'delete';
+  readonly kind: 'create' | 'update' | 'delete' | 'import';
   readonly phase: 'forward' | 'back' | 'over';
   /** Why the desired state was not reached. */
   readonly trouble: string | null;

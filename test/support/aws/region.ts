@@ -82,7 +82,7 @@ export function engineOfNames(...there: readonly string[]): Engine {
         return [...containers.values()].filter(isMeant) as T;
       }
       if (name === 'create') {
-        const { Labels, HostConfig = {} } = body as unknown as Container;
+        const { Labels = {}, HostConfig = {} } = body as unknown as Container;
         containers.set(String(query.name), { Labels, HostConfig, State: 'created' });
         return {} as T;
       }

@@ -36,6 +36,8 @@ export interface Groups {
    * load balancer name.
    */
   membersOf(caller: Caller, balancer: string): readonly Target[];
+  /** Whether a running instance of any group was launched with this security group. */
+  isInUse(caller: Caller, securityGroup: string): boolean;
   /**
    * Observes all instances now, and resolves once no operation is in progress. Otherwise they are observed every few
    * seconds.
@@ -115,6 +117,16 @@ export function openGroups(options: GroupsOptions): Groups {
         // A Network Load Balancer keeps opening connections to a target for a while after its deregistration.
         .filter(({ state, deregisteredAt = 0 }) => state === 'InService' || clock.now() < deregisteredAt - lingerMs)
         .map(({ id, address }) => ({ id, address })),
+    isInUse: (caller, securityGroup) =>
+      reconcilerOf(caller)
+        .list()
+        .some(({ launches, members }) =>
+          launches.some(
+            ({ key, properties }) =>
+              members.some(({ launch, state, isRunning }) => launch === key && isRunning && state === 'InService') &&
+              JSON.stringify(properties).includes(`"${securityGroup}"`),
+          ),
+        ),
     async observe() {
       await observeAll();
       await Promise.all([...reconcilers.values()].map((reconciler) => reconciler.idle()));

@@ -73,7 +73,7 @@ export function assertUpdatable(record: StackRecord): void {
   const status = statusOf(record);
   const isRollbackDisabled =
     stack?.operation.phase === 'over' && stack.operation.kind !== 'delete' && stack.operation.staysOnFailure;
-  if (!isRollbackDisabled && !/^(CREATE|UPDATE|UPDATE_ROLLBACK)_COMPLETE$/.test(status))
+  if (!isRollbackDisabled && !/^(CREATE|IMPORT|UPDATE|UPDATE_ROLLBACK)_COMPLETE$/.test(status))
     throw validationError(`Stack:${id} is in ${status} state and can not be updated.`);
 }
 

@@ -1,9 +1,10 @@
 import { pageOf } from '../../protocol/page.ts';
 import { type Caller, type OutputMap, type Service, ServiceError, validationError } from '../../protocol/service.ts';
 import type { Collection, Store } from '../../store.ts';
-import { type JsonMap, textAt } from '../../template/json.ts';
+import { type JsonMap, listAt, textAt } from '../../template/json.ts';
 import { type ActionDeps, assertUnusedToken, assertUpdatable, createRecord, plan } from './action-deps.ts';
 import { type ChangeSet, describeChange, executionStatus } from './change-set.ts';
+import { describeImport, withImports } from './imports.ts';
 import { type StackRecord, statusOf, withRequest } from './record.ts';
 import { changeSetKindOf } from './records.ts';
 import { isFlagSet, revisionIn, stackIn, templateIn } from './requests.ts';
@@ -58,10 +59,12 @@ export function changeSetActions(store: Store, deps: ActionDeps): Service {
       const records = recordsOf(caller);
       const [stackName, name] = [textAt(input, 'StackName'), textAt(input, 'ChangeSetName')];
       const type = textAt(input, 'ChangeSetType') || 'UPDATE';
-      if (type !== 'CREATE' && type !== 'UPDATE') throw validationError(`ChangeSetType ${type} is not supported here`);
+      if (!['CREATE', 'UPDATE', 'IMPORT'].includes(type)) throw validationError(`ChangeSetType ${type} is not valid`);
+      if (type === 'IMPORT' && records.find(stackName)?.stack)
+        throw validationError('An import into an existing stack is not supported here');
       const source = await templateIn(input, records.find(stackName)?.wanted, fetch);
       const gone = await deps.goneOf(records.find(stackName), signal);
-      const existing = type === 'CREATE' ? records.find(stackName) : stackIn(input, records);
+      const existing = type === 'UPDATE' ? stackIn(input, records) : records.find(stackName);
       const revision = revisionIn(input, source, existing?.wanted);
       const record = existing ?? createRecord(stackName, revision, caller, deps);
       const collection = collectionOf(record, caller);
@@ -74,7 +77,8 @@ export function changeSetActions(store: Store, deps: ActionDeps): Service {
         throw validationError(
           `Stack [${stackName}] already exists and cannot be created again with the changeSet [${name}].`,
         );
-      const { changes, isSame } = plan(record, revision, { staysOnFailure: false, gone }, deps, records);
+      const { stack, changes, isSame } = plan(record, revision, { staysOnFailure: false, gone }, deps, records);
+      const imports = type === 'IMPORT' && listAt(input, 'ResourcesToImport');
       const uuid = `${record.id.split('/')[2]}-${random.id(8)}`;
       const onFailure = textAt(input, 'OnStackFailure');
       const set: ChangeSet = {
@@ -87,7 +91,10 @@ export function changeSetActions(store: Store, deps: ActionDeps): Service {
           turn: record.turn,
           wanted: revision,
         },
-        changes: changes.map(describeChange),
+        changes: imports
+          ? withImports(stack, imports, records.list()).resources.map(describeImport)
+          : changes.map(describeChange),
+        ...(imports && { imports }),
         isSame,
         isExecuted: false,
         isDeletedOnFailure: onFailure === 'DELETE',
@@ -102,7 +109,13 @@ export function changeSetActions(store: Store, deps: ActionDeps): Service {
       const numbered = stored.set.changes.map((change, i) => ({ change, order: String(99_999 - i) }));
       const { page, NextToken } = pageOf(numbered, textAt(input, 'NextToken'), PAGE_SIZE, ({ order }) => order);
       const Changes = page.map(({ change }) => change);
-      return { ...describeRevision(stored.set.wanted), ...describe(stored), Changes, NextToken };
+      return {
+        ...describeRevision(stored.set.wanted),
+        ...describe(stored),
+        IncludeNestedStacks: false,
+        Changes,
+        NextToken,
+      };
     },
 
     ListChangeSets(input, caller) {
@@ -121,18 +134,21 @@ export function changeSetActions(store: Store, deps: ActionDeps): Service {
       if (status !== 'AVAILABLE')
         throw new ServiceError(
           'InvalidChangeSetStatus',
-          `ChangeSet [${set.id}] cannot be executed in its current execution status of [${status}]`,
+          `ChangeSet [${set.id}] cannot be executed in its current ${set.isSame ? 'status of [FAILED]' : `execution status of [${status}]`}`,
         );
       assertUnusedToken(token, record, records);
       const staysOnFailure = set.staysOnFailure || isFlagSet(input, 'DisableRollback');
       const { wanted, isDeletedOnFailure } = set;
-      const { stack, remarks } = plan(record, wanted, { staysOnFailure, gone }, deps, records);
+      const { stack: planned, remarks } = plan(record, wanted, { staysOnFailure, gone }, deps, records);
+      const stack = set.imports ? withImports(planned, set.imports, records.list()) : planned;
       const spec = withRequest({ ...record, isDeletedOnFailure }, { stack, wanted, token }, clock.now());
       reconciler.begin(spec, ['User Initiated', ...remarks].join('. '), () => {
         // The other change sets are obsolete now.
         for (const other of collection.list()) if (other.name !== set.name) collection.remove(other.name);
         collection.put(set.name, { ...set, isExecuted: true });
       });
+      for (const { key, name, type, returnValues } of set.imports ? stack.resources : [])
+        records.addEvent(spec, { key, name, type, ref: returnValues.ref, status: 'IMPORT_COMPLETE', reason: '' });
       return {};
     },
 

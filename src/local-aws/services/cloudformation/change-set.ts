@@ -1,6 +1,6 @@
 import { isSameJson } from '../../../model/same-json.ts';
 import type { OutputMap } from '../../protocol/service.ts';
-import { ownProperty } from '../../template/json.ts';
+import { type Json, ownProperty } from '../../template/json.ts';
 import type { Change } from '../../template/preview-changes.ts';
 import { typeOf } from '../../template/types.ts';
 import { type StackRecord, statusOf } from './record.ts';
@@ -22,6 +22,8 @@ export interface ChangeSet {
   readonly isDeletedOnFailure: boolean;
   readonly staysOnFailure: boolean;
   readonly isExecuted: boolean;
+  /** The request's `ResourcesToImport`, if the change set creates its stack from existing resources. */
+  readonly imports?: readonly Json[];
 }
 
 /** CloudFormation's `ExecutionStatus` for a change set. */
@@ -30,7 +32,7 @@ export function executionStatus({ isSame, isExecuted, turn }: ChangeSet, record:
   if (!isExecuted) return turn === record.turn ? 'AVAILABLE' : 'OBSOLETE';
   const status = statusOf(record);
   if (status.endsWith('_IN_PROGRESS')) return 'EXECUTE_IN_PROGRESS';
-  return /^(CREATE|UPDATE)_COMPLETE$/.test(status) ? 'EXECUTE_COMPLETE' : 'EXECUTE_FAILED';
+  return /^(CREATE|IMPORT|UPDATE)_COMPLETE$/.test(status) ? 'EXECUTE_COMPLETE' : 'EXECUTE_FAILED';
 }
 
 const ACTIONS = { create: 'Add', update: 'Modify', replace: 'Modify', delete: 'Remove', retain: 'Remove' } as const;

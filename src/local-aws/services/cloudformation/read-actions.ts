@@ -6,7 +6,7 @@ import { summarise, unresolvedIn } from '../../template/summary.ts';
 import type { ActionDeps } from './action-deps.ts';
 import { exportsIn, importersOf } from './exports.ts';
 import { type StackRecord, statusOf } from './record.ts';
-import { stackIn, templateIn } from './requests.ts';
+import { describedStackIn, stackIn, templateIn } from './requests.ts';
 import {
   describeEvent,
   describeResources,
@@ -33,7 +33,7 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
       .list()
       .find(({ stack }) => stack?.resources.some(({ returnValues }) => returnValues.ref === ref));
     if (ref !== '' && !owner) throw validationError(`Stack for ${ref} does not exist`);
-    const record = owner ?? stackIn(input, records);
+    const record = owner ?? describedStackIn(input, records);
     const name = textAt(input, 'LogicalResourceId');
     const resources = describeResources(record, records.events(record.id));
     return name === '' ? resources : resources.filter((resource) => resource.LogicalResourceId === name);
@@ -52,7 +52,8 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
     DescribeStacks(input, caller) {
       const records = recordsOf(caller);
       const stacks = records.list();
-      if (textAt(input, 'StackName') !== '') return { Stacks: [describeStack(stackIn(input, records), stacks)] };
+      if (textAt(input, 'StackName') !== '')
+        return { Stacks: [describeStack(describedStackIn(input, records), stacks)] };
       const existing = stacks.filter((record) => statusOf(record) !== 'DELETE_COMPLETE');
       const { page, NextToken } = pageOf(existing, token(input), PAGE_SIZE, byAge);
       return { Stacks: page.map((record) => describeStack(record, stacks)), NextToken };

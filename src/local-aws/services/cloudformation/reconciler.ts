@@ -4,7 +4,7 @@ import { fail } from '../../../base/result.ts';
 import type { Caller } from '../../protocol/service.ts';
 import type { HandlerOperation, ResourceHandler } from '../../template/handler.ts';
 import { runStack } from '../../template/run-stack.ts';
-import { deleteStack, type Stack, withOperationFailure } from '../../template/stack.ts';
+import { deleteStack, type Stack, type Step, withOperationFailure } from '../../template/stack.ts';
 import { resourceStatus } from '../../template/status.ts';
 import { contextOf, type StackRecord, statusOf, withStack } from './record.ts';
 import type { Records } from './records.ts';
@@ -28,6 +28,8 @@ export interface StackReconciler {
 interface StackReconcilerOptions {
   recordsOf(owner: Caller): Records;
   readonly handler: ResourceHandler;
+  /** Why a step fails before it has any effect, or null. */
+  refusalOf?(step: Step, stack: Stack): string | null;
   readonly clock: Clock;
   /** Reports unexpected errors. */
   report(error: unknown): void;
@@ -42,7 +44,8 @@ const RETRY_DELAY_MS = 5_000;
 const MAX_DELETE_ATTEMPTS = 3;
 const DELETE_RETRY_DELAY_MS = 200;
 
-export function createStackReconciler({ recordsOf, handler, clock, report }: StackReconcilerOptions): StackReconciler {
+export function createStackReconciler(options: StackReconcilerOptions): StackReconciler {
+  const { recordsOf, handler, refusalOf = () => null, clock, report } = options;
   const closing = new AbortController();
   /** Keyed by stack ARN. */
   const runs = new Map<string, Promise<void>>();
@@ -89,11 +92,14 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
     }
     await runStack(stack, {
       handler: guardedHandler,
+      refusalOf,
       signal: AbortSignal.any([abortController.signal, stopSignal]),
       save: async (saved) => records.put(withStack(latest(), saved)),
       onStep(step, result) {
         // Retaining a resource involves no work, so emit only one event.
         if (step.action === 'retain' && !result) return;
+        if (step.action === 'retain')
+          records.put({ ...latest(), retained: [...(latest().retained ?? []), step.resource] });
         const { key, name, type, returnValues } = step.resource;
         const ref = (result?.ok && result.value.ref) || returnValues.ref;
         const reason = result?.ok ? result.value.remark : result?.problem;

@@ -1,5 +1,5 @@
 import type { StackContext } from '../../template/resource-type.ts';
-import type { Stack } from '../../template/stack.ts';
+import type { Stack, StackResource } from '../../template/stack.ts';
 import { stackStatus } from '../../template/status.ts';
 import type { Revision } from './revision.ts';
 
@@ -27,6 +27,8 @@ export interface StackRecord {
   readonly createdAt: number;
   readonly changedAt: number | null;
   readonly deletedAt: number | null;
+  /** The resources that have left the stack without being deleted. Another stack may import them. */
+  readonly retained?: readonly StackResource[];
 }
 
 export const newRecord = (

@@ -14,8 +14,15 @@ export const isFlagSet = (input: JsonMap, name: string): boolean => textAt(input
 export function stackIn(input: JsonMap, records: Records): StackRecord {
   const name = textAt(input, 'StackName');
   const record = records.find(name);
-  if (!record) throw validationError(`Stack with id ${name} does not exist`);
+  if (!record) throw validationError(`Stack [${name}] does not exist`);
   return record;
+}
+
+/** For the actions that describe a stack or its resources, whose error has another wording. */
+export function describedStackIn(input: JsonMap, records: Records): StackRecord {
+  const name = textAt(input, 'StackName');
+  if (!records.find(name)) throw validationError(`Stack with id ${name} does not exist`);
+  return stackIn(input, records);
 }
 
 /** Loads the template that a request contains or references, together with its nested templates. */

@@ -9,15 +9,23 @@ import { parametersOf, type Revision } from './revision.ts';
 
 const date = (timestamp: number | null): Date | undefined => (timestamp === null ? undefined : new Date(timestamp));
 
+/** AWS omits most empty lists. */
+const unlessEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length > 0 ? list : undefined);
+
+/** A stack gets nothing from its first change set until that is executed. */
+const IN_REVIEW = { Tags: [], NotificationARNs: [], RollbackConfiguration: {} };
+
 /** The response fields that describe a revision. */
 export const describeRevision = (revision: Revision): OutputMap => ({
   Description: revision.description || undefined,
-  Parameters: Object.entries(parametersOf(revision)).map(([ParameterKey, value]) => ({
-    ParameterKey,
-    ParameterValue: revision.secrets.includes(ParameterKey) ? '****' : value,
-  })),
+  Parameters: unlessEmpty(
+    Object.entries(parametersOf(revision)).map(([ParameterKey, value]) => ({
+      ParameterKey,
+      ParameterValue: revision.secrets.includes(ParameterKey) ? '****' : value,
+    })),
+  ),
   Tags: Object.entries(revision.tags).map(([Key, Value]) => ({ Key, Value })),
-  Capabilities: revision.capabilities,
+  Capabilities: unlessEmpty(revision.capabilities),
   NotificationARNs: [],
   RollbackConfiguration: {},
 });
@@ -45,11 +53,11 @@ export function describeStack(record: StackRecord, records: readonly StackRecord
   const { TemplateDescription: _, ...summary } = summariseStack(record, records);
   return {
     ...summary,
-    ...describeRevision(wanted),
+    ...(stack ? describeRevision(wanted) : IN_REVIEW),
     DisableRollback: stack?.operation.staysOnFailure ?? false,
     TimeoutInMinutes: limitMs === null ? undefined : Math.round(limitMs / 60_000),
     EnableTerminationProtection: isProtected,
-    Outputs: (stack ? outputsOf(stack) : []).map(({ name, description, value, exported }) => ({
+    Outputs: unlessEmpty(stack ? outputsOf(stack) : [])?.map(({ name, description, value, exported }) => ({
       OutputKey: name,
       OutputValue: value,
       Description: description || undefined,

@@ -2,6 +2,7 @@ import type { Service } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { NESTED_STACK_TYPE } from '../../template/bundle.ts';
 import { dispatch, handlerOf, type ResourceHandlers } from '../../template/handler.ts';
+import type { Stack, Step } from '../../template/stack.ts';
 import { storedParameters } from '../ssm.ts';
 import type { ActionDeps } from './action-deps.ts';
 import { changeSetActions } from './change-set-actions.ts';
@@ -17,6 +18,8 @@ interface StacksOptions extends Omit<ActionDeps, 'reconciler' | 'isMade' | 'stor
   readonly store: Store;
   /** Handlers for all resource types except nested stacks. */
   readonly handlers: ResourceHandlers;
+  /** Why a step fails before it has any effect, or null. */
+  refusalOf?(step: Step, stack: Stack): string | null;
   /** Reports unexpected errors. */
   report(error: unknown): void;
 }
