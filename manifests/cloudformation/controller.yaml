@@ -174,8 +174,11 @@ Resources:
       SecurityGroupEgress:
         - {IpProtocol: "-1", CidrIp: 0.0.0.0/0, Description: "nodes, AWS, git, registries and notifications"}
       Tags: [{Key: Name, Value: !Ref "AWS::StackName"}]
+  # CloudFormation cannot delete this group while a node runs, and then keeps what it depends on. So deleting the stack in the console
+  # leaves the nodes their routes, their releases and their SSH key, and skep install imports these into a new stack.
   NodeSecurityGroup:
     Type: AWS::EC2::SecurityGroup
+    DependsOn: [RouteOut, SubnetARoutes, SubnetBRoutes, SubnetCRoutes, S3Endpoint, BucketPolicy, KeyPair, InstanceConnectEndpoint]
     Properties:
       VpcId: !Ref Vpc
       GroupDescription: !Sub "SSH to the nodes of the skep cluster ${ClusterName}"

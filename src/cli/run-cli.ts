@@ -54,6 +54,7 @@ import { addWeb } from './commands/web.ts';
 import type { CliContext } from './context.ts';
 import { allCommandsHelp, commonHelp } from './help.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
+import { guardAccount } from './remote/account-guard.ts';
 import { routeCommand, withFleetStatuses } from './remote/route-command.ts';
 import { separateCommand } from './separate-command.ts';
 
@@ -114,11 +115,14 @@ const COMMANDS: readonly AddCommand[] = [
  * Runs one command line and returns its exit code without exiting the process. Rejects only on a bug in skep.
  * @param argv the arguments after the program name
  */
-export async function runCli(argv: readonly string[], context: CliContext): Promise<number> {
+export async function runCli(argv: readonly string[], unguarded: CliContext): Promise<number> {
+  const { context, select } = guardAccount(unguarded);
   let exitCode: number = EXIT.success;
   const program = buildProgram(context, (run) => async (...args) => {
     // Commander passes the command itself after its arguments and options.
-    exitCode = await routeCommand(args.at(-1) as Command, argv, context, () => run(...args));
+    const command = args.at(-1) as Command;
+    select(command);
+    exitCode = await routeCommand(command, argv, context, () => run(...args));
   });
   if (argv.length === 0 && !context.stdout.isTTY) {
     context.stderr.write(program.helpInformation());

@@ -4,16 +4,20 @@ import type { CommandSetup } from './command.ts';
 import { addExec } from './commands/exec.ts';
 import type { CliContext } from './context.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
+import { guardAccount } from './remote/account-guard.ts';
 import { routeCommand } from './remote/route-command.ts';
 import { separateCommand } from './separate-command.ts';
 
 /** Like `runCli` for `skep exec`, without the time that loading all other commands takes. */
-export async function runExec(argv: readonly string[], context: CliContext): Promise<number> {
+export async function runExec(argv: readonly string[], unguarded: CliContext): Promise<number> {
+  const { context, select } = guardAccount(unguarded);
   let exitCode: number = EXIT.success;
   const action: CommandSetup['action'] =
     (run) =>
     async (...args) => {
-      exitCode = await routeCommand(args.at(-1) as Command, argv, context, () => run(...args));
+      const command = args.at(-1) as Command;
+      select(command);
+      exitCode = await routeCommand(command, argv, context, () => run(...args));
     };
   const program = createProgram(context);
   addExec({ program, context, action });

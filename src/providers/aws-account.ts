@@ -14,15 +14,24 @@ export interface AwsAccount {
   stacks(): Promise<ReadonlyMap<string, AwsStack>>;
   /** Null if CloudFormation says that the stack does not exist. */
   stack(name: string): Promise<AwsStack | null>;
+  /** The deleted stacks of this name, newest first. CloudFormation remembers them for 90 days. */
+  deletedStacks(name: string): Promise<readonly AwsStack[]>;
   /** The physical IDs of the stack's existing resources, by logical ID. Unlike outputs, they are reported in every state. */
   resourcesOf(stack: AwsStack): Promise<Parameters>;
   /** Starts the creation. The stack has termination protection. */
   createStack(name: string, template: string, parameters: Parameters, tags?: Parameters): Promise<void>;
+  /** Starts the creation of a stack that consists of existing resources. */
+  importStack(name: string, template: string, parameters: Parameters, resources: readonly AwsImport[]): Promise<void>;
   /** Starts the update, or returns false if it would change nothing. Parameters that are not given keep their values. */
   updateStack(stack: AwsStack, template: string, parameters: Parameters): Promise<boolean>;
+  /** Enables termination protection. */
+  protectStack(stack: AwsStack): Promise<void>;
   cancelUpdate(stack: AwsStack): Promise<void>;
-  /** Disables termination protection, and starts the deletion. */
-  deleteStack(stack: AwsStack): Promise<void>;
+  /**
+   * Disables termination protection, and starts the deletion.
+   * @param retained the logical IDs of resources that are not deleted. Allowed only after a failed deletion
+   */
+  deleteStack(stack: AwsStack, retained?: readonly string[]): Promise<void>;
   /** CloudFormation's reason for the first failure in the stack's last operation. */
   failureOf(stack: AwsStack): Promise<string | null>;
   /** Reports that an instance of the stack's `Group` works. Does nothing if the stack awaits no signal. */
@@ -53,6 +62,14 @@ export interface AwsStack {
   readonly isProtected: boolean | null;
   /** When the latest operation started, in ms since the epoch. */
   readonly changedAt?: number;
+}
+
+export interface AwsImport {
+  /** The logical ID. */
+  readonly name: string;
+  readonly type: string;
+  /** The type's primary identifier in the CloudFormation registry. */
+  readonly identifier: Parameters;
 }
 
 /** What EC2 would allow the account to launch. Nothing here changes the account. */

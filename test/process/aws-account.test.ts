@@ -1,11 +1,13 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { fileSetObject } from '../../src/install/aws/bucket-files.ts';
+import { templateOf } from '../../src/install/aws/stacks.ts';
 import { watchReleases } from '../../src/install/aws/watch-releases.ts';
 import { SKEP } from '../../src/model/commands.ts';
-import { builtInTemplate } from '../../src/providers/aws/shipped/desired-stacks.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
 import { clock, openEmptyAccount } from '../install/aws/empty-account.ts';
+import { anAwsSpec } from '../support/aws/an-aws-spec.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
 type Aws = Awaited<ReturnType<typeof openEmptyAccount>>;
@@ -162,6 +164,65 @@ describe("another account's cluster of the same name", () => {
   });
 });
 
+describe('with a controller that its operator runs, a namesake', () => {
+  const role = (account: string) => ({ roleArn: `arn:aws:iam::${account}:role/skep` });
+  const vpc = (vpcId: string) => ({ network: { vpcId, subnetIds: ['subnet-12345678'] } });
+
+  /** The table has a cluster `one` with these settings. `declare` writes a spec to the operator's checkout. */
+  async function withRecord(settings: object) {
+    const aws = await openEmptyAccount();
+    await aws.account.createStack('skep-account', templateOf('account'), {});
+    await expect.poll(() => aws.account.table('skep').exists()).toBe(true);
+    await aws.putRecord('ops', anAwsSpec(settings));
+    const controller = { owner: 'ops', id: 'a', term: 1 };
+    const write = (name: string, content: object) =>
+      aws.account.table('skep').writeFile('ops', `status/${name}.json`, JSON.stringify(content));
+    await write('one', aStatus('one', { provider: 'aws', controller }));
+    await write('_controller', { ...controller, role: 'leading', beatAt: new Date(Date.now() + 60_000).toISOString() });
+    function declare(own: object, name = 'one'): void {
+      const { agent, image, region } = anAwsSpec({}).spec.aws ?? {};
+      const spec = {
+        provider: 'aws',
+        managers: { count: 1 },
+        aws: { region, image: { id: image?.id }, agent, ...own },
+      };
+      const document = { apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name }, spec };
+      mkdirSync(join(aws.dir, 'clusters'), { recursive: true });
+      writeFileSync(join(aws.dir, `clusters/${name}.yaml`), JSON.stringify(document));
+    }
+    const env = { SKEP_STATE: 'dynamodb://skep', SKEP_OWNER: 'ops' };
+    return { ...aws, declare, run: (line: string, more = {}) => aws.run(line, { env, ...more }) };
+  }
+
+  it.each([
+    ['accountId', {}, { accountId: '210987654321' }, /belongs to the account 210987654321/],
+    ['roleArn', role('111111111111'), role('222222222222'), /account 222222222222 .* account 111111111111/],
+    ["roleArn, in the controller's own account", {}, role('222222222222'), /account 222222222222 \(spec.aws.roleArn/],
+    ['VPC', vpc('vpc-11111111'), vpc('vpc-22222222'), /belongs to another cluster named one/],
+  ])('is refused by every command, by its %s', async (_, recorded, declared, refusal) => {
+    const aws = await withRecord(recorded);
+    aws.declare(recorded);
+    expect(await aws.run('status one')).toMatchObject({ code: 0 });
+    aws.declare(declared);
+    for (const line of ['status one', 'ls', 'pause one', 'wait one', 'events one', 'rm one --yes-i-know one'])
+      expect(await aws.run(line), line).toEqual({ code: 2, text: expect.stringMatching(refusal) });
+    // The status is now in the local directory, so only the commands that open the provider contact AWS.
+    const local = { env: { SKEP_OWNER: 'ops' } };
+    for (const line of ['logs one web', 'docker one -- ps', 'exec one web -- ls', 'doctor one'])
+      expect((await aws.run(line, local)).text, line).toMatch(refusal);
+    expect((await aws.run('status one', local)).text).not.toMatch(refusal);
+    expect((await aws.items()).filter((key) => key.includes('intents'))).toEqual([]);
+  });
+
+  it('does not hide the other clusters behind one mistyped account', async () => {
+    const aws = await withRecord({});
+    aws.declare({ accountId: '210987654321' }, 'another');
+    aws.declare({ accountId: await aws.account.id() });
+    expect((await aws.run('ls')).text).toMatch(/^one /m);
+    expect(await aws.run('pause another')).toMatchObject({ code: 2, text: expect.stringContaining('210987654321') });
+  });
+});
+
 it("a computer whose clock is two minutes fast still sees the controller's heartbeat", async () => {
   const aws = await openEmptyAccount();
   const options = { clock: { ...clock, now: () => clock.now() + 120_000 } };
@@ -223,6 +284,20 @@ describe('skep install repairs', () => {
     expect(await install(aws)).toMatchObject({ code: 0 });
   });
 
+  it('an edited file set once that is deleted, as the error advises', async () => {
+    const aws = await openEmptyAccount();
+    await create(aws);
+    const bucket = await bucketOf(aws);
+    aws.instances.areBooting = true;
+    await bucket.write('files/set.json', 'edited', (await fileSetObject(bucket).get())?.etag ?? null);
+    for (const { code, text } of [await aws.run('push --force'), await install(aws)])
+      expect([code, text]).toEqual([1, expect.stringContaining('delete that object')]);
+    await bucket.remove('files/set.json');
+    aws.instances.areBooting = false;
+    await runAdvice((await aws.run('push')).text, SKEP.install('prod'), () => install(aws));
+    expect(await aws.run('push')).toMatchObject({ code: 0 });
+  });
+
   it("the controller's deleted Auto Scaling group", async () => {
     const aws = await openEmptyAccount();
     await create(aws);
@@ -230,101 +305,5 @@ describe('skep install repairs', () => {
     await expect.poll(() => aws.account.groups([CONTROLLER])).toEqual([]);
     expect(await install(aws)).toEqual({ code: 0, text: expect.stringContaining('launch the controller') });
     expect((await aws.account.groups([CONTROLLER]))[0]?.instances).toHaveLength(1);
-  });
-});
-
-describe('skep rm without a controller', () => {
-  /** A cluster with a base stack and one protected instance, whose controller no longer runs. */
-  async function withNodes(owner = CONTROLLER, more = '') {
-    const aws = await openEmptyAccount();
-    await create(aws, more);
-    const { VpcId = '', SubnetIds = '' } = (await aws.outputs()) ?? {};
-    const tags = { 'skep:owner': owner, 'skep:cluster': 'prod' };
-    const names = {
-      ClusterName: 'prod',
-      TableName: 'skep',
-      Cidr: '172.20.0.0/16',
-      SubnetBits: '14',
-      DataPathPort: '4789',
-      EnableCloudWatchLogs: 'false',
-    };
-    await aws.account.createStack('skep-prod-Base', builtInTemplate(2, 'base'), { ...names, VpcId, SubnetIds }, tags);
-    const group = {
-      ...{
-        AutoScalingGroupName: 'skep-prod-Pool-managers',
-        MinSize: '1',
-        MaxSize: '1',
-        VPCZoneIdentifier: SubnetIds.split(','),
-      },
-      ...{ NewInstancesProtectedFromScaleIn: true, LaunchConfigurationName: { Ref: 'Launch' } },
-    };
-    const Resources = {
-      Launch: {
-        Type: 'AWS::AutoScaling::LaunchConfiguration',
-        Properties: { ImageId: 'ami-12345678', InstanceType: 't3.small' },
-      },
-      Group: { Type: 'AWS::AutoScaling::AutoScalingGroup', Properties: group },
-    };
-    const template = JSON.stringify({ Resources, Outputs: { MachineHash: { Value: 'v1' } } });
-    await aws.account.createStack('skep-prod-Pool-managers', template, {}, tags);
-    await expect.poll(async () => (await aws.account.stack('skep-prod-Pool-managers'))?.status).toBe('CREATE_COMPLETE');
-    aws.instances.areBooting = true;
-    await aws.account.deleteGroup(CONTROLLER);
-    await expect.poll(() => aws.account.groups([CONTROLLER])).toEqual([]);
-    await aws.account.table('skep').writeFile(CONTROLLER, 'status/_controller.json', null);
-    return aws;
-  }
-  async function deleteControllerStack(aws: Aws, becomes: string | undefined): Promise<void> {
-    const [bucket, stack] = [await bucketOf(aws), await aws.account.stack(CONTROLLER)];
-    if (becomes === undefined) for (const key of await bucket.keys()) await bucket.remove(key);
-    if (stack) await aws.account.deleteStack(stack);
-    await expect.poll(async () => (await aws.account.stack(CONTROLLER))?.status).toBe(becomes);
-  }
-  async function expectEmpty(aws: Aws): Promise<void> {
-    const left = [await aws.stackNames(), await aws.account.limits.runningInstances(), await aws.items()];
-    expect(left).toEqual([['skep-account'], [], []]);
-  }
-
-  it('deletes the nodes itself, also with an edited file set, and keeps the spec until they are gone', async () => {
-    const aws = await withNodes();
-    const bucket = await bucketOf(aws);
-    await bucket.write('files/set.json', 'edited', (await fileSetObject(bucket).get())?.etag ?? null);
-    aws.responses.set('DeleteAutoScalingGroup', (body) =>
-      body.includes('Pool') ? ec2Error('AccessDenied', 'no') : undefined,
-    );
-    expect([(await aws.run(RM)).code, existsSync(specFile(aws))]).toEqual([1, true]);
-    aws.responses.clear();
-    expect(await aws.run(RM)).toMatchObject({ code: 0 });
-    await expectEmpty(aws);
-  });
-
-  it("is what skep install advises once the controller's stack was deleted in the console", async () => {
-    const aws = await withNodes();
-    await deleteControllerStack(aws, undefined);
-    const { text } = await install(aws);
-    expect(await aws.run('rm prod')).toMatchObject({ code: 1, text: expect.stringContaining('You did not type prod') });
-    expect(await runAdvice(text, SKEP.rm('prod'), (line) => aws.run(line, { ask: async () => 'prod' }))).toMatchObject({
-      code: 0,
-    });
-    await expectEmpty(aws);
-  });
-
-  it('deletes nothing under Retain, even without the spec', async () => {
-    const aws = await withNodes(CONTROLLER, '--set spec.deletionPolicy=Retain');
-    await deleteControllerStack(aws, undefined);
-    const [cwd, failpoint] = [join(aws.dir, 'elsewhere'), vi.fn()];
-    mkdirSync(cwd);
-    const { code, text } = await aws.run(`${RM} --region eu-west-3`, { cwd, failpoint });
-    expect([code, text, failpoint.mock.calls]).toEqual([1, expect.stringContaining('is Retain'), []]);
-  });
-
-  it("fails, and deletes nothing, if the nodes' stacks belong to another controller", async () => {
-    const [aws, failpoint] = [await withNodes('ops'), vi.fn()];
-    const { code, text } = await aws.run(RM, { failpoint });
-    expect([code, text, failpoint.mock.calls]).toEqual([
-      1,
-      expect.stringContaining('belongs to the controller ops'),
-      [],
-    ]);
   });
 });

@@ -18,7 +18,7 @@ import { removeFolder } from '../support/remove-folder.ts';
 const STACK = 'skep-prod-Controller';
 
 /** The region is strict, and its instances run nothing. The test starts the built controller for each instance of its group, as boot.sh does. */
-it("the controller on its instance creates the cluster's stacks, survives an upgrade, and deletes them for skep rm", async () => {
+it("the controller on its instance creates the cluster's stacks, survives an upgrade and the deletion of its stack, and deletes them for skep rm", async () => {
   const region = await startRegion({ ...namesOnly(), strict: { operationMs: 1_000, deregistrationMs: 0 } });
   const directory = mkdtempSync(join(tmpdir(), 'skep-instance-'));
   const env = { AWS_ENDPOINT_URL: region.url, AWS_REGION: 'eu-west-3', AWS_EC2_METADATA_DISABLED: 'true' };
@@ -99,6 +99,12 @@ it("the controller on its instance creates the cluster's stacks, survives an upg
   await skep('install', 'prod', ...release('0.7.1'));
   expect([controllers.size, await managers()]).toEqual([2, before]);
 
+  const stack = await account.stack(STACK);
+  if (stack) await account.deleteStack(stack);
+  await expect.poll(async () => (await account.stack(STACK))?.status, { timeout: 60_000 }).toBe('DELETE_FAILED');
+  await skep('install', 'prod', ...release('0.7.1'));
+  expect([controllers.size, await managers(), await readSet()]).toEqual([3, before, pushed]);
+
   await skep('rm', 'prod', '--delete-account-stack');
   expect([await account.stacks(), await account.table('skep').exists()]).toEqual([new Map(), false]);
-}, 300_000);
+}, 600_000);

@@ -2,28 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import type { Failpoint } from '../../src/base/failpoint.ts';
 import { fileSetObject } from '../../src/install/aws/bucket-files.ts';
 import { templateOf } from '../../src/install/aws/stacks.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import type { AwsAccount } from '../../src/providers/aws-account.ts';
-import { clock, openEmptyAccount } from '../install/aws/empty-account.ts';
+import { clock, openEmptyAccount, wasKilled } from '../install/aws/empty-account.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
 const BOTH = ['skep-account', 'skep-prod-Controller'];
-
-/**
- * Stops a command at the nth failpoint, of which each write to AWS has one before it and one after it. No later write
- * succeeds. Returns false if the command has fewer failpoints.
- */
-async function wasKilled(n: number, run: (options: { failpoint: Failpoint }) => Promise<unknown>): Promise<boolean> {
-  let hits = 0;
-  function failpoint(): void {
-    if (++hits >= n) throw new RangeError('killed');
-  }
-  await run({ failpoint }).catch((error) => (hits >= n ? null : Promise.reject(error)));
-  return hits >= n;
-}
 
 /** Auto Scaling reports this reason for every launch of the groups whose names match. */
 const refusing = (groups: RegExp, message: string) => ({
@@ -192,6 +178,16 @@ describe('skep create --provider aws', () => {
     expect(text).toMatch(/Free plan.*AWS is billing 1 instance of prod/s);
     await runAdvice(text, SKEP.rm('prod'), (line) => aws.run(line, { ask: async () => 'prod' }));
     expect(await aws.stackNames()).toEqual(['skep-account']);
+  });
+
+  it('advises a push for another instance type, which the controller then gets', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create('prod', '--instance-type m7i.large');
+    const { text } = await aws.create('prod', '--instance-type t3.small');
+    const file = join(aws.dir, 'clusters/prod.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replaceAll('m7i.large', 't3.small'));
+    expect(await runAdvice(text, SKEP.push('prod'), aws.run)).toMatchObject({ code: 0 });
+    await expect.poll(async () => (await aws.account.table('skep').record('prod'))?.text).toContain('t3.small');
   });
 
   it('upgrades an older account stack with its parameters, and leaves a newer one alone', async () => {

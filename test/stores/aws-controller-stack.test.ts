@@ -18,6 +18,7 @@ const PARAMETERS = {
 /** MiniStack knows neither key pairs nor EC2 Instance Connect Endpoints, and boots no instance that could send a signal. */
 function supportedTemplate(): string {
   const text = templateText('controller')
+    .replace(', KeyPair, InstanceConnectEndpoint]', ']')
     .replaceAll('!GetAtt KeyPair.KeyPairId', '!Ref KeyPair')
     .replaceAll('KeyPair.KeyPairId', 'KeyPair');
   const { Parameters, Resources, ...rest } = parseTemplate(text);

@@ -43,11 +43,15 @@ export function removeCluster(
     const where = `${await launcher.account.describe()}, region ${region}`;
     if (removal.hasStack && flags.yesIKnow === undefined) await confirm(removal, where, cluster, context);
     const advice = `To continue the deletion: ${SKEP.rm(cluster)}`;
-    await withBillingNote(launcher, advice, context, () => remove(removal, flags.timeout, launcher));
+    const retained = await withBillingNote(launcher, advice, context, () => remove(removal, flags.timeout, launcher));
+    const others =
+      retained.length === 0
+        ? ', network and bucket'
+        : `. The deletion of its stack retained these resources, which you must delete yourself: ${retained.join(', ')}`;
     print(
       context,
       removal.hasStack
-        ? `${cluster} is deleted, with its controller, network and bucket. Backups of its services were not changed.`
+        ? `${cluster} is deleted, with its controller${others}. Backups of its services were not changed.`
         : `There is no stack ${controllerStack(cluster)} in ${where}. If you expected one, check the region and the credentials: a cluster elsewhere is still billed.`,
     );
     await offerAccountStack(removal.table, flags, launcher, context);
@@ -56,8 +60,14 @@ export function removeCluster(
   });
 }
 
-async function confirm({ status }: Removal, where: string, cluster: string, context: CliContext): Promise<void> {
+async function confirm(
+  { status, isAbandoned }: Removal,
+  where: string,
+  cluster: string,
+  context: CliContext,
+): Promise<void> {
   const effects = [
+    ...(isAbandoned ? [`${cluster} is paused, and no controller is running that could resume it.`] : []),
     ...(status && status.status.nodes.length > 0 ? [describeDeletionImpact(status)] : []),
     `In ${where}, skep deletes the nodes of ${cluster} with their disks, and then the stack ${controllerStack(cluster)}: the controller, the VPC, the SSH key, and the bucket with the pushed files. This cannot be undone.`,
   ];

@@ -61,6 +61,12 @@ export async function createCluster(
     context,
     `${printable(displayPath.startsWith('..') ? path : displayPath)} declares ${options.name}: ${provider}, ${nodes} nodes.`,
   );
+  // This computer's credentials may be for another account than the controller's, so they are not asked.
+  if (spec.spec.aws && !spec.spec.aws.accountId && !spec.spec.aws.roleArn)
+    printStderr(
+      context,
+      'The spec names no account. Set spec.aws.accountId, so that skep refuses the credentials of any other.',
+    );
   if (traitsOf(spec).usesLocalEngine) await warnWithoutEngine(paths, context);
   return syncReady(spec, flags, paths, context);
 }

@@ -25,7 +25,7 @@ export async function assertSameAccount({ metadata, spec }: ClusterSpec, account
 export async function assertSameVpc({ metadata, spec }: ClusterSpec, vpc: string, account: AwsAccount): Promise<void> {
   if (spec.aws?.network.vpcId === vpc) return;
   throw badInput(
-    `This spec belongs to another cluster named ${metadata.name}: the one in ${await account.describe()} has the VPC ${vpc}. Nothing was done. Check your credentials.`,
+    `This spec belongs to another cluster named ${metadata.name}: the one in ${await account.describe()} has the VPC ${vpc}. Nothing was done. Check your credentials, and spec.aws.network.vpcId, which cannot change.`,
   );
 }
 
@@ -36,9 +36,6 @@ export async function assertSameVpc({ metadata, spec }: ClusterSpec, vpc: string
 export async function assertOwnCluster(spec: ClusterSpec, account: AwsAccount): Promise<void> {
   await assertSameAccount(spec, account);
   const cluster = spec.metadata.name;
-  const unknown = (error: unknown): undefined => {
-    if (!(error instanceof CliError)) throw error;
-  };
   const fromStack = async () => (await resourcesOf(await findControllerStack({ account, cluster }), account)).VpcId;
   async function fromRecord() {
     const record = await account.table(tableOf(spec).table).record(cluster);
@@ -46,6 +43,41 @@ export async function assertOwnCluster(spec: ClusterSpec, account: AwsAccount): 
   }
   const vpc = (await fromStack().catch(unknown)) ?? (await fromRecord().catch(unknown));
   if (vpc) await assertSameVpc(spec, vpc, account);
+}
+
+const unknown = (error: unknown): undefined => {
+  if (!(error instanceof CliError)) throw error;
+};
+
+/** Undefined if the spec leaves the account to the controller's credentials. */
+const declaredAccountOf = ({ spec: { aws } }: ClusterSpec): string | undefined =>
+  aws?.accountId ?? aws?.roleArn?.split(':')[4];
+
+/** Whether a spec has anything by which its cluster differs from a namesake. */
+export const isIdentifiable = (spec: ClusterSpec): boolean =>
+  Boolean(declaredAccountOf(spec) ?? spec.spec.aws?.network.vpcId);
+
+/**
+ * Both checks, for a cluster of a controller that its operator runs. With `roleArn`, the credentials are for the
+ * controller's account, which the spec does not name. The record in that account's table then tells which cluster a command
+ * would reach.
+ * @returns false if there was nothing to compare the spec with
+ */
+export async function confirmRecordedCluster(spec: ClusterSpec, table: string, account: AwsAccount): Promise<boolean> {
+  const { name } = spec.metadata;
+  if (spec.spec.aws?.accountId && !spec.spec.aws.roleArn) return assertSameAccount(spec, account).then(() => true);
+  const record = await account.table(table).record(name).catch(unknown);
+  if (!record) return false;
+  const deployed = deployedSpecOf(record);
+  const declared = declaredAccountOf(spec);
+  const actual = declared && (declaredAccountOf(deployed) ?? (await account.id().catch(unknown)));
+  if (actual && actual !== declared)
+    throw badInput(
+      `${name} belongs to the account ${declared} (spec.aws.roleArn), but your credentials lead to a cluster of that name in the account ${actual}. Nothing was done. Use the credentials of the controller's account, and check roleArn, whose account cannot change.`,
+    );
+  const vpc = spec.spec.aws?.network.vpcId && deployed.spec.aws?.network.vpcId;
+  if (vpc) await assertSameVpc(spec, vpc, account);
+  return Boolean(actual || vpc);
 }
 
 /** The spec that the controller applied last. */

@@ -19,6 +19,7 @@ import { bucketDestination } from './bucket-files.ts';
 import { completeDraft } from './launch-spec.ts';
 import { type Launcher, missingStackError, outputsOf } from './launcher.ts';
 import { type LaunchPlan, locate } from './plan-launch.ts';
+import { completeImport, importRemains, isOnlyImported } from './rebuild-stack.ts';
 import { uploadRelease } from './releases.ts';
 import { ensureAccountStack, ensureStack, requireOutputs, settle, templateOf } from './stacks.ts';
 import { awaitLeader, startController, watchLaunch } from './start-controller.ts';
@@ -49,13 +50,15 @@ export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Laun
     Zones,
   };
   const name = controllerStack(cluster);
+  if (plan.remains) await importRemains(plan.remains, parameters, launcher);
   const found = await ensureStack(
     name,
     { template: templateOf('controller'), parameters: async () => parameters, tags },
     launcher,
   );
-  const stack = found.outputs ? found : await settle(name, launcher, watchLaunch(launcher));
-  if (stack === null) throw await missingStackError(launcher);
+  const settled = found.outputs ? found : await settle(name, launcher, watchLaunch(launcher));
+  if (settled === null) throw await missingStackError(launcher);
+  const stack = isOnlyImported(settled) ? await completeImport(settled, launcher) : settled;
   requireOutputs(stack);
   const outputs = outputsOf(stack);
   if (outputs === null) throw new CliError(`The stack ${name} was not created by skep.`);

@@ -48,7 +48,7 @@ export async function missingStackError(launcher: Launcher): Promise<CliError> {
   const name = controllerStack(cluster);
   if (clusterStacksIn(await account.stacks(), cluster).some((stack) => isOwnStack(stack, cluster)))
     return new CliError(
-      `The stack ${name} was deleted, or its deletion has started, and CloudFormation cannot undo that. The nodes of ${cluster} still run, and are billed, but nothing manages them. Create another cluster and restore the backups there. Then delete this one: ${SKEP.rm(cluster)}`,
+      `The stack ${name} was deleted, or its deletion has started. The nodes of ${cluster} still run, and are billed, but nothing manages them. To give them a new controller: ${SKEP.install(cluster)}. To delete them: ${SKEP.rm(cluster)}`,
     );
   return new CliError(
     `The stack ${name} does not exist in ${await account.describe()}, region ${account.region}. Check spec.aws.region, and that you use the credentials of the cluster's account. If the cluster was deleted, remove its spec.`,

@@ -17,7 +17,7 @@ import { bucketDestination } from './bucket-files.ts';
 import { checkAccount } from './check-account.ts';
 import { readControllerState } from './controller-state.ts';
 import { assertKnownSizes, describeEstimate, describeInstances, nodesOf } from './estimate.ts';
-import { assertSameVpc } from './identity.ts';
+import { assertSameVpc, deployedSpecOf } from './identity.ts';
 import { type AwsDraft, DEFAULT_TABLE, type Platform, platformOf, previewDraft } from './launch-spec.ts';
 import {
   clusterStacksIn,
@@ -27,6 +27,7 @@ import {
   POLL_MS,
   resourcesOf,
 } from './launcher.ts';
+import { describeRebuild, findRemains, isLost, type Remains } from './rebuild-stack.ts';
 import { releaseKey } from './releases.ts';
 import { ACCOUNT_STACK, ACCOUNT_VERSION, accountVersionOf, isCreated, settle } from './stacks.ts';
 
@@ -59,6 +60,8 @@ export interface LaunchPlan {
   readonly tags: Readonly<Record<string, string>>;
   /** The controller's stack exists, but its Auto Scaling group must be created again. */
   readonly lacksGroup: boolean;
+  /** Set if the controller's stack was deleted under the running cluster, and must be rebuilt. */
+  readonly remains: Remains | null;
   /** Null if the controller has its files, and no flag changes them. */
   readonly files: PlannedFiles | null;
   readonly isFirstPush: boolean;
@@ -73,10 +76,18 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     'document' in request.spec ? request.spec : locate(request.spec, previewDraft(request.spec, account.region));
   const spec = located.document.spec as ClusterSpec;
   const platform = platformOf(spec);
-  const [shared, own] = [await settle(ACCOUNT_STACK, launcher), await findControllerStack(launcher)];
+  const [shared, found] = [await settle(ACCOUNT_STACK, launcher), await findControllerStack(launcher)];
   const table = shared?.parameters.TableName ?? (env.SKEP_TABLE || DEFAULT_TABLE);
-  const { Bucket, VpcId } = await resourcesOf(own, account);
   const record = (await account.table(table).exists()) ? await account.table(table).record(cluster) : null;
+  // `skep rm` deletes the record before the stack, so this is not an interrupted deletion.
+  const isOrphaned = 'document' in request.spec && record?.owner === controllerStack(cluster) && isLost(found);
+  const recordedVpc = isOrphaned && deployedSpecOf(record).spec.aws?.network.vpcId;
+  if (recordedVpc) await assertSameVpc(spec, recordedVpc, account);
+  const remains = recordedVpc ? await findRemains(recordedVpc, launcher) : null;
+  const own = remains ? null : found;
+  const { Bucket, VpcId } = remains
+    ? { Bucket: remains.resources.Bucket, VpcId: remains.resources.Vpc }
+    : await resourcesOf(own, account);
   if (own?.status.startsWith('DELETE'))
     throw record
       ? await missingStackError(launcher)
@@ -107,7 +118,8 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
   const isInstalled = installed !== null && /^UPDATE_(ROLLBACK_)?COMPLETE/.test(own?.status ?? '');
   if (!isInstalled) assertKnownSizes(nodesOf(spec));
   const version = isInstalled && !request.upgrades ? null : await findVersion(request, platform, launcher);
-  if (version) assertCompatible(version.release, installed, record?.text ?? null, spec);
+  const lastRelease = installed ?? (remains?.stack.parameters.Release || null);
+  if (version) assertCompatible(version.release, lastRelease, record?.text ?? null, spec);
   const controller = { count: 1, type: platform.controllerType, diskGiB: CONTROLLER_DISK_GIB };
   const isNew = installed === null && record === null;
   const chosen = (isCreated(own) && own.parameters.Zones && [...new Set(own.parameters.Zones.split(','))]) || null;
@@ -117,7 +129,9 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
   const lacksRelease = !isNew && version && bucket && (await bucket.sha256Of(releaseKey(version.release.id))) === null;
   const steps = [
     ...accountSteps(shared, table),
+    ...(remains ? describeRebuild(remains) : []),
     !isCreated(own) &&
+      !remains &&
       `create the stack ${controllerStack(cluster)}: a VPC${zones ? ` in ${zones.join(', ')}` : ''}, a private bucket and an SSH key`,
     !('document' in request.spec) && `write the spec to ${located.file.shown}`,
     record && !current && LOST_FILES_STEP,
@@ -147,6 +161,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     zones,
     tags,
     lacksGroup,
+    remains,
     files,
     isFirstPush: pushed === null,
   };

@@ -26,6 +26,7 @@ import {
   POLL_MS,
   resourcesOf,
 } from './launcher.ts';
+import { isOnlyImported, retainedResources } from './rebuild-stack.ts';
 import { deleteNodesDirectly, ownNodeStacks } from './remove-nodes.ts';
 import { ACCOUNT_STACK, deleteStack, isCreated, settle } from './stacks.ts';
 import { rememberRegion } from './unfinished.ts';
@@ -37,6 +38,8 @@ export interface Removal {
   readonly table: string;
   /** The last status, for the prompt. */
   readonly status: StatusFile | null;
+  /** The cluster is paused, and has no controller that could resume or delete it. */
+  readonly isAbandoned: boolean;
 }
 
 const isSkepObject = (key: string): boolean => key === FILE_SET_KEY || /^releases\/[^/]+\.tgz$/.test(key);
@@ -66,18 +69,28 @@ export async function planRemoval(located: LocatedSpec | null, launcher: Launche
   if ([local, deployed].some((spec) => spec?.spec.deletionPolicy === 'Retain')) {
     const remedy = isCreated(stack)
       ? `To allow the deletion, deploy this change first: ${SKEP.update(cluster, 'spec.deletionPolicy', 'Confirm')}`
-      : 'No controller can change that any more: see "Delete the cluster" in docs/guides/aws.md.';
+      : `Only a controller can change that. Run ${SKEP.install(cluster)}, or see "Delete the cluster" in docs/guides/aws.md.`;
     throw new CliError(`The deletionPolicy of ${cluster} is Retain, so nothing was deleted. ${remedy}`);
   }
   if (Bucket) await ownObjectsIn(Bucket, launcher);
-  const { status = null, leader = null } =
-    hasTable && hasStack ? await readControllerState(table, cluster, account.now) : {};
-  // Without its stack, the controller can never resume the cluster.
-  if (status?.status.phase === 'Paused' && isCreated(stack))
-    throw new CliError(
-      `${cluster} is paused, so its controller would not delete it: ${status.status.because}${leader ? '' : `\nNo controller is running to resume it. To repair the controller, run: ${SKEP.install(cluster)}`}`,
-    );
-  return { located, hasStack, table: name, status };
+  const { status = null } = hasTable && hasStack ? await readControllerState(table, cluster, account.now) : {};
+  const isPaused = status?.status.phase === 'Paused';
+  if (isPaused && (await hasController(table, launcher)))
+    throw new CliError(`${cluster} is paused, so its controller would not delete it: ${status.status.because}`);
+  return { located, hasStack, table: name, status, isAbandoned: isPaused };
+}
+
+const hasControllerInstance = async ({ account, cluster }: Launcher): Promise<boolean> =>
+  (await account.groups([controllerStack(cluster)])).some(({ instances }) => instances.length > 0);
+
+/** Whether a controller responds. Waits for one whose instance exists, so that its restart does not lift a pause. */
+async function hasController(table: AwsTable, launcher: Launcher): Promise<boolean> {
+  const { account, cluster, clock, signal, report } = launcher;
+  for (const deadline = clock.monotonic() + CONTROLLER_PATIENCE_MS; ; await clock.sleep(POLL_MS, signal)) {
+    if ((await readControllerState(table, cluster, account.now)).leader) return true;
+    if (clock.monotonic() >= deadline || !(await hasControllerInstance(launcher))) return false;
+    report('waiting for the controller');
+  }
 }
 
 /** Rejects if the bucket also has objects that skep did not create, such as a backup repository. */
@@ -90,12 +103,15 @@ async function ownObjectsIn(Bucket: string, { account }: Launcher): Promise<read
   );
 }
 
-/** Deletes the cluster, and then its controller. Every step is safe to repeat. */
+/**
+ * Deletes the cluster, and then its controller. Every step is safe to repeat.
+ * @returns the IDs of resources that remain, because the controller's stack was deleted while retaining them
+ */
 export async function remove(
-  { located, table, hasStack }: Removal,
+  { located, table, hasStack, isAbandoned }: Removal,
   timeoutMs: number,
   launcher: Launcher,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { account, cluster, paths, report } = launcher;
   const name = controllerStack(cluster);
   await rememberRegion(cluster, account.region, paths);
@@ -103,7 +119,7 @@ export async function remove(
   if (stack !== null && !hasStack) throw new CliError(`The stack ${name} appeared meanwhile, so nothing was deleted.`);
   const { Bucket } = await resourcesOf(stack, account);
   const deadline = launcher.clock.monotonic() + timeoutMs;
-  const mayHaveController = isCreated(stack) && Bucket !== undefined;
+  const mayHaveController = !isAbandoned && isCreated(stack) && Bucket !== undefined;
   const isDeleted =
     mayHaveController && (await askController(account.bucket(Bucket), account.table(table), deadline, launcher));
   if (hasStack && !isDeleted) await deleteNodesDirectly(account.table(table), deadline, launcher);
@@ -116,6 +132,7 @@ export async function remove(
   if (Bucket) for (const key of await ownObjectsIn(Bucket, launcher)) await account.bucket(Bucket).remove(key);
   await deleteStack(name, launcher);
   if (await account.table(table).exists()) await account.table(table).forget(name, cluster);
+  return hasStack && (stack === null || isOnlyImported(stack)) ? retainedResources(launcher) : [];
 }
 
 /** A controller that restarts, or whose instance is being replaced, usually reports again within this time. */
@@ -142,9 +159,7 @@ async function askController(
     if (emptyPolls === 2) return true;
     if (leader !== null) respondedAt = clock.monotonic();
     else if (emptyPolls === 0) {
-      const hasInstance = (await account.groups([controllerStack(cluster)])).some(
-        ({ instances }) => instances.length > 0,
-      );
+      const hasInstance = await hasControllerInstance(launcher);
       if (!hasInstance || clock.monotonic() >= Math.min(deadline, respondedAt + CONTROLLER_PATIENCE_MS)) return false;
     }
     // A confirmation that arrives while the controller still has the spec would be dropped.

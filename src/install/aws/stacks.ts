@@ -37,7 +37,9 @@ export async function settle(
     const stack = await account.stack(name);
     if (stack !== null && isBusy(stack)) {
       staleReads = 0;
-      report(`${name}  ${stack.status}`);
+      // Only the controller's stack has this parameter. Its updates last until the new instance has signaled.
+      const isBooting = stack.status === 'UPDATE_IN_PROGRESS' && Boolean(stack.parameters.Release);
+      report(`${name}  ${stack.status}${isBooting ? "  the controller's instance is booting" : ''}`);
       await watch?.(stack);
     } else if (!(isStale?.(stack) || lacksOutputs(stack)) || ++staleReads > MAX_STALE_READS) return stack;
   }
@@ -104,12 +106,16 @@ export async function deleteStack(name: string, launcher: Launcher): Promise<voi
   if (stack !== null) await deleteSettled(stack, launcher);
 }
 
-async function deleteSettled(stack: AwsStack, launcher: Launcher): Promise<void> {
-  const { name } = stack;
-  await launcher.account.deleteStack(stack);
+/**
+ * Deletes exactly this stack, on which no operation is in progress. Another command may meanwhile create one with its name.
+ * @param retained the logical IDs of resources that outlive a stack whose deletion has failed
+ */
+export async function deleteSettled(stack: AwsStack, launcher: Launcher, retained?: readonly string[]): Promise<void> {
+  const { name, id } = stack;
+  await launcher.account.deleteStack(stack, retained);
   const isStale = (now: AwsStack | null): boolean =>
-    now !== null && (now.status !== 'DELETE_FAILED' || isUnchanged(stack, now));
-  if (await settle(name, launcher, { isStale })) throw await stackError(name, 'deleted', launcher);
+    now?.id === id && (now.status !== 'DELETE_FAILED' || isUnchanged(stack, now));
+  if ((await settle(name, launcher, { isStale }))?.id === id) throw await stackError(name, 'deleted', launcher);
 }
 
 /** The outputs of a stack on which no operation is in progress. */

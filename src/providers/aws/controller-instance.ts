@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers';
 import { describeError } from '../../base/events.ts';
 import { fail, ok } from '../../base/result.ts';
 import { controllerStack, INSTANCE_USER } from '../../model/aws-controller.ts';
+import { SKEP } from '../../model/commands.ts';
 import { type AsyncResult, describeProblem } from '../../model/problem.ts';
 import type { ControllerInstance } from '../provider.ts';
 import type { ClusterDocument } from '../refs.ts';
@@ -44,7 +45,9 @@ export function controllerInstanceOf(
       const serving = group?.instances.filter(({ isInService, isHealthy }) => isInService && isHealthy) ?? [];
       // During an upgrade, the older instance leads until it is terminated.
       const [oldest] = serving.toSorted((a, b) => Number(a.version) - Number(b.version));
-      const detail = group ? 'its Auto Scaling group has no healthy instance' : `the group ${name} does not exist`;
+      const detail = group
+        ? 'its Auto Scaling group has no healthy instance'
+        : `the group ${name} does not exist. To create it again: ${SKEP.install(document.spec.metadata.name)}`;
       return oldest ? ok(oldest.id) : fail({ kind: 'unreachable', what: "the controller's instance", detail });
     },
     run: (id, script, limitMs, signal) =>

@@ -9,13 +9,14 @@ import { type Failpoint, noFailpoint } from '../../../src/base/failpoint.ts';
 import { systemRandom } from '../../../src/base/random.ts';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
-import { fileSetObject } from '../../../src/install/aws/bucket-files.ts';
+import { fileSetObject, UnreadableFileSet } from '../../../src/install/aws/bucket-files.ts';
 import { INSTANCE_FILES } from '../../../src/install/aws/controller-state.ts';
 import { outputsOf, POLL_MS, resourcesOf } from '../../../src/install/aws/launcher.ts';
 import type { Strictness } from '../../../src/local-aws/strict.ts';
 import { openTableState } from '../../../src/main/table-state.ts';
 import { controllerStack } from '../../../src/model/aws-controller.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
+import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import { filesOf } from '../../../src/model/installed/file-set.ts';
 import { openAwsAccount } from '../../../src/providers/aws/launcher/open-account.ts';
 import type { AwsAccount } from '../../../src/providers/aws-account.ts';
@@ -30,7 +31,7 @@ export const clock: Clock = {
   sleep: (ms, signal) => systemClock.sleep(ms === POLL_MS ? 25 : ms, signal),
 };
 
-interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock'>> {
+interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock' | 'env'>> {
   readonly failpoint?: Failpoint;
   /** Replaces calls of the account. */
   readonly patch?: (account: AwsAccount) => Partial<AwsAccount>;
@@ -107,6 +108,15 @@ export async function openEmptyAccount(strict?: Strictness) {
     run,
     create: (name = 'prod', more = '', options: RunOptions = {}) =>
       run(`create ${name} --provider aws --archive ${release()} --yes-i-know ${name}${more && ` ${more}`}`, options),
+    putRecord(owner: string, spec: ClusterSpec) {
+      const Item = {
+        pk: { S: 'record' },
+        sk: { S: spec.metadata.name },
+        owner: { S: owner },
+        body: { S: JSON.stringify({ spec }) },
+      };
+      return dynamodb.send(new PutItemCommand({ TableName: 'skep', Item }));
+    },
     stackNames: async () => [...(await account.stacks()).keys()].sort(),
     outputs: async (name = 'prod') => outputsOf(await account.stack(controllerStack(name))),
     /** The keys of all items in the table. */
@@ -115,6 +125,22 @@ export async function openEmptyAccount(strict?: Strictness) {
         ({ pk, sk }) => `${pk?.S} ${sk?.S}`,
       ),
   };
+}
+
+/**
+ * Stops a command at the nth failpoint, of which each write to AWS has one before it and one after it. No later write
+ * succeeds. Returns false if the command has fewer failpoints.
+ */
+export async function wasKilled(
+  n: number,
+  run: (options: { failpoint: Failpoint }) => Promise<unknown>,
+): Promise<boolean> {
+  let hits = 0;
+  function failpoint(): void {
+    if (++hits >= n) throw new RangeError('killed');
+  }
+  await run({ failpoint }).catch((error) => (hits >= n ? null : Promise.reject(error)));
+  return hits >= n;
 }
 
 /**
@@ -139,7 +165,8 @@ async function playControllers(
       return stack && account.cancelUpdate(stack);
     }
     if (status.endsWith('IN_PROGRESS')) for (const id of instances) await account.signalSuccess(owner, id);
-    const set = (await fileSetObject(account.bucket(bucket)).get())?.set;
+    const unreadable = (error: unknown) => (error instanceof UnreadableFileSet ? null : Promise.reject(error));
+    const set = (await fileSetObject(account.bucket(bucket)).get().catch(unreadable))?.set;
     if (!set) return;
     const spec = parseFile('', decodeFile(filesOf(set)[`project/${cluster}.yaml`])).documents[0]?.spec;
     const Key = { pk: { S: 'record' }, sk: { S: cluster } };

@@ -63,7 +63,7 @@ export async function readStack(
   return stack.status === 'DELETE_COMPLETE' ? null : stack;
 }
 
-function stackOf(stack: SdkStack): Stack {
+export function stackOf(stack: SdkStack): Stack {
   const pairs = (list: readonly (readonly [string | undefined, string | undefined])[]) =>
     Object.fromEntries(list.flatMap(([key, value]) => (key === undefined ? [] : [[key, value ?? '']])));
   const { StackName: name, StackId: id, StackStatus: status } = stack;

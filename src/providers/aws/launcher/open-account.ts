@@ -27,6 +27,7 @@ import { listStacks, readStack } from '../cloudformation/stacks.ts';
 import { suppressNodeVersionWarning } from '../node-support.ts';
 import { createServerClock } from '../server-clock.ts';
 import { openBucket } from './bucket.ts';
+import { openImports } from './imports.ts';
 import { openLimits } from './limits.ts';
 import { createSession, on, type SessionOptions } from './session.ts';
 import { createSignedCalls, textAt } from './signed-call.ts';
@@ -85,6 +86,7 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
     stacks,
     id,
     now,
+    ...openImports(cloudformation, session),
     async describe() {
       const accountId = await id();
       return accountId
@@ -136,14 +138,15 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
           .send(new CancelUpdateStackCommand({ StackName: id }), options)
           .catch(on(['ValidationError'], null));
       }),
-    async deleteStack({ id: StackName, name, isProtected }) {
+    async deleteStack({ id: StackName, name, isProtected }, retained) {
       const action = `delete the stack ${name}`;
       const unprotect = new UpdateTerminationProtectionCommand({ StackName, EnableTerminationProtection: false });
       // A list of stacks does not always say whether they are protected.
       await write(action, (options) =>
         cloudformation.send(unprotect, options).catch(on(isProtected ? [] : ['ValidationError'], null)),
       );
-      await write(action, (options) => cloudformation.send(new DeleteStackCommand({ StackName }), options));
+      const input = { StackName, ...(retained && { RetainResources: [...retained] }) };
+      await write(action, (options) => cloudformation.send(new DeleteStackCommand(input), options));
     },
     failureOf: ({ id, name }) =>
       read(`read the events of the stack ${name}`, async () => {
