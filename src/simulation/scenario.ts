@@ -223,6 +223,8 @@ export type ScenarioEvent = { readonly cluster: number } & (
   | { readonly kind: 'fault'; readonly fault: CallFault }
   /** The cloud provider has a fault for `ms`. */
   | { readonly kind: 'cloud'; readonly how: CloudFault; readonly roll: number; readonly ms: number }
+  /** AWS has a fault for `ms`. */
+  | { readonly kind: 'aws'; readonly how: AwsFault; readonly roll: number; readonly ms: number }
   /** An operator at the AWS console puts an instance in Standby or detaches it for `ms`, or changes a group's capacity. */
   | {
       readonly kind: 'console';
@@ -232,6 +234,11 @@ export type ScenarioEvent = { readonly cluster: number } & (
       readonly ms: number;
     }
 );
+
+/** AWS omits one of these from its reads, returns stale or throttled reads, or fails the updates of stacks. */
+export type AwsFault =
+  | ('stack' | 'tags' | 'parameters' | 'protection' | 'outputs' | 'group' | 'instances')
+  | ('stale' | 'throttled' | 'failed-update');
 
 /**
  * Cloud provider faults. Listing: denied, no response, empty, wrong account, one machine missing, or stale. Creation:

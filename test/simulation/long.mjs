@@ -3,7 +3,7 @@
 // Usage: node test/simulation/long.mjs [--hosts | --cloud | --aws | --operator | --stacks | --data | --rollbacks | --edits | --routine | --replicas | --copies] [--seeds 2000] [--from 1] [--processes N] [--seed N] [--plant NAME,… or all [--record]]
 // --hosts: schedules of clusters on servers that people have. They have seeds of their own.
 // --cloud: schedules of clusters on machines that a program makes, whose cloud has faults.
-// --aws: schedules of clusters in Auto Scaling groups, with an operator at the AWS console.
+// --aws: schedules of clusters in Auto Scaling groups, with an operator at the AWS console, and reads that omit or delay fields.
 // --stacks: schedules of clusters with compose stacks, and pools that grow for them.
 // --data: schedules of services with data, which move.
 // --edits: schedules in which people edit the Compose files of services with data, and an oracle follows the data.

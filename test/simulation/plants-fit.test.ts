@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { INVARIANTS } from '../../src/simulation/invariants/all.ts';
+import { AWS_INVARIANTS } from './search/aws/violations.ts';
 import { COPY_INVARIANTS } from './search/copies/checker.ts';
 import { EDIT_INVARIANTS } from './search/edits/oracle.ts';
 import { ROLLBACK_INVARIANTS } from './search/rollbacks/invariants.ts';
@@ -15,8 +16,7 @@ describe('planted bugs', () => {
   it.each(PLANTS)('$name: its expression occurs exactly once in the source', ({ file, from, to, breaks }) => {
     expect(timesIn(file, from), `${from} in src/${file}.ts: change plants.json with it`).toBe(1);
     expect(to).not.toBe(from);
-    expect(Object.keys({ ...INVARIANTS, ...COPY_INVARIANTS, ...EDIT_INVARIANTS, ...ROLLBACK_INVARIANTS })).toEqual(
-      expect.arrayContaining([...breaks]),
-    );
+    const known = { ...INVARIANTS, ...AWS_INVARIANTS, ...COPY_INVARIANTS, ...EDIT_INVARIANTS, ...ROLLBACK_INVARIANTS };
+    expect(Object.keys(known)).toEqual(expect.arrayContaining([...breaks]));
   });
 });

@@ -22,11 +22,16 @@ export async function performAtConsole(
   const chosen = serving[Math.floor(roll * serving.length)];
   if (!chosen) return { what: `${cluster} has no instance to choose in the console` };
   const { name, id } = chosen;
+  const terminate = () =>
+    worlds.change(cluster, null, new AbortController().signal, ({ world }) => {
+      if (world) world.machines = world.machines.filter((machine) => machine.id !== id);
+    });
   /** The console shows an error, and the operator gives up. */
   const call = (action: string, input: object) =>
     groups.call(action, { AutoScalingGroupName: name, ...input }, worlds).then(
       () => count(injectedFaults, `${action} × console`),
-      () => {},
+      // An instance whose group was deleted meanwhile would block the deletion of the network, so the operator terminates it.
+      () => (action === 'AttachInstances' && groups.of(cluster).length === 0 ? terminate() : undefined),
     );
   if (how === 'capacity') {
     const DesiredCapacity = decrements ? 0 : ms % (MAX_TYPED_CAPACITY + 1);

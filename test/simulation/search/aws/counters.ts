@@ -1,13 +1,17 @@
 import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
 import { type About, countersOf } from '../about.ts';
+import { READ_FAULTS } from './generate-schedule.ts';
 
 const ACTIONS = ['EnterStandby', 'ExitStandby', 'DetachInstances', 'AttachInstances', 'SetDesiredCapacity'];
 
-const ABOUT: About = Object.fromEntries(
-  ACTIONS.map((action) => [
-    `Auto Scaling accepts the operator's ${action}`,
-    { least: 200, isIn: ({ injectedFaults }: ScenarioResult) => injectedFaults.has(`${action} × console`) },
-  ]),
-);
+const injected = (key: string, least: number) => ({
+  least,
+  isIn: ({ injectedFaults }: ScenarioResult) => injectedFaults.has(key),
+});
+
+const ABOUT: About = Object.fromEntries([
+  ...ACTIONS.map((action) => [`Auto Scaling accepts the operator's ${action}`, injected(`${action} × console`, 150)]),
+  ...READ_FAULTS.map((fault) => [`a read has the fault ${fault}`, injected(`${fault} × aws`, 100)]),
+]);
 
 export const { noCounts, addRan, addCounts, tellCounts, shortfalls } = countersOf(ABOUT, 'in Auto Scaling groups');

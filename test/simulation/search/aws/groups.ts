@@ -1,6 +1,6 @@
-import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { Clock } from '../../../../src/base/clock.ts';
 import { ServiceError } from '../../../../src/local-aws/protocol/service.ts';
+import { isListed } from '../../../../src/local-aws/services/autoscaling/describe.ts';
 import type { Group, Member } from '../../../../src/local-aws/services/autoscaling/group.ts';
 import {
   withStarted,
@@ -20,18 +20,16 @@ const BOOT_MS = 5_000;
 const CALLER = { account: '123456789012', region: 'eu-west-3' };
 const { signal } = new AbortController();
 export const SUBNET = 'subnet-a';
-export const MAX_SIZE = 2_000;
 
 /** The emulator's Auto Scaling service. Its instances are machines of the simulated world, and it has no lifecycle hooks. */
 export interface Groups {
   of(cluster: ClusterName): readonly Group[];
   /** What a pool's stack does: creates the group, or gives it a launch template for this machine hash. */
-  declare(cluster: ClusterName, pool: string, hash: string): void;
-  remove(name: string): void;
+  declare(cluster: ClusterName, pool: string, hash: string, max: number): void;
+  /** Returns false, and deletes nothing, if the group has instances. */
+  remove(name: string): boolean;
   /** Calls an action of the API, and then launches and terminates in `worlds`. Rejects like the SDK. */
   call(action: string, input: object, worlds: WorldStore): Promise<unknown>;
-  /** An SDK client whose launches and terminations are recorded as skep's. */
-  clientOver(worlds: WorldStore): AutoScalingClient;
 }
 
 export function createGroups(clock: Clock, nature: WorldStore): Groups {
@@ -106,23 +104,22 @@ export function createGroups(clock: Clock, nature: WorldStore): Groups {
   return {
     call,
     of: (cluster) => [...groups.values()].flatMap((entry) => (entry.cluster === cluster ? entry.group : [])),
-    declare(cluster, pool, hash) {
+    declare(cluster, pool, hash, max) {
       const name = poolStack(cluster, pool);
       const launches = [{ key: hash, template: null, properties: {} }];
-      groups.set(name, { cluster, group: { ...(get(name) ?? newGroup(name, clock.now())), launches } });
+      groups.set(name, { cluster, group: { ...(get(name) ?? newGroup(name, clock.now())), launches, max } });
     },
-    remove: (name) => void groups.delete(name),
-    clientOver: (worlds) =>
-      ({
-        send: (command: { readonly input: object }) =>
-          call(command.constructor.name.replace(/Command$/, ''), command.input, worlds),
-      }) as unknown as AutoScalingClient,
+    remove(name) {
+      if (get(name)?.members.some(isListed)) return false;
+      groups.delete(name);
+      return true;
+    },
   };
 }
 
 /** A group as the pool template creates it. */
 const newGroup = (name: string, createdAt: number): Group => ({
-  ...{ name, key: `${name} ${createdAt}`, createdAt, min: 0, max: MAX_SIZE, desired: 0, launched: {}, launches: [] },
+  ...{ name, key: `${name} ${createdAt}`, createdAt, min: 0, max: 0, desired: 0, launched: {}, launches: [] },
   ...{ subnets: [{ id: SUBNET, zone: 'a' }], protectsNew: true, healthCheck: { type: 'EC2', graceS: 0 } },
   ...{ suspended: {}, balancers: { targetGroups: [], classic: [] }, tags: [], hooks: [] },
   ...{ members: [], serial: 0, rolling: null },

@@ -1,8 +1,7 @@
 import type { ScenarioContext, SimulatedUsers } from '../../../../src/simulation/run-schedule.ts';
 import type { Trace, Violation } from '../../../../src/simulation/trace.ts';
+import { createAwsAccount } from '../aws/account.ts';
 import { performAtConsole } from '../aws/console.ts';
-import { createGroups } from '../aws/groups.ts';
-import { awsProviderOver } from '../aws/provider.ts';
 import { createAccount } from '../cloud/account.ts';
 import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
 import { judgeAccount } from '../cloud/violations.ts';
@@ -24,14 +23,15 @@ interface Judge {
 export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   const { scenario, sim, documents, actions } = stage;
   const account = scenario.isRented ? createAccount(sim) : null;
-  const groups = createGroups(sim.clock, sim.worlds);
+  const aws = createAwsAccount(sim);
   let operator: Operator | null = null;
   let author: ReturnType<typeof createAuthor> | null = null;
   let releaser: ReturnType<typeof createReleaseOperator> | null = null;
   return {
     async prepare() {
       if (account) sim.overrides.provider = cloudProviderOver(account, textsInMemory());
-      if (scenario.isOnAws) sim.overrides.provider = awsProviderOver(groups);
+      // Its file loads the AWS SDK.
+      if (scenario.isOnAws) sim.overrides.provider = (await import('../aws/provider.ts')).awsProviderOver(aws);
       await standUpHosts(sim, scenario);
     },
     async begin() {
@@ -93,7 +93,9 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
           // What it makes late comes within the same time once more.
           return { what: `the cloud has a fault: ${act.how}`, undo: async () => {}, afterMs: act.ms * 2 };
         case 'console':
-          return performAtConsole(sim, groups, name, act);
+          return performAtConsole(sim, aws.groups, name, act);
+        case 'aws':
+          return aws.startFault(act);
         case 'old-form':
           return (await operator?.openForm(name, act)) ?? { what: 'nobody has the page open' };
         default:
@@ -106,6 +108,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
       await releaser?.end();
     },
     judge: (trace) => [
+      ...aws.violations,
       ...(account ? judgeAccount(account, trace) : []),
       ...(author?.judge() ?? []),
       ...(releaser?.judge(trace) ?? []),
