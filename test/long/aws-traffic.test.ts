@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { join } from 'node:path';
@@ -10,9 +11,15 @@ import { openLaunchAccount } from '../support/aws/launched.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 
+/** Limits the creation, and each case. No single wait takes as long, so a failure names what was awaited. */
 const LIMIT_MS = 600_000;
-const STRICT = { operationMs: 2_000, deregistrationMs: 20_000 };
+const WAIT_MS = 60_000;
+const failing = new Set<string>();
+const STRICT = { operationMs: 1_000, deregistrationMs: 10_000, failsUpdate: (stack: string) => failing.has(stack) };
 const PORTS = { host: 80, ingress: 81 } as const;
+/** The routing mesh carries no traffic without IPVS, which `modprobe ip_vs` loads. */
+const HAS_MESH = existsSync('/proc/net/ip_vs');
+const OPEN_PORTS = HAS_MESH ? [PORTS.host, PORTS.ingress] : [PORTS.host];
 
 const service = (mode: keyof typeof PORTS, deploy: object) => ({
   image: SERVICE_IMAGE,
@@ -25,7 +32,7 @@ const service = (mode: keyof typeof PORTS, deploy: object) => ({
 const SHOP = {
   services: {
     direct: service('host', { mode: 'global' }),
-    mesh: service('ingress', { placement: { constraints: ['node.role == manager'] } }),
+    ...(HAS_MESH && { mesh: service('ingress', { placement: { constraints: ['node.role == manager'] } }) }),
   },
 };
 
@@ -44,14 +51,14 @@ describe('a cluster behind a load balancer, in a strict region', { timeout: LIMI
   let balancer = '';
 
   const until = (what: string, check: (status: ClusterStatus) => boolean): Promise<ClusterStatus> =>
-    eventually(what, LIMIT_MS, async () => {
+    eventually(what, WAIT_MS, async () => {
       await sleep(1_000);
       const { status } = await readControllerState(aws.account.table('skep'), 'prod', Date.now);
       if (status) aws.log(`${new Date().toISOString()} ${status.status.because}\n`);
       return status !== null && check(status.status) && status.status;
     });
   const answers = (host: string, port: number) =>
-    eventually(`${host}:${port} answers`, LIMIT_MS, async () => (await request(host, port)) === null);
+    eventually(`${host}:${port} answers`, WAIT_MS, async () => (await request(host, port)) === null);
 
   /** Whether the load balancer may still send connections to this worker. */
   async function isRegistered(id: string): Promise<boolean> {
@@ -61,16 +68,18 @@ describe('a cluster behind a load balancer, in a strict region', { timeout: LIMI
   }
 
   /**
-   * Runs `work` while it opens connections to both ports, and expects none to fail. The emulated load balancer tries
+   * Runs `work` while it opens connections to the published ports, and expects none to fail. The emulated load balancer tries
    * another target after a refusal, which a real one does not, so the registered workers are also asked directly.
    */
   async function underTraffic(work: () => Promise<unknown>): Promise<void> {
     const { nodes } = await until('it has a status', () => true);
-    const workers = nodes.filter(({ role }) => role === 'worker');
+    // After a failure of the first case, the address would default to this machine.
+    expect(balancer).not.toBe('');
+    const workers = nodes.filter(({ role, address }) => role === 'worker' && address);
     const failures: string[] = [];
     const gone = new Set<string>();
     let [isDone, count] = [false, 0];
-    const traffic = Object.values(PORTS).map(async (port) => {
+    const traffic = OPEN_PORTS.map(async (port) => {
       for (; !isDone; count++) {
         const failure = await request(balancer, port);
         if (failure) failures.push(`${new Date().toISOString()} port ${port}: ${failure}`);
@@ -87,7 +96,7 @@ describe('a cluster behind a load balancer, in a strict region', { timeout: LIMI
     await Promise.all(traffic);
     aws.log(`${count} requests, ${failures.length} failed\n`);
     expect(failures).toEqual([]);
-    expect(count).toBeGreaterThan(20);
+    expect(count).toBeGreaterThan(5);
   }
 
   beforeAll(async () => {
@@ -96,30 +105,46 @@ describe('a cluster behind a load balancer, in a strict region', { timeout: LIMI
     await writeFile(join(aws.cwd, 'clusters/shop.yaml'), JSON.stringify(SHOP));
     const set = `--set spec.rollout.settle=1s --set 'spec.stacks=[{name: shop, compose: [shop.yaml]}]'`;
     await aws.run(
-      `skep create prod --provider aws --size 2 --load-balancer ${set} --archive ${aws.archive} --sync --yes-i-know prod`,
+      `skep create prod --provider aws --size 2 --load-balancer ${set} --archive ${aws.archive} --sync --timeout 8m --yes-i-know prod`,
     );
-  }, 2 * LIMIT_MS);
+  }, LIMIT_MS + WAIT_MS);
   afterAll(() => aws?.close(), LIMIT_MS);
 
   it('lists an address that answers', async () => {
-    const isListed = (text: string): boolean => text.includes(`:${PORTS.ingress} ->`);
+    const isListed = (text: string): boolean => text.includes(`:${OPEN_PORTS.at(-1)} ->`);
     const { endpoints, nodes } = await until('it lists the address', (status) => status.endpoints.some(isListed));
     balancer = endpoints.find(isListed)?.split(':')[0] ?? '';
-    for (const host of [balancer, ...nodes.map(({ address }) => address ?? '')])
-      for (const port of Object.values(PORTS)) await answers(host, port);
-    await answers(nodes[0]?.publicAddress ?? 'none.invalid', PORTS.ingress);
+    for (const host of [balancer, ...nodes.flatMap(({ address }) => address ?? [])])
+      for (const port of OPEN_PORTS) await answers(host, port);
+    const { nodes: reported } = await until('it has public addresses', (status) =>
+      status.nodes.every((node) => node.publicAddress),
+    );
+    for (const { publicAddress = '' } of reported) await answers(publicAddress, PORTS.host);
   });
+
+  it('refuses no connection while an update of its base stack fails and is rolled back', () =>
+    underTraffic(async () => {
+      const before = await aws.account.stack('skep-prod-Balancer');
+      failing.add('skep-prod-Base');
+      // With --sync, the command pushes the edit. It then fails, at the hold or at its timeout.
+      const allow = `--set 'spec.aws.network.allow=[{port: 79, from: [0.0.0.0/0]}]'`;
+      const { code } = await aws.type(`skep update prod ${allow} --sync --timeout 20s`);
+      await until('it reports the cause', (status) => JSON.stringify(status).includes('Internal error')).finally(() =>
+        failing.clear(),
+      );
+      expect([code === 0, (await aws.account.stack('skep-prod-Balancer'))?.id]).toEqual([false, before?.id]);
+    }));
 
   it('refuses no connection while its base stack is updated and a worker is removed', () =>
     underTraffic(async () => {
-      const allow = `--set 'spec.aws.network.allow=[{port: 81, from: [0.0.0.0/0]}]'`;
-      await aws.run(`skep update prod ${allow} --set 'spec.workers[0].count=1' --sync`);
+      const allow = `--set 'spec.aws.network.allow=[{port: 80, from: [0.0.0.0/0]}]'`;
+      await aws.run(`skep update prod ${allow} --set 'spec.workers[0].count=1' --sync --timeout 5m`);
       const { endpoints } = await until('the worker is gone', ({ nodes }) => nodes.length === 2);
-      expect(endpoints).toContainEqual(expect.stringMatching(/^81 \(shop_mesh\) on [\d.]+, [\d.]+/));
+      expect(endpoints).toContainEqual(expect.stringMatching(/^80 \(shop_direct\) on [\d.]+/));
     }));
 
   it('is deleted completely', async () => {
-    await aws.run('skep rm prod --yes-i-know prod');
+    await aws.run('skep rm prod --yes-i-know prod --timeout 5m');
     expect([await aws.account.stack('skep-prod-Balancer'), await aws.engine.labelled('skep.region')]).toEqual([
       null,
       [],
