@@ -38,7 +38,8 @@ export interface ManagersSite {
   readonly laptop: string;
   /** Runs the built skep on the laptop. */
   skep(...args: readonly string[]): Promise<CommandResult>;
-  start(args: readonly string[], env?: Readonly<Record<string, string>>): RunningSkep;
+  /** @param program the `bin/skep.js` of another version */
+  start(args: readonly string[], env?: Readonly<Record<string, string>>, program?: string): RunningSkep;
   /** Writes a file below the laptop's working directory. */
   write(file: string, text: string): void;
   read(file: string): string;
@@ -88,8 +89,12 @@ export async function startManagersSite(
     return file;
   }
 
-  function start(args: readonly string[], env: Readonly<Record<string, string>> = {}): RunningSkep {
-    const child = spawn(process.execPath, [path('bin/skep.js'), ...args], {
+  function start(
+    args: readonly string[],
+    env: Readonly<Record<string, string>> = {},
+    program = path('bin/skep.js'),
+  ): RunningSkep {
+    const child = spawn(process.execPath, [program, ...args], {
       cwd: laptop,
       env: { ...process.env, NO_COLOR: '1', COLUMNS: '4000', USER: 'ada', ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
