@@ -3,6 +3,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
+import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
@@ -66,7 +67,7 @@ export async function confirmUpgrade(name: string, digest: string, paths: Paths,
   const held = await findHold(name, digest, 'change', paths);
   await submit(name, digest, paths, context);
   const detach = (reason: string): number => {
-    printStderr(context, `${reason} The upgrade is not canceled. To follow it, run: ${SKEP.status(name)}`);
+    printStderr(context, `${reason}\nThe upgrade is not canceled. To follow it, run: ${SKEP.status(name)}`);
     return EXIT.failure;
   };
   const printed = new Set(resultsIn(held.status));
@@ -91,7 +92,10 @@ export async function confirmUpgrade(name: string, digest: string, paths: Paths,
     if (signal.aborted) return detach('Interrupted.');
     if (status?.holds.some(({ reason }) => reason === 'Paused')) return detach(`${name} is paused.`);
     if (isAlive(await readController(paths.status), clock.now())) controllerSeenAt = clock.monotonic();
-    else if (clock.monotonic() - controllerSeenAt >= CONTROLLER_GRACE_MS) return detach('No controller is running.');
+    else if (clock.monotonic() - controllerSeenAt >= CONTROLLER_GRACE_MS)
+      return detach(
+        `No controller is running, and a database that the upgrade has stopped stays down without one. ${startControllerAdvice(await readController(paths.status))}`,
+      );
     await clock.sleep(POLL_MS, signal).catch(() => {}); // Interrupted: read the status once more.
   }
 }

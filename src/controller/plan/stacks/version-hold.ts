@@ -37,7 +37,10 @@ function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | u
   const check = entry?.upgradeCheck?.hash === change.hash ? entry.upgradeCheck : undefined;
   if (!check) return '; its extensions, replication slots and subscriptions have not been checked yet';
   const dropped = describeReplication(check.replication);
-  const problem = check.problem !== undefined && !change.failure ? `; its check failed: ${check.problem}` : '';
+  const problem =
+    check.problem !== undefined && !change.failure
+      ? `; its check failed, and the upgrade repeats it before it stops the database: ${check.problem}`
+      : '';
   return `${problem}${dropped === null ? '' : `; the upgrade ${dropped}`}`;
 }
 
