@@ -1,10 +1,10 @@
 import { userOf } from '../../../model/data/data-users.ts';
-import type { Move } from '../../../model/data/move.ts';
 import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { pinOf } from '../../../model/policy/pin.ts';
 import { pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
-import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';
+import { jobsInMove } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 
@@ -12,9 +12,6 @@ import { currentCopies } from './current-copies.ts';
  * Any update runs a one-shot job again, so moves and restores do not update the jobs that share a volume. A job follows the
  * data with its next deployment, and a scheduled job does not start until it has.
  */
-
-export const jobsInMove = ({ sources }: Pick<Move, 'sources'>, { services }: SwarmView): readonly ServiceView[] =>
-  services.filter((service) => isJob(service) && service.localData.some((source) => sources.includes(source)));
 
 /** The host names of the nodes that have the source's current data, according to the record. */
 export const recordedNodesOf = (source: string, situation: LiveSituation): readonly string[] =>

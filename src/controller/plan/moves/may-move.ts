@@ -112,3 +112,7 @@ function checkDestination(group: readonly ServiceView[], destination: string, sw
 /** Why a node cannot accept the service now. Null: it can. */
 export const reasonNotAcceptingTasks = (member: Member | undefined): string | null =>
   member && acceptsTasks(member) ? null : `${member?.hostname ?? 'the destination node'} is not accepting tasks`;
+
+/** The jobs that mount a volume of the move. */
+export const jobsInMove = ({ sources }: Pick<Move, 'sources'>, { services }: SwarmView): readonly ServiceView[] =>
+  services.filter((service) => isJob(service) && service.localData.some((source) => sources.includes(source)));

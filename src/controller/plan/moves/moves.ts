@@ -8,13 +8,10 @@ import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { isGoneFrom } from '../data/follow.ts';
-import { jobsInMove } from '../data/jobs-on-data.ts';
-import { nodeNamed } from '../data/users.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { mayMove, reasonNotAcceptingTasks } from './may-move.ts';
+import { jobsInMove, mayMove, reasonNotAcceptingTasks } from './may-move.ts';
 import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './move.ts';
 
 /** The plan for the move in progress. */
@@ -102,10 +99,11 @@ function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Inte
 }
 
 /** A volume that only a job mounts does not exist until the job has run on that node. */
-function isAbsentJobVolume(source: string, hostname: string, situation: LiveSituation): boolean {
-  const node = nodeNamed(hostname, situation);
-  const users = situation.swarm.services.filter(({ localData }) => localData.includes(source));
-  return users.every(isJob) && node !== undefined && isGoneFrom(node, { source, users: [] });
+function isAbsentJobVolume(source: string, hostname: string, { nodes, swarm }: LiveSituation): boolean {
+  const things = nodes.find(({ member }) => member?.hostname === hostname)?.machine.things;
+  const users = swarm.services.filter(({ localData }) => localData.includes(source));
+  // A name in parentheses stands for the rest of a listing that was cut off.
+  return users.every(isJob) && things?.every(({ name }) => name !== source && !name.startsWith('(')) === true;
 }
 
 /** Why the next deployment of the stack would be held after the move. Null: the compose file allows the destination. */

@@ -6,7 +6,7 @@ import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { describePhase } from '../backups/outcome.ts';
-import { jobsInMove } from '../data/jobs-on-data.ts';
+import { jobsInMove } from '../moves/may-move.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { withBackupResults } from './backup-first.ts';
