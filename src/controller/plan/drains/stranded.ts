@@ -1,11 +1,13 @@
+import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { lacksPinConstraint } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import type { Node } from '../nodes.ts';
 import type { SetNode } from '../set-node.ts';
 import { leftBehindHold } from './left-behind.ts';
-import { acceptsTasks, drainModeOf, occupiesNode } from './placement.ts';
+import { acceptsTasks, drainModeOf, occupiesNode, tasksOn } from './placement.ts';
 
 interface BlockedSteps {
   readonly held: ReadonlySet<Step>;
@@ -31,10 +33,8 @@ export function findStrandingSteps(
   };
   const losingData = stepsLosingData(swarm, applyChange, changes, nodes);
   const unschedulable = stepsLosingLastNode(swarm, applyChange, changes);
-  return {
-    held: new Set([...losingData.held, ...unschedulable.held]),
-    holds: [...losingData.holds, ...unschedulable.holds],
-  };
+  const blocked = [losingData, unschedulable, stepsStoppingPinned(swarm, changes, losingData.held)];
+  return { held: new Set(blocked.flatMap(({ held }) => [...held])), holds: blocked.flatMap(({ holds }) => holds) };
 }
 
 type ApplyChange = (member: Member) => Member;
@@ -91,6 +91,27 @@ function stepsLosingLastNode(swarm: SwarmView, applyChange: ApplyChange, changes
       'first update the service to require another label, or none (--constraint-rm); or label it skep.drain=force (skep stops it anyway)',
   };
   return { held: new Set(lost.map(({ step }) => step)), holds: [hold] };
+}
+
+/** A constraint in a compose file is the operator's own choice, but skep's pin is easily forgotten. */
+function stepsStoppingPinned(swarm: SwarmView, changes: Changes, alreadyHeld: ReadonlySet<Step>): BlockedSteps {
+  const blocked = swarm.members.flatMap((member) => {
+    const step = changes.get(member.id);
+    if (step?.availability !== 'drain' || member.availability === 'drain' || alreadyHeld.has(step)) return [];
+    const running = new Set(tasksOn(member.id, swarm).flatMap((task) => (occupiesNode(task) ? task.serviceId : [])));
+    const names = swarm.services.flatMap((service) =>
+      running.has(service.id) && mayHold(service) && !lacksPinConstraint(service) ? service.name : [],
+    );
+    if (names.length === 0) return [];
+    const hold: Hold = {
+      reason: 'Unplaceable',
+      what: `drain ${step.hostname}`,
+      why: `${names.join(', ')} would stop, because skep has pinned ${names.length > 1 ? 'them' : 'it'} to the data on ${step.hostname}`,
+      release: `move the data first: ${SKEP.move('NAME', names[0] ?? '', 'NODE')}; or accept the downtime with the label skep.drain=force`,
+    };
+    return [{ step, hold }];
+  });
+  return { held: new Set(blocked.map(({ step }) => step)), holds: blocked.map(({ hold }) => hold) };
 }
 
 const mayHold = (service: ServiceView): boolean =>
