@@ -31,6 +31,8 @@ interface Item extends ReplacedData {
   readonly node: MachineId;
   /** The services that the data belongs to. */
   readonly services: readonly string[];
+  /** The image that wrote it, if the service's last upgrade has replaced it. */
+  readonly upgradedFrom?: string;
 }
 
 interface Session {
@@ -108,8 +110,13 @@ async function listOn(
   if (!listed.ok) return `Cannot search ${node}: ${describeProblem(listed.problem)}`;
   return listed.value.map((entry) => {
     const users = services.filter(({ localData }) => entry.copies.some(({ source }) => localData.includes(source)));
+    const { setup } =
+      Object.values(cluster.view.record.backups?.services ?? {})
+        .map(({ aside }) => aside)
+        .find((aside) => entry.copies.some(({ location }) => aside?.replaced?.includes(location))) ?? {};
     return {
       ...entry,
+      ...(setup && { upgradedFrom: setup.image.replace(/@.*/, '') }),
       id: createHash('sha256').update(`${node}/${entry.key}`).digest('hex').slice(0, 8),
       node,
       services: [...new Set([...(entry.service === null ? [] : [entry.service]), ...users.map(({ name }) => name)])],
@@ -117,11 +124,12 @@ async function listOn(
   });
 }
 
-const jsonOf = ({ id, node, services, origin, at, bytes, copies }: Item) => ({
+const jsonOf = ({ id, node, services, origin, upgradedFrom, at, bytes, copies }: Item) => ({
   id,
   node,
   services,
   origin,
+  ...(upgradedFrom && { upgradedFrom }),
   time: at === null ? null : isoTime(at),
   bytes,
   copies,
@@ -134,7 +142,7 @@ function printTable(items: readonly Item[], { cluster, context }: Session): void
     item.id,
     item.node,
     item.services.join(', ') || '-',
-    item.origin,
+    item.upgradedFrom ? `upgrade from ${item.upgradedFrom}` : item.origin,
     item.at === null ? '-' : isoTime(item.at).replace(/\.\d+Z$/, 'Z'),
     formatByteSize(item.bytes),
     sourcesOf(item),
@@ -160,7 +168,10 @@ function describe(item: Item, { cluster, query }: Session): readonly string[] {
 async function remove(item: Item, { yesIKnow }: ReplacedFlags, session: Session): Promise<number> {
   const { cluster, data, query, context } = session;
   const description = `${formatByteSize(item.bytes)} of former data of ${sourcesOf(item)} on ${item.node}`;
-  const undo = item.origin === 'restore' ? ['The restore that replaced this data can then no longer be undone'] : [];
+  const undo =
+    item.origin === 'restore'
+      ? [`The ${item.upgradedFrom ? 'upgrade' : 'restore'} that replaced this data can then no longer be undone`]
+      : [];
   await assertIdle(item, cluster);
   await confirmSteps(
     { name: cluster.name, steps: [`Permanently delete ${description}`, ...undo], confirmation: yesIKnow },

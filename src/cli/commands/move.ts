@@ -83,10 +83,15 @@ export const addMove: AddCommand = ({ program, context, action }) => {
         const names = servicesInMove(movable.value);
         const serviceList = names.join(' and ');
         const [verb, pronoun] = names.length === 1 ? ['runs', 'it'] : ['run', 'them'];
+        const undoable = names.filter((one) => record.backups?.services[one]?.aside?.node === from);
         const steps = [
           `copy ${sources.join(', ')} from ${from} to ${node} through the backup repository while ${serviceList} ${verb}`,
           `stop ${serviceList}, copy the remaining changes, and start ${pronoun} on ${node}. If the downtime reaches ${describeDuration(limitMs)}, restart ${pronoun} on ${from} instead`,
           `keep the old data on ${from} as replaced data, outside the volume`,
+          ...undoable.map(
+            (one) =>
+              `leave on ${from} what the last restore or upgrade of ${one} replaced, so that it cannot be undone on ${node}`,
+          ),
         ];
         await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
         printStderr(context, `To cancel: ${SKEP.move(name, service, from)}`);

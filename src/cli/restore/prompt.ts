@@ -37,11 +37,11 @@ export function restoreSteps(
   ];
 }
 
-const describeLostUndo = (cluster: string, { service, undoImage }: ServiceBackup): readonly string[] =>
+const describeLostUndo = (cluster: string, { service, undoImage, replacedAt }: ServiceBackup): readonly string[] =>
   undoImage === undefined
     ? []
     : [
-        `End the undo of the last change of the major version: ${service} can then no longer return to ${undoImage}. The files of that version remain, see: ${SKEP.listReplaced(cluster)}`,
+        `End the undo of the last change of the major version: ${service} can then no longer return to ${undoImage}. The files of that version remain${replacedAt ? `, replaced at ${formatUtcTime(Date.parse(replacedAt))}` : ''}, see: ${SKEP.listReplaced(cluster)}`,
       ];
 
 function stepsOf(

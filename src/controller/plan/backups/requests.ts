@@ -14,7 +14,7 @@ import type { LiveSituation } from '../situation.ts';
 import { backupAvailabilityOf, releaseStep } from './awaiting.ts';
 import { startBackup } from './backup.ts';
 import { toRecordedSnapshot } from './backup-result.ts';
-import { reachableNode, restoreTarget, runningNode } from './data-nodes.ts';
+import { pinOf, reachableNode, restoreTarget, runningNode } from './data-nodes.ts';
 import { backupMethodOf, reasonCannotStop } from './method.ts';
 import { servicesToStop } from './restore-group.ts';
 import { serviceNamed, type Transition } from './transition.ts';
@@ -178,6 +178,11 @@ function undo(
   if (aside.replaced?.length === 0)
     return refuse(`the last restore of ${service.name} replaced no data on ${aside.node}`);
   const current = restoreTarget(service, null, situation);
+  const pin = pinOf(service);
+  if (aside.node !== undefined && pin !== null && pin !== aside.node)
+    return refuse(
+      `the replaced data is on ${aside.node}, and ${service.name} has since moved to ${pin}. To find that data, run ${SKEP.listReplaced(situation.record.cluster)}`,
+    );
   if (aside.node !== undefined && current !== aside.node)
     return wait(`the replaced data is on ${aside.node}, and ${service.name} is not running there`);
   if (current === null) return wait(`no task of ${service.name} is running on a reachable node`);
