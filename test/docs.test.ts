@@ -5,7 +5,7 @@ import { EVENTS } from '../src/base/events.ts';
 import type { CliContext } from '../src/cli/context.ts';
 import { runCli } from '../src/cli/run-cli.ts';
 import { HOLD_REASONS, holdPage } from '../src/model/hold.ts';
-import { MAJOR_UPGRADE_HOLD } from '../src/model/plan.ts';
+import { DATA_HOLD, MAJOR_UPGRADE_HOLD } from '../src/model/plan.ts';
 import { PHASES, statusFileSchema } from '../src/model/status/status.ts';
 import { anchorsOf } from './support/docs/anchors.ts';
 import { specFields } from './support/docs/reference.ts';
@@ -122,7 +122,7 @@ describe('docs/holds.md', () => {
   const headings = [...textOf('docs/holds.md').matchAll(/^### (.+)$/gm)].map((m) => m[1] ?? '');
 
   it('has exactly one heading for each hold, at the anchor that `skep status` links to', () => {
-    expect(headings).toEqual([...HOLD_REASONS, MAJOR_UPGRADE_HOLD].sort());
+    expect(headings).toEqual([...HOLD_REASONS, MAJOR_UPGRADE_HOLD, DATA_HOLD].sort());
     const anchors = anchorsOf('docs/holds.md').map((anchor) => `docs/holds.md#${anchor}`);
     expect(HOLD_REASONS.map(holdPage).filter((page) => !anchors.includes(page))).toEqual([]);
   });

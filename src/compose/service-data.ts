@@ -116,9 +116,14 @@ export function declaredStorageOf(stack: string, service: Service, declared: Vol
   });
   const env = Object.entries(environment).map(([name, value]) => `${name}=${value ?? ''}`);
   const isJob = isOneShot(deploy) || isScheduled(labels);
+  const named = volumes.flatMap(({ type, source = '' }) => {
+    const name = type === 'volume' ? declared[source]?.name : undefined;
+    return name === undefined ? [] : [[name, source] as const];
+  });
   const isGlobal = mode.startsWith('global');
   return {
     ...storageOf({ image, env, mounts, labels }),
+    ...(named.length > 0 && { volumeKeys: Object.fromEntries(named) }),
     // Other labels may contain passwords.
     labels: Object.fromEntries(Object.entries(labels).filter(([name]) => STORAGE_LABELS.includes(name))),
     mode: isGlobal ? (isJob ? 'global-job' : 'global') : isJob ? 'replicated-job' : 'replicated',

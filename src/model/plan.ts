@@ -118,4 +118,8 @@ export interface Forecast {
 
 /** A deployment that waits for the confirmation of a major upgrade is a held stack in the status, and a hold in a forecast. */
 export const MAJOR_UPGRADE_HOLD = 'MajorUpgrade';
-export type ForecastHold = Omit<Hold, 'reason'> & { readonly reason: Hold['reason'] | typeof MAJOR_UPGRADE_HOLD };
+/** The same for a deployment that could lose data. */
+export const DATA_HOLD = 'DataAtRisk';
+export type ForecastHold = Omit<Hold, 'reason'> & {
+  readonly reason: Hold['reason'] | typeof MAJOR_UPGRADE_HOLD | typeof DATA_HOLD;
+};

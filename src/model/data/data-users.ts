@@ -24,6 +24,8 @@ export interface DataUser {
   readonly mounts: readonly string[];
   /** The sources that are, or whose driver may be, remote storage. */
   readonly remote: readonly string[];
+  /** See `StorageFacts`. */
+  readonly volumeKeys: Readonly<Record<string, string>>;
   readonly isJob: boolean;
   readonly isGlobal: boolean;
   /** Its label allows all its data to be lost. */
@@ -66,6 +68,7 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
       normalizeSource,
     ),
     remote: [...pluginData, ...networkData],
+    volumeKeys: service.volumeKeys ?? {},
     isDiscarded: isDiscarded(labels),
     hasHome: labels[LABEL.data] === 'home',
     replicas: service.replicas ?? 1,

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { HOLD_REASONS } from '../hold.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
-import { MAJOR_UPGRADE_HOLD } from '../plan.ts';
+import { DATA_HOLD, MAJOR_UPGRADE_HOLD } from '../plan.ts';
 import { costSchema, forecastEstimate, forecastStep, holdSchema } from './status.ts';
 import { time } from './time.ts';
 
@@ -37,7 +37,7 @@ const clusterPlan = z.strictObject({
   holds: z
     .array(
       z.strictObject({
-        reason: z.enum([...HOLD_REASONS, MAJOR_UPGRADE_HOLD]).describe('Reason code: see failure modes'),
+        reason: z.enum([...HOLD_REASONS, MAJOR_UPGRADE_HOLD, DATA_HOLD]).describe('Reason code: see failure modes'),
         what: z.string().describe('What is held'),
         why: z.string().describe('Human-readable reason'),
         release: z.string().describe('The command, edit or event that clears the hold'),

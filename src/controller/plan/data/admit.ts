@@ -5,7 +5,7 @@ import type { StackRecord } from '../../../model/stack-record.ts';
 import { confirmation } from '../confirmation.ts';
 import type { Change, Finding } from './change.ts';
 import { changedDatabases, endedBackups } from './contents.ts';
-import { secondServers } from './one-writer.ts';
+import { duplicateWriters, secondServers } from './one-writer.ts';
 import { otherDatabaseChanges } from './other-databases.ts';
 import { type Placement, placementOf } from './placement.ts';
 import { globalSuccessors, replacedData, unresolvedPredecessors } from './replaced-data.ts';
@@ -52,6 +52,7 @@ export function admit(
     replaced.some((other) => other.copies?.some((copy) => copies.includes(copy)));
   const all = [
     ...secondServers(change),
+    ...duplicateWriters(change),
     ...replaced,
     ...unresolvedPredecessors(change),
     ...changedDatabases(change),
@@ -76,9 +77,16 @@ export function admit(
   const outcome = open.every(({ givesUp }) => givesUp)
     ? 'deploys the stack without the data, which stays in place'
     : 'deploys the files as they are';
-  const advice = [...new Set(open.map((finding) => finding.advice))];
+  const details = {
+    problems: open.map(({ problem }) => problem),
+    advice: [...new Set(open.map(({ advice }) => advice))],
+  };
   const hold = isFinal
-    ? { because: text, dataHold: { advice } }
-    : { because: `${text}; ${SKEP.confirm('NAME', digest)} ${outcome}`, change: digest, dataHold: { advice, outcome } };
+    ? { because: text, dataHold: details }
+    : {
+        because: `${text}; ${SKEP.confirm('NAME', digest)} ${outcome}`,
+        change: digest,
+        dataHold: { ...details, outcome },
+      };
   return { placements, findings: all, hold, allowed };
 }

@@ -31,7 +31,15 @@ export function changedDatabases(change: Change): readonly Finding[] {
       if (!copy.database || !next.database || next.isDiscarded || !next.writes.includes(copy.source)) return [];
       if (upgraded.includes(next.name) || (hasServer && !isServerOn(next, copy.source))) return [];
       const live = liveUserOf(next, change);
-      const finding = movedDirectory(copy, next, live) ?? changedFormat(copy, next, live, change);
+      const [moved, reformatted] = [movedDirectory(copy, next, live), changedFormat(copy, next, live, change)];
+      // PostgreSQL 18 has another directory, so the old mount alone would not help.
+      const both = moved &&
+        reformatted && {
+          ...moved,
+          problem: `${reformatted.problem}, and with an empty data directory`,
+          advice: `${reformatted.advice}; until then, keep the old target of the mount`,
+        };
+      const finding = both ?? moved ?? reformatted;
       return finding ? { ...finding, copies: [copy] } : [];
     });
   });

@@ -1,4 +1,5 @@
 import { type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
+import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { describeCopy, isTemplate } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -7,7 +8,8 @@ import { isStoppedBySkep } from '../backups/missing-data.ts';
 import type { Node } from '../nodes.ts';
 import { type Change, type Finding, liveServiceOf, liveUserOf } from './change.ts';
 import { canShareNode } from './groups.ts';
-import { isRemote, itemsOf, liveServicesBySource } from './users.ts';
+import { composeKeyOf } from './replaced-data.ts';
+import { holdsData, isRemote, itemsOf, liveServicesBySource } from './users.ts';
 
 /** One server writes a directory at a time. PostgreSQL's own lock does not work across containers. */
 
@@ -50,6 +52,36 @@ export function secondServers(change: Change): readonly Finding[] {
         isFinal: true,
       },
     ];
+  });
+}
+
+/**
+ * A service that has moved to another stack with its volume returns to the old one, by a rollback or by half a revert.
+ * skep does not know whether this software tolerates a second writer.
+ */
+export function duplicateWriters(change: Change): readonly Finding[] {
+  const isWriter = (user: DataUser): boolean => holdsData(user) && user.replicas > 0;
+  return change.declared.flatMap((next) => {
+    if (!isWriter(next) || next.database?.location || liveUserOf(next, change)) return [];
+    return change.known.flatMap((copy): readonly Finding[] => {
+      const other = change.future.find(
+        (user) =>
+          user.stack !== next.stack &&
+          isWriter(user) &&
+          [next, user].every(({ writes }) => writes.includes(copy.source)) &&
+          copy.users.includes(user.name) &&
+          nameAndTagOf(user.image).name === nameAndTagOf(next.image).name &&
+          (change.observed.rollback || composeKeyOf(user.name, user.stack) === composeKeyOf(next.name, next.stack)),
+      );
+      if (!other || !canShareNode([other, next], change.situation)) return [];
+      return [
+        {
+          subject: `duplicate ${next.name} ${other.name} ${copy.source}`,
+          problem: `its files would start ${next.name} next to ${other.name}, which has the same image and writes ${describeCopy(copy)}`,
+          advice: `if only one may write it, remove ${other.name} from stack ${other.stack} first`,
+        },
+      ];
+    });
   });
 }
 

@@ -155,8 +155,8 @@ function predecessorsOf(
     if (staying.some(({ name }) => name === writer)) return false;
     if (stack !== next.stack)
       return (
-        keyOf(writer, stack) === keyOf(next.name, next.stack) &&
-        empty.some((volume) => keyOf(volume, next.stack) === keyOf(source, stack))
+        composeKeyOf(writer, stack) === composeKeyOf(next.name, next.stack) &&
+        empty.some((volume) => volumeKeyOf(volume, next) === composeKeyOf(source, stack))
       );
     // Without a volume, it is a client unless it replaces the server in this commit.
     if (database)
@@ -176,7 +176,11 @@ function isEmpty(source: string, { known, copies, situation }: Change): boolean 
 }
 
 /** The name of a service or a volume in its compose file. */
-const keyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
+export const composeKeyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
+
+/** A mistyped `name` must not hide that the volume has the same key as before. */
+const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): string =>
+  volumeKeys[volume] ?? composeKeyOf(volume, stack);
 
 /** Each replaced volume with the empty one that takes its place. Null if that is not certain for all of them. */
 function renamesOf(
@@ -188,7 +192,9 @@ function renamesOf(
   const copies = [...new Map(replaced.map((copy) => [copy.source, copy])).values()];
   const dataVolume = next.database?.location?.source;
   const matches = copies.map(({ source, stack, database }) =>
-    database && dataVolume ? dataVolume : added.find((volume) => keyOf(volume, next.stack) === keyOf(source, stack)),
+    database && dataVolume
+      ? dataVolume
+      : added.find((volume) => volumeKeyOf(volume, next) === composeKeyOf(source, stack)),
   );
   const [spare, ...more] = added.filter((volume) => !matches.includes(volume));
   const isOnlyChoice = more.length === 0 && matches.filter((match) => match === undefined).length === 1;
@@ -217,7 +223,7 @@ function findingOf(next: DataUser, added: readonly string[], replaced: readonly 
         ? `its files would start ${next.name} without ${data}${origin}`
         : `its files would start ${next.name} on ${added.join(', ')} instead of ${data}${origin}, and Docker does not copy the data`,
     advice: renames
-      ? `to keep the data, set ${renames.map(([old, volume]) => `"name: ${old}" on the volume ${keyOf(volume, next.stack)}`).join(' and ')}${afterwards}`
+      ? `to keep the data, set ${renames.map(([old, volume]) => `"name: ${old}" on the volume ${volumeKeyOf(volume, next)}`).join(' and ')}${afterwards}`
       : `to keep the data, mount ${sources.join(', ')} again`,
     copies: replaced,
     givesUp: true,

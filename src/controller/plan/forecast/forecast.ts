@@ -5,6 +5,7 @@ import type { Hold } from '../../../model/hold.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Observed } from '../../../model/observed.ts';
 import {
+  DATA_HOLD,
   type Forecast,
   type ForecastEstimate,
   type ForecastHold,
@@ -198,7 +199,7 @@ export function makeForecast(
     isCut: plan.batch.length > 0 || timeUntilProgressMs(plan, state, declared) !== null,
     estimate: estimateOf(batches, durations, marginOf(observed)),
     // Include holds that appear later, after those of the first plan.
-    holds: [...unique([...held, ...plan.holds]), ...majorUpgradeHolds(plan, state)],
+    holds: [...unique([...held, ...plan.holds]), ...majorUpgradeHolds(plan, state), ...dataHolds(plan)],
     differences: first.differences,
     meanwhile: [
       ...first.waits.map(({ what }) => `waiting: ${what}`),
@@ -229,6 +230,19 @@ function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed)
     };
   });
 }
+
+/** The confirmation is left out: its digest may change once the nodes have reported the new images. */
+const dataHolds = ({ stacks = [] }: Plan): readonly ForecastHold[] =>
+  stacks.flatMap(({ name, dataHold }) =>
+    dataHold
+      ? {
+          reason: DATA_HOLD,
+          what: `deploy stack ${name}`,
+          why: dataHold.problems.join('; '),
+          release: dataHold.advice.join('; '),
+        }
+      : [],
+  );
 
 /** The time in ms until skep can continue without any other change. Null if unpredictable. */
 function timeUntilProgressMs(plan: Plan, state: Observed, declared: Declared): number | null {

@@ -71,6 +71,8 @@ export function describeChangedServices(
     .map(({ name }) => {
       const service = seen.find((candidate) => candidate.name === name);
       const desired = services.find((candidate) => candidate.name === name);
+      if (service && service.labels[LABEL.deployed] === desired?.hash)
+        return `${name} (differs from its last deployment)`;
       const fields = service && desired && changedFields(service, desired);
       return fields ? `${name} (${fields})` : name;
     });

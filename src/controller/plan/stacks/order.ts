@@ -140,7 +140,12 @@ function nextWave(
   const why = wave.length < queued.length && `${reason}; starting with ${selected.join(', ')}`;
   const steps = plan.steps.map((step) => limitTo(selected, { ...step, ...(why && { why }) }, stack));
   const earlier = { queued: [...new Set([...(current?.queued ?? []), ...queued])], submitted };
-  return { ...plan, steps, note: withWaveSubmitted(stack, plan.note, wave, earlier) };
+  // The submission of an unhealthy service may change its spec, which must not look like a change by hand.
+  const services = Object.entries(plan.note.services).filter(
+    ([name]) => wave.includes(name) || !selected.includes(name),
+  );
+  const note = { ...plan.note, services: Object.fromEntries(services) };
+  return { ...plan, steps, note: withWaveSubmitted(stack, note, wave, earlier) };
 }
 
 /** Deploys these services at once, whatever their dependencies. For changes that restart no task. */

@@ -10,7 +10,7 @@ import { isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { baselineAfter } from './baseline.ts';
 import { checkDeployment } from './checks.ts';
-import { isScheduledJobRunning, isVerifiedTakeover } from './deploying.ts';
+import { deploy, isScheduledJobRunning, isVerifiedTakeover } from './deploying.ts';
 import {
   changedServices,
   describeChangedServices,
@@ -134,7 +134,12 @@ function evaluateOutstanding(
       ? 'an operator requested a retry'
       : describeChangedServices(deployable, desired, liveServices, stackRecord);
   const checked = checkDeployment(stack, stackRecord, reason);
-  if ('plan' in checked) return checked.plan;
+  if ('plan' in checked) {
+    // A forecast ends with the check, so it asks now what would hold the deployment afterwards.
+    const afterwards =
+      situation.facts.isForecast && checked.plan.steps ? deploy(stack, names, reason, stackRecord) : null;
+    return afterwards?.dataHold ? afterwards : checked.plan;
+  }
   const failure = last?.kind === 'deploy' && last.hash === desired.hash ? last.problem : null;
   const dueMs = failure === null ? 0 : remainingBackoffMs(observed.name, desired.hash, situation);
   if (dueMs > 0) {

@@ -383,6 +383,7 @@ describe('the status of a held stack', () => {
   it('has the edit that keeps the data, and what a confirmation does', async () => {
     const cluster = await aDataCluster(shop({ db: postgres() }));
     expect((await cluster.commit(shop({ db: postgres('rows') }), 5))?.dataHold).toEqual({
+      problems: [expect.stringContaining('instead of shop_data')],
       advice: [expect.stringContaining('name: shop_data')],
       outcome: expect.stringContaining('without the data'),
     });
@@ -406,6 +407,10 @@ describe('a volume of a service without any label', () => {
     ['its volume', shop({ cache: redis('other') })],
     ['the service and its volume', shop({ store: redis('other') })],
     ['its stack', { store: { services: { cache: redis('data') } } }],
+    [
+      'its stack, with a mistyped volume name',
+      { store: { services: { cache: redis('data') }, volumes: { data: { name: 'shop-data' } } } },
+    ],
   ])('is not left behind by a new name for %s', async (_, files) => {
     const cluster = await aDataCluster(shop({ cache: redis('data') }));
     expect(await cluster.commit(files, 8)).toMatchObject(held('name: shop_data'));
@@ -472,5 +477,40 @@ describe('a sidecar with a database image', () => {
     const dump = { image: 'postgres:17', volumes: [mount('dumps')], ...labelled({ 'skep.database': 'client' }) };
     const cluster = await aDataCluster(shop({ dump }), BACKUPS);
     expect(cluster.status().backups).toMatchObject([{ service: 'shop_dump', state: 'None' }]);
+  });
+});
+
+describe('the plan of an edit that would lose data', () => {
+  it('has the hold, although the nodes have not checked the new image yet', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    await cluster.commit(shop({ pg: { image: 'postgres:18', volumes: [mount('data', '/var/lib/postgresql')] } }), 1);
+    expect(cluster.sim.lastForecast()?.holds).toMatchObject([
+      { reason: 'DataAtRisk', release: expect.stringContaining('with postgres:17 first') },
+    ]);
+  });
+});
+
+describe('a service that has moved to another stack with its volume', () => {
+  it('is not started a second time by a rollback of the old stack', async () => {
+    const web = { image: 'web:1' };
+    const cluster = await aDataCluster(shop({ web, ledger: app('data') }));
+    await cluster.commit({ ...shop({ web }), books: { services: { main: app('data') }, ...KEPT } });
+    await cluster.ask('rollback', rollbackRequestOf({ name: 'shop', hash: cluster.stack()?.hash ?? '' }));
+    expect(cluster.stack()).toMatchObject(held('next to books_main'));
+    expect(cluster.mostWriters).toEqual({ shop_data: 1 });
+  });
+});
+
+describe('a declared drain of the node of a pinned service', () => {
+  it('is held until the service accepts the downtime', async () => {
+    const db = (labels: object) =>
+      postgres('data', labelled({ ...HOME, ...labels }, { placement: { constraints: ['node.role==manager'] } }));
+    const spec = {};
+    const cluster = await aDataCluster(shop({ db: db({}) }), spec);
+    Object.assign(spec, { managers: { count: 1, availability: 'Drain' } });
+    expect(await cluster.commit(shop({ db: db({}) }))).toMatchObject(HEALTHY);
+    expect(cluster.status().holds).toMatchObject([{ reason: 'Unplaceable' }]);
+    await cluster.commit(shop({ db: db({ 'skep.drain': 'force' }) }));
+    expect([cluster.status().holds, cluster.containers()]).toEqual([[], []]);
   });
 });
