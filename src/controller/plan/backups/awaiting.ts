@@ -118,11 +118,24 @@ export function servicesToHoldBack(
     ...waiting.flatMap((service) => service.localData),
   ];
   return stack.services
-    .filter(({ name, data }) => {
-      const live = serviceNamed(name, situation.swarm);
-      return live ? isAwaitingRestore(live) : data?.sources.some((source) => sources.includes(source));
-    })
+    .filter((service) =>
+      serviceNamed(service.name, situation.swarm)
+        ? keepsWaiting(service, situation)
+        : service.data?.sources.some((source) => sources.includes(source)),
+    )
     .map(({ name }) => name);
+}
+
+/** Whether the service awaits a restore after its deployment too. False if its files now mount other volumes, which exist. */
+export function keepsWaiting({ name, data }: DesiredService, situation: LiveSituation): boolean {
+  const live = serviceNamed(name, situation.swarm);
+  if (!live || !isAwaitingRestore(live)) return false;
+  const isHalfSwapped = situation.record.backups?.services[name]?.halfSwappedOn !== undefined;
+  if (isHalfSwapped || isDiskMissing(live, situation.copies)) return true;
+  const volumes = (data?.sources ?? []).filter((source) => !source.startsWith('/'));
+  // A volume that the service has now may be an empty one, which a job has created meanwhile.
+  const isReplaced = volumes.length > 0 && volumes.every((volume) => !live.localData.includes(volume));
+  return !isReplaced || !volumes.every((volume) => isOnSomeNode(volume, situation));
 }
 
 /** The backed-up services that a deployment would create without their volumes. */

@@ -1,4 +1,5 @@
 import { type Copy, isCurrent } from '../../../model/data/volumes.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -26,7 +27,9 @@ export function advanceData(situation: LiveSituation, stacks: Readonly<Record<st
     if (!wasGivenUp || !isCurrent(copy)) return { ...rest, ...allowed };
     // The finding is gone: the change has happened, or the files were reverted.
     const isWanted = futureUsers(situation).some(({ sources }) => sources.includes(copy.source));
-    if (copy.releasedAt !== undefined && !isWanted) return { ...rest, mark: 'abandoned' };
+    // A service that awaits a restore has not replaced the data yet.
+    const isWaiting = situation.swarm.services.some((one) => copy.users.includes(one.name) && isAwaitingRestore(one));
+    if (copy.releasedAt !== undefined && !isWanted && !isWaiting) return { ...rest, mark: 'abandoned' };
     const isPending = copy.mark === 'lost' ? before.length === 0 : !isWanted;
     return { ...rest, ...allowed, ...(isPending && { isGivenUp: true }) };
   });

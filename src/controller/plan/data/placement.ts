@@ -2,16 +2,12 @@ import { SKEP } from '../../../model/commands.ts';
 import type { DataUser } from '../../../model/data/data-users.ts';
 import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, copiesUsedBy, isBind, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
-import {
-  isAwaitingRestore,
-  NOWHERE,
-  pinnedNodeFromConstraints,
-  pinnedNodeFromLabels,
-} from '../../../model/policy/pinned-node.ts';
+import { NOWHERE, pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import { isExcludedFrom, surgeOf } from '../../../model/policy/surge.ts';
 import type { DesiredService } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
+import { keepsWaiting } from '../backups/awaiting.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import { type Change, type Finding, liveServiceOf, liveUserOf } from './change.ts';
 import { chooseNode, type Group, groupOf, isPermanentlyPinned } from './groups.ts';
@@ -81,7 +77,7 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
   // A deployment starts no task of a scheduled job, or of a service without replicas.
   const startsNoTask =
     (declared.job !== undefined && !isInGroup) || (user.replicas === 0 && !declared.isLive && !declared.job);
-  if (keepsTasks || startsNoTask || (service && isAwaitingRestore(service))) return { findings, nodes: [] };
+  if (keepsTasks || startsNoTask || keepsWaiting(declared, situation)) return { findings, nodes: [] };
   // A path that no task uses may be shared storage.
   const isUncertain = locations.every(
     ({ source, isUsed }) => isBind(source) && !isUsed && copiesOfSources(change.copies, [source]).length === 0,

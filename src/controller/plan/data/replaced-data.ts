@@ -212,9 +212,12 @@ function findingOf(next: DataUser, added: readonly string[], replaced: readonly 
   const data = replaced.map(describeCopy).join(', ');
   const [writer = next.name] = replaced[0]?.users ?? [];
   const origin = writer === next.name ? '' : `, which ${writer} wrote`;
-  // The repository has backups under the old stack's name, so the new service does not start by itself.
+  // The repository has backups under the old stack's name or under its own, so a new service does not start by itself.
+  const isAddedAgain = writer === next.name && !liveUserOf(next, change);
   const awaitsRestore =
-    replaced.some(({ backup, stack }) => backup && stack !== next.stack) && next.backup && next.backup !== 'none';
+    replaced.some(({ backup, stack }) => backup && (stack !== next.stack || isAddedAgain)) &&
+    next.backup &&
+    next.backup !== 'none';
   const afterwards = awaitsRestore ? '; otherwise it waits for a restore after the confirmation' : '';
   return {
     subject: `replace ${next.name} ${added} ${sources}`,

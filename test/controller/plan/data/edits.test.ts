@@ -514,3 +514,20 @@ describe('a declared drain of the node of a pinned service', () => {
     expect([cluster.status().holds, cluster.containers()]).toEqual([[], []]);
   });
 });
+
+describe('a database that awaits a restore after a confirmation', () => {
+  it.each([[HOME], [{}]])('starts on its old volume once that is mounted again, with the labels %j', async (labels) => {
+    const files = (volume: string) => shop({ web: { image: 'web:1' }, db: postgres(volume, labelled(labels)) });
+    const cluster = await aDataCluster(files('data'), BACKUPS);
+    const [node, at] = [cluster.nodeOf('shop_db'), cluster.sim.clock.now()];
+    cluster.sim.intents.push({ id: 's', kind: 'save', service: 'shop_db', by: 'ops', at, reason: null, until: null });
+    await cluster.reconcile();
+    await cluster.commit(shop({ web: { image: 'web:1' } }));
+    expect(await cluster.commit(files('other'), 8)).toMatchObject(held('waits for a restore after the confirmation'));
+    expect(await cluster.confirm()).toMatchObject(held('will not start without a restore'));
+    expect(cluster.status().volumes).toMatchObject([{ name: 'shop_data', state: 'Released' }]);
+    expect(await cluster.commit(files('data'))).toMatchObject(HEALTHY);
+    expect(cluster.status().volumes).toMatchObject([{ name: 'shop_data', state: 'Bound', node }]);
+    expect(cluster.nodeOf('shop_db')).toBe(node);
+  });
+});
