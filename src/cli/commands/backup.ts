@@ -37,7 +37,10 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
       }
       if (flags.timeout !== undefined || !flags.wait) throw badInput('--timeout and --no-wait require a service');
       const { keyFile } = flags;
-      if (keyFile === undefined) throw badInput("required option '--key-file <file>' not specified");
+      if (keyFile === undefined)
+        throw badInput(
+          'name a service to back up its data, or pass --key-file <file> to back up the state of the swarm',
+        );
       const [{ withCluster }, { chooseManager, assertCanStop }, { readKey }, { takeBackup }, { isoTime }] =
         await Promise.all([
           import('../intents/with-cluster.ts'),

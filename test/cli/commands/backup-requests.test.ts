@@ -101,7 +101,7 @@ describe('skep backup', () => {
   });
 
   it.each([
-    [[], "required option '--key-file <file>' not specified"],
+    [[], '--key-file <file>'],
     [['--no-wait'], 'require a service'],
   ])('without a service refuses %j', async (args, why) => {
     const workspace = await createBackupCli();
