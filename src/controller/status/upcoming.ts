@@ -1,8 +1,8 @@
-import { startsOf } from '../../model/cluster-spec/cron.ts';
 import type { Desired } from '../../model/desired.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { windowAt } from '../../model/policy/maintenance.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { cachedStartsOf } from '../plan/schedules/times.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Upcoming = NonNullable<ClusterStatus['upcoming']>[number];
@@ -28,6 +28,6 @@ function nextJob({ jobs = [] }: StatusInput['plan']): Upcoming[] {
 }
 
 function nextBackup({ spec: { spec } }: Desired, now: number): Upcoming[] {
-  const next = spec.backups ? startsOf(spec.backups.at, spec.maintenance.timeZone).next(now) : null;
+  const next = spec.backups ? cachedStartsOf(spec.backups.at, spec.maintenance.timeZone).next(now) : null;
   return next === null ? [] : [{ kind: 'Backup', at: isoTime(next) }];
 }

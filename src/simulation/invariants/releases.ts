@@ -1,10 +1,9 @@
-import { desiredFrom } from '../../compose/stack-file.ts';
 import { isAwaitingRestore } from '../../model/policy/pinned-node.ts';
 import { type DesiredService, STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
-import { fileOf } from '../stacks/compose.ts';
+import { renderedOf } from '../stacks/compose.ts';
 import { type Change, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
 
 /** Invariants of stacks with `order: DependsOn`. */
@@ -21,7 +20,7 @@ function orderedVersionsIn(trace: Trace): readonly (readonly DesiredService[])[]
   const ordered = new Map(
     stacks.filter(({ order }) => order === 'DependsOn').map((stack) => [`${stack.name} ${stack.compose}`, stack]),
   );
-  return [...ordered.values()].map(({ name, compose }) => desiredFrom(name, fileOf(compose)).services);
+  return [...ordered.values()].map(({ name, compose }) => renderedOf(name, compose).desired.services);
 }
 
 /** Whether the last step that its controller planned for this service was a rollback. */

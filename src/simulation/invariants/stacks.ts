@@ -1,11 +1,10 @@
-import { desiredFrom } from '../../compose/stack-file.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
 import { isStackProgressing } from '../settle.ts';
-import { fileOf } from '../stacks/compose.ts';
+import { renderedOf } from '../stacks/compose.ts';
 import {
   type Change,
   changesOf,
@@ -124,7 +123,7 @@ function recordCommit({ cluster, declared }: ReconcileEntry, commits: Map<string
   if (declared.kind !== 'document') return;
   const { source, spec } = declared.desired;
   for (const { name, compose } of spec.spec.stacks ?? [])
-    for (const service of desiredFrom(name, fileOf(compose)).services) {
+    for (const service of renderedOf(name, compose).desired.services) {
       const version = versionOf(cluster, service.name, service.hash);
       const commit = source.commit ?? '';
       if (commit >= (commits.get(version) ?? '')) commits.set(version, commit);
@@ -153,7 +152,7 @@ export const L4: Invariant = (trace) =>
         return violation(`is still ${reported.state}: ${reported.because}`);
       if (reported.state !== 'Healthy')
         return reported.because === '' ? violation(`is ${reported.state} without a reason`) : [];
-      const desired = desiredFrom(name, fileOf(compose)).services;
+      const desired = renderedOf(name, compose).desired.services;
       const existing = servicesIn(world).filter(({ labels }) => labels[STACK_LABEL] === name);
       const outdated = desired.find(
         ({ name: service, hash }) =>

@@ -1,5 +1,5 @@
 import { ok } from '../../base/result.ts';
-import type { Renderer } from '../../compose/render.ts';
+import type { RenderedStack, Renderer } from '../../compose/render.ts';
 import { desiredFrom, type StackFile } from '../../compose/stack-file.ts';
 
 /**
@@ -61,12 +61,24 @@ export function fileOf(names: readonly string[]): StackFile {
   return { services: Object.fromEntries(services) };
 }
 
+/** Every reconciliation and several invariants ask for the same few files. */
+const renderCache = new Map<string, RenderedStack>();
+const MAX_CACHED = 200;
+
+export function renderedOf(name: string, compose: readonly string[]): RenderedStack {
+  const key = [name, ...compose].join('\n');
+  const cached = renderCache.get(key);
+  if (cached) return cached;
+  if (renderCache.size >= MAX_CACHED) renderCache.clear();
+  const file = fileOf(compose);
+  const rendered = { file, desired: desiredFrom(name, file), notices: [], values: {} };
+  renderCache.set(key, rendered);
+  return rendered;
+}
+
 /** Renders these compose files without file I/O. */
 export const generatedComposeRenderer: Renderer = {
-  async render(_key, { name, compose }) {
-    const file = fileOf(compose);
-    return ok({ file, desired: desiredFrom(name, file), notices: [], values: {} });
-  },
+  render: async (_key, { name, compose }) => ok(renderedOf(name, compose)),
   changed: async () => [],
   forget() {},
 };

@@ -1,17 +1,25 @@
-import type { CronTimes } from '../../../model/cluster-spec/cron.ts';
+import { type CronTimes, startsOf } from '../../../model/cluster-spec/cron.ts';
 import { type Schedule, timesOf } from '../../../model/jobs/schedule.ts';
 
 /** Parsed schedules, by text and time zone. Parsing takes a few ms, and every reconciliation needs the result. */
 const scheduleCache = new Map<string, CronTimes>();
 const MAX_CACHED_SCHEDULES = 1_000;
 
+export const cachedStartTimes = (schedule: Schedule, timeZone: string): CronTimes =>
+  cachedTimesOf([schedule.timeZone ?? timeZone, schedule.text, schedule.isCronjobs].join(' '), () =>
+    timesOf(schedule, timeZone),
+  );
+
+/** The same for a schedule in the cluster spec. */
+export const cachedStartsOf = (schedule: string, timeZone: string): CronTimes =>
+  cachedTimesOf(`${timeZone} ${schedule}`, () => startsOf(schedule, timeZone));
+
 /** The start times of a schedule. Results are cached until the next start time. */
-export function cachedStartTimes(schedule: Schedule, timeZone: string): CronTimes {
-  const key = [schedule.timeZone ?? timeZone, schedule.text, schedule.isCronjobs].join(' ');
+function cachedTimesOf(key: string, parse: () => CronTimes): CronTimes {
   const cached = scheduleCache.get(key);
   if (cached) return cached;
   if (scheduleCache.size >= MAX_CACHED_SCHEDULES) scheduleCache.clear();
-  const times = timesOf(schedule, timeZone);
+  const times = parse();
   let interval: { readonly last: number | null; readonly next: number | null } | null = null;
   const intervalAround = (timestamp: number) => {
     const isCacheValid =

@@ -22,9 +22,11 @@ export function createDesk({ sim, documents }: ScenarioContext, cluster: Cluster
   let specHash: string | null = null;
   const say = (what: string): void => sim.record({ kind: 'act', at: clock.monotonic(), what });
 
+  let last: { readonly text?: string | null | undefined; readonly status?: ClusterStatus | undefined } = {};
   function status(): ClusterStatus | undefined {
     const text = tree.text(`${PATHS.status}/${cluster}.json`);
-    return text ? (JSON.parse(text) as StatusFile).status : undefined;
+    if (text !== last.text) last = { text, status: text ? (JSON.parse(text) as StatusFile).status : undefined };
+    return last.status;
   }
 
   const isBusy = (current: ClusterStatus): boolean =>
