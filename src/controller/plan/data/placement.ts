@@ -12,7 +12,7 @@ import { acceptsTasks } from '../drains/placement.ts';
 import { type Change, type Finding, liveServiceOf, liveUserOf } from './change.ts';
 import { chooseNode, type Group, groupOf, isPermanentlyPinned } from './groups.ts';
 import { allows, dataNodesFor, type Location, locate, permanentPinOf } from './locate.ts';
-import { isRemote } from './users.ts';
+import { hasLocally, isRemote, nodeNamed } from './users.ts';
 
 /** All users of a volume run on its disk. A deployment replaces tasks, and Docker may schedule the new ones anywhere. */
 
@@ -167,6 +167,21 @@ function stranded(user: DataUser, locations: readonly Location[], change: Change
       },
     ];
   const goal = pinnedNodeFromConstraints(user);
+  const goalNode = nodeNamed(goal ?? undefined, situation);
+  const isEmptied = (source: string): boolean =>
+    copiesOfSources(change.copies, [source]).some(({ mark, disk }) => mark === 'emptied' && disk?.node === goal);
+  const others = left.flatMap(({ source }) =>
+    goalNode && hasLocally(goalNode, source) && !isEmptied(source) ? source : [],
+  );
+  // That copy may be the one that the operator wants, and a move would replace it.
+  if (others.length > 0)
+    return [
+      {
+        ...finding,
+        problem: `its files would start ${description}, on the other copy of ${[...new Set(others)].join(', ')} that ${goal} has`,
+        advice: `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
+      },
+    ];
   // A move requires a backup repository.
   const move =
     goal && situation.desired.spec.spec.backups ? `, or move the data: ${SKEP.move('NAME', user.name, goal)}` : '';
