@@ -23,6 +23,11 @@ const NOTE: StackRecord = {
   releases: [],
 };
 
+const DISCARDED = {
+  ...{ localData: ['shop_db'], labels: { 'skep.data': 'discard' }, mode: 'replicated', replicas: 1 },
+  ...{ constraints: [`node.hostname==${W2}`], maxReplicasPerNode: 0, hostPorts: [] },
+} as const;
+
 interface Case {
   /** What the new version of the file says. */
   readonly data?: DeclaredData | null;
@@ -66,7 +71,7 @@ function plan({ data = on(W2), service, runsOn = W1, disks = [W1], record, note,
         hash: 'd2',
         ports: [],
         isLive: false,
-        ...(data && { data }),
+        ...(data ? { data } : { storage: DISCARDED }),
       },
     ],
   };
