@@ -173,11 +173,16 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
     return { path, bytes, isPrivate: isSensitive && !isSopsEncrypted(bytes) };
   });
   const copy = source === home ? null : await planCopy(files, project.manifest);
-  for (const { path, isPrivate } of copy?.write ?? [])
-    if (isPrivate && (await isTracked(path, caller)))
+  const trackedWarnings: string[] = [];
+  for (const file of files) {
+    if (!file.isPrivate || !(await isTracked(file.path, caller))) continue;
+    const advice = `Encrypt the file with sops, or run: ${ON_CONTROLLER_HOST.untrack(file.path)}`;
+    if (copy?.write.includes(file))
       throw badInput(
-        `${inSource(path)} must stay out of git, which tracks its copy. Nothing was written.\nEncrypt the file with sops, or run: ${ON_CONTROLLER_HOST.untrack(path)}`,
+        `${inSource(file.path)} must stay out of git, which tracks its copy. Nothing was written.\n${advice}`,
       );
+    trackedWarnings.push(`git tracks ${relative(home, file.path)}, which may contain secrets. ${advice}`);
+  }
   const privateFiles = files
     .flatMap(({ path, isPrivate }) => (isPrivate && path !== project.env ? relative(specDirectory, path) : []))
     .map((path) => path.split(sep).join('/'))
@@ -198,8 +203,13 @@ export async function planDeployment(request: DeployRequest, paths: Paths, calle
       ports,
       files,
     },
-    ...{ removedServices: [...before].filter((key) => !services.includes(key)), warnings: rendered.value.notices },
-    newData: data.filter((_, index) => !absolute(existing?.data).includes(dataPaths[index] ?? '')),
+    ...{
+      removedServices: [...before].filter((key) => !services.includes(key)),
+      warnings: [...rendered.value.notices, ...trackedWarnings],
+    },
+    newData: dataPaths
+      .filter((path) => !absolute(existing?.data).includes(path) && sources.some((bind) => isWithin(path, bind)))
+      .map((path) => projectPathOf(path, { project: loaded })),
     copy,
   };
 }

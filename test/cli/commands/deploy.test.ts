@@ -293,6 +293,15 @@ describe('the private files of a project', () => {
     expect(staged()).not.toContain('swordfish');
   });
 
+  it('get a warning if git already tracks an unchanged copy', async () => {
+    const { deploy, put, staged, output } = await inRepository();
+    await deploy('--yes');
+    staged();
+    await put('My.Shop', { '.gitignore': 'a.ini\nlocal.ini\n/uploads\n' });
+    expect(await deploy('--yes')).toBe(WRITTEN);
+    expect(output()).toContain('git tracks conf/a.ini');
+  });
+
   it('include those that a symbolic link leads to', async () => {
     const { harness, deploy, staged, read } = await inRepository({
       'compose.override.yaml': 'services: {web: {volumes: ["./linked:/linked:ro"]}}',
