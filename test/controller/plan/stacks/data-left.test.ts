@@ -3,6 +3,7 @@ import { ok } from '../../../../src/base/result.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
+import type { StorageFacts } from '../../../../src/model/data/storage.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import type { DeclaredData } from '../../../../src/model/stack.ts';
 import type { StackRecord } from '../../../../src/model/stack-record.ts';
@@ -23,10 +24,10 @@ const NOTE: StackRecord = {
   releases: [],
 };
 
-const DISCARDED = {
-  ...{ localData: ['shop_db'], labels: { 'skep.data': 'discard' }, mode: 'replicated', replicas: 1 },
+const DISCARDED: StorageFacts = {
+  ...{ localData: ['shop_db'], labels: { 'skep.data': 'discard' }, mode: 'replicated' as const, replicas: 1 },
   ...{ constraints: [`node.hostname==${W2}`], maxReplicasPerNode: 0, hostPorts: [] },
-} as const;
+};
 
 interface Case {
   /** What the new version of the file says. */

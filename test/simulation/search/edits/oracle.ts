@@ -157,8 +157,10 @@ export function createOracle(report: Report) {
     if (!contents || !last) return;
     if (event.act.kind === 'backup' && last.role.unsaved !== 'true')
       backups.set(contents.data, { dataset: contents.dataset, at: event.at });
-    if (event.act.kind === 'swap' && consume(contents.data, 'older data'))
-      latest.set(contents.data, { ...last, contents });
+    if (event.act.kind !== 'swap' || !consume(contents.data, 'older data')) return;
+    // An operator may restore on another node while the old container still runs behind a partition.
+    const place = last.place.disk === last.machine ? { ...last.place, disk: event.machine } : last.place;
+    latest.set(contents.data, { ...last, machine: event.machine, place, contents });
   }
 
   return {
