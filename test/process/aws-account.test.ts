@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
+import { CliError } from '../../src/base/exit.ts';
 import { fileSetObject } from '../../src/install/aws/bucket-files.ts';
 import { templateOf } from '../../src/install/aws/stacks.ts';
 import { watchReleases } from '../../src/install/aws/watch-releases.ts';
@@ -212,6 +213,15 @@ describe('with a controller that its operator runs, a namesake', () => {
       expect((await aws.run(line, local)).text, line).toMatch(refusal);
     expect((await aws.run('status one', local)).text).not.toMatch(refusal);
     expect((await aws.items()).filter((key) => key.includes('intents'))).toEqual([]);
+  });
+
+  it('is told apart by its record if AWS does not name the account of the credentials', async () => {
+    const aws = await withRecord({ accountId: '111111111111' });
+    const options = { patch: () => ({ id: () => Promise.reject(new CliError('unreachable')) }) };
+    aws.declare({ accountId: '111111111111' });
+    expect(await aws.run('status one', options)).toMatchObject({ code: 0 });
+    aws.declare({ accountId: '222222222222' });
+    expect(await aws.run('status one', options)).toMatchObject({ code: 2 });
   });
 
   it('does not hide the other clusters behind one mistyped account', async () => {

@@ -65,15 +65,18 @@ export const isIdentifiable = (spec: ClusterSpec): boolean =>
  */
 export async function confirmRecordedCluster(spec: ClusterSpec, table: string, account: AwsAccount): Promise<boolean> {
   const { name } = spec.metadata;
-  if (spec.spec.aws?.accountId && !spec.spec.aws.roleArn) return assertSameAccount(spec, account).then(() => true);
+  const id = () => account.id().catch(unknown);
+  // While AWS is unreachable, commands fall back to the last local status, so a failed request is no refusal.
+  if (spec.spec.aws?.accountId && !spec.spec.aws.roleArn && (await id()))
+    return assertSameAccount(spec, account).then(() => true);
   const record = await account.table(table).record(name).catch(unknown);
   if (!record) return false;
   const deployed = deployedSpecOf(record);
   const declared = declaredAccountOf(spec);
-  const actual = declared && (declaredAccountOf(deployed) ?? (await account.id().catch(unknown)));
+  const actual = declared && (declaredAccountOf(deployed) ?? (await id()));
   if (actual && actual !== declared)
     throw badInput(
-      `${name} belongs to the account ${declared} (spec.aws.roleArn), but your credentials lead to a cluster of that name in the account ${actual}. Nothing was done. Use the credentials of the controller's account, and check roleArn, whose account cannot change.`,
+      `${name} belongs to the account ${declared} (spec.aws.${spec.spec.aws?.roleArn ? 'roleArn' : 'accountId'}), but your credentials lead to a cluster of that name in the account ${actual}. Nothing was done. Use the credentials of the controller's account. A cluster's account cannot change.`,
     );
   const vpc = spec.spec.aws?.network.vpcId && deployed.spec.aws?.network.vpcId;
   if (vpc) await assertSameVpc(spec, vpc, account);
