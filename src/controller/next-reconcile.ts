@@ -35,8 +35,19 @@ export function scheduleNextReconcile(
   plan: Plan,
   ...rest: readonly [observed: Observed, failed: FailedSteps, before: StatusFile | null, begun: number]
 ): Outcome {
-  return withStartingTasks(withStacks(outcomeForNodes(plan, ...rest), plan.stacks ?? []), rest[0]);
+  const [observed, failed, , startedCount] = rest;
+  const outcome = withStartingTasks(withStacks(outcomeForNodes(plan, ...rest), plan.stacks ?? []), observed);
+  const isWritten = startedCount > 0 && failed.length === 0;
+  return isWritten && defersStackSteps(plan, observed) ? { ...outcome, nextMs: 0 } : outcome;
 }
+
+/** A new spec is recorded alone, so no stack work has started whose end would send a hint. */
+function defersStackSteps({ batch: [first], stacks = [] }: Plan, { record }: Observed): boolean {
+  const isNewSpec = first?.kind === 'write-record' && record.ok && first.next.specHash !== record.value?.specHash;
+  return isNewSpec && stacks.some(isChanging);
+}
+
+const isChanging = ({ state }: StackState): boolean => state === 'Deploying' || state === 'Removing';
 
 /** Docker sends no event when a task has started, so a service would seem down until the resync, and could be notified. */
 function withStartingTasks(outcome: Outcome, { swarm }: Observed): Outcome {
@@ -54,13 +65,12 @@ function withStacks(outcome: Outcome, stacks: readonly StackState[]): Outcome {
   const soonest = Math.min(...stacks.flatMap(({ recheckMs }) => recheckMs ?? []));
   if (outcome.failed || stacks.length === 0) return outcome;
   const nextMs = Math.min(outcome.nextMs ?? Number.POSITIVE_INFINITY, soonest);
-  const isChanging = stacks.some(({ state }) => state === 'Deploying' || state === 'Removing');
   const unhealthy = stacks.find(({ state }) => state !== 'Healthy');
   const rest =
     unhealthy && outcome.rest?.ok
       ? { ok: false, because: `stack ${unhealthy.name}: ${unhealthy.because}` }
       : outcome.rest;
-  return { ...outcome, nextMs: Number.isFinite(nextMs) ? nextMs : null, rest: isChanging ? null : rest };
+  return { ...outcome, nextMs: Number.isFinite(nextMs) ? nextMs : null, rest: stacks.some(isChanging) ? null : rest };
 }
 
 function outcomeForNodes(

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { scheduleNextReconcile } from '../../src/controller/next-reconcile.ts';
+import { recordStep } from '../../src/controller/plan/record.ts';
 import type { Hold, HoldReason } from '../../src/model/hold.ts';
+import type { StackState } from '../../src/model/stack.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 import { aSituation, seen } from '../support/planner/worlds.ts';
@@ -71,5 +73,20 @@ describe('the next reconciliation of a cluster whose batch was not allowed to st
     expect((await sim.pass()).nextMs).toBe(250);
     sim.ports.mayStart = () => true;
     expect((await sim.pass()).nextMs).toBe(0);
+  });
+});
+
+describe('the next reconciliation of a cluster whose stack is deploying', () => {
+  it('is due at once if the batch only recorded a new spec, because no stack work will send a hint', () => {
+    const at = aSituation({ managers: 1 }, { managers: 1 });
+    const stacks = [{ name: 'shop', state: 'Deploying', recheckMs: 5_000 } as StackState];
+    const nextMs = (specHash: string, startedCount: number) => {
+      const batch = [recordStep({ ...at.record, specHash }, 'it has changed')];
+      const plan = { batch, holds: [], waits: [], asDeclared: true, differences: [], drift: [], stacks };
+      return scheduleNextReconcile(plan, seen(at), [], null, startedCount).nextMs;
+    };
+    expect(nextMs('another', 1)).toBe(0);
+    expect(nextMs('another', 0), 'the write did not start').toBe(5_000);
+    expect(nextMs(at.record.specHash, 1)).toBe(5_000);
   });
 });
