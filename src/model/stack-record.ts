@@ -154,8 +154,8 @@ export const stackRecordSchema = z.object({
   rollback: optional(rollbackSchema),
   /** The last rollback intent that skep has handled, and why it refused it, if it did. */
   rollbackRequest: optional(z.object({ id: z.string(), refusal: optional(z.string()) })),
-  /** Service → the hash of a version that failed and was rolled back. */
-  failedVersions: optional(z.record(z.string(), z.string())),
+  /** Service → a version that failed and was rolled back. `definition` leaves out the values of variables. */
+  failedVersions: optional(z.record(z.string(), z.object({ hash: z.string(), definition: z.string() }))),
   /** Service → its last backup before a job. */
   jobBackups: optional(z.record(z.string(), jobBackupSchema)),
 });

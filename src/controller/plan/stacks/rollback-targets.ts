@@ -92,7 +92,7 @@ function cancelStepsOf(stack: StackSituation, { failedVersions = {} }: StackReco
       ? stepOf(service, 'update', image)
       : ({ service: name, action: 'create', ...(image && { to: image }) } as const);
     return [
-      { ...step, ...(isOneShot && { action: 'run' }), ...(failedVersions[name] === hash && { hasFailed: true }) },
+      { ...step, ...(isOneShot && { action: 'run' }), ...(failedVersions[name]?.hash === hash && { hasFailed: true }) },
     ];
   });
   const removed = liveServices.filter(({ name }) => !declared.some((service) => service.name === name));
