@@ -81,7 +81,7 @@ export async function deliveryResultOf(
   const responded = `responded with HTTP ${status}`;
   if (status >= 200 && status < 300) {
     if (isConfirmed?.(body) ?? !WEB_PAGE.test(text)) return { ok: true };
-    return { ok: false, why: `${responded} but did not confirm the message: check the URL`, waitMs: 0 };
+    return { ok: false, why: `${responded} but did not confirm the message, so the URL may be wrong`, waitMs: 0 };
   }
   const newChatId = body.parameters?.migrate_to_chat_id;
   if (newChatId !== undefined) {

@@ -59,9 +59,10 @@ export function helloMessage({ rows, fleet }: Fleet): Message {
   const managedCount = rows.filter(({ phase }) => phase !== 'Deleted').length;
   // The first message may precede the first reconciliation.
   const count = managedCount > 0 ? `Managing ${plural(managedCount, 'cluster')}. ` : '';
-  const exception = rows.some(({ alertDelayMs }) => alertDelayMs !== undefined)
-    ? ', or as long as spec.alerts.delay says'
-    : '';
+  const exception =
+    rows.length === 0 || rows.some(({ alertDelayMs }) => alertDelayMs !== undefined)
+      ? ', or as long as spec.alerts.delay says'
+      : '';
   const line = `${count}Alerts are sent for problems that last ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes${exception}.`;
   const lines = [line, ...(fleet.url ? [fleet.url] : [])];
   return withFleetName({ type: 'hello', title: 'skep will send alerts here', lines, ...NO_CLUSTERS }, fleet);

@@ -67,7 +67,11 @@ const subjectNamesOf = (alerts: readonly TrackedAlert[]) => unique(alerts.map(({
 export function problemTitle(firing: readonly TrackedAlert[]): string {
   const [first, ...rest] = shownAlertsOf(firing);
   if (!first) return '';
-  const others = subjectNamesOf(rest.filter(({ subject }) => subject?.name !== first.subject?.name));
+  const name = first.subject?.name;
+  // The stack of a service is not affected in addition to it.
+  const isOwn = ({ subject }: TrackedAlert): boolean =>
+    subject?.name === name || (subject?.kind === 'Stack' && name?.startsWith(`${subject.name}_`) === true);
+  const others = subjectNamesOf(rest.filter((alert) => !isOwn(alert)));
   const title = printable(wordingOf(first).title);
   return others.length === 0 ? title : `${title} (also affected: ${nameList(others, MAX_TITLE_SUBJECTS)})`;
 }

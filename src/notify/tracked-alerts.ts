@@ -76,7 +76,8 @@ export function updateAlerts(
     // A problem that is muted or expected is not resolved, but it starts no alert.
     if (current && !isOver && (current.policy || alert.toldAt !== null)) return [continued(alert, current)];
     if (alert.toldAt === null && (isOver || !(alert.isIntermittent || alert.wasError))) return [];
-    if (alert.stands && isUnknown(alert, rowsByName.get(alert.cluster))) return [{ ...alert, policy: undefined }];
+    // A resolution that has not been sent yet is withdrawn too.
+    if (isUnknown(alert, rowsByName.get(alert.cluster))) return [{ ...alert, stands: true, policy: undefined }];
     return [
       alert.stands ? { ...alert, stands: false, since: monotonic, policy: undefined, errorSince: undefined } : alert,
     ];

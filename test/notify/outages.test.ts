@@ -144,6 +144,30 @@ describe('an outage', () => {
     ]);
   });
 
+  it('of a stack is not resolved by a deployment that starts while the resolution is pending', () => {
+    const inState = (state: Stack['state']) => ({ stacks: [stack('shop', state)] });
+    expect(told([200, inState('Failed')], [100, {}], [300, inState('Deploying')], [200, {}])).toEqual([
+      '120: StacksNotReady shop',
+      '720: prod is no longer unhealthy',
+    ]);
+  });
+
+  it('of a release names only the service in its title, and says that the site still answers', () => {
+    const since = '2027-01-01T00:00:00.000Z';
+    const httpChecks = [{ stack: 'shop', url: 'https://shop.test/', state: 'Passing', because: '', since } as const];
+    const failed = { ...withServices(service('shop_db', { cause: CRASHED })), stacks: [stack('shop', 'Failed')] };
+    const [alert] = messagesFor([200, { ...failed, httpChecks }]);
+    expect(alert?.title).toBe('shop_db in prod is crashing');
+    expect(alert?.lines.join()).toContain('its site still answers');
+  });
+
+  it('that skep has rolled back is notified at once, with a command', () => {
+    const rollback = { at: '2027-01-01T00:00:00.000Z', by: null, isComplete: true };
+    const [alert] = messagesFor([60, { stacks: [{ ...stack('shop', 'RolledBack'), rollback }] }]);
+    expect(alert?.second).toBeLessThan(20);
+    expect(alert?.lines).toContain('Details: skep explain prod');
+  });
+
   it('of a stack is resolved once, when its last problem is', () => {
     const other = withServices(service('web'));
     const inState = (state: Stack['state']) => ({ ...other, stacks: [stack('shop', state)] });
@@ -279,7 +303,7 @@ describe('a failed deployment', () => {
 
   it('is named with its commit and author, once', () => {
     const [message] = messagesFor([200, { ...deployed({ state: 'Failed' }), ...crashing }]);
-    expect(message?.title).toBe('shop_web in prod is crashing (also affected: shop)');
+    expect(message?.title).toBe('shop_web in prod is crashing');
     expect(message?.lines.filter((line) => /abcdef01|code 1/.test(line))).toEqual([
       'shop_web is crashing: 0 of 1 tasks are running: its process exits with code 1; to resolve: read its log',
       'Deployed from commit abcdef01 by Dev: Use the new cache',

@@ -147,7 +147,7 @@ describe('a response', () => {
   };
 
   it.each(KINDS)('of 200 from another web server does not count as a delivery to %s', async (kind) => {
-    const why = 'responded with HTTP 200 but did not confirm the message: check the URL';
+    const why = 'responded with HTTP 200 but did not confirm the message, so the URL may be wrong';
     for (const body of ['<html>', { ok: false }, { ok: true, id: 'x'.repeat(70_000) }])
       expect(await resultFor(kind, 200, body)).toEqual({ ok: false, why, waitMs: 0 });
   });

@@ -238,5 +238,7 @@ export function labelOf(reason: string): string {
   const { title } = catalogRowOf(reason);
   const hasHeading = !Object.hasOwn(WORKLOAD_ROWS, reason) && (reason in NOTICE_ROWS || reason in HOST_ROWS);
   if (hasHeading && title.length <= MAX_LABEL_LENGTH) return title;
-  return reason.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+  return reason
+    .replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+    .replace(/^(Dns|Http)\b/, (word) => word.toUpperCase());
 }

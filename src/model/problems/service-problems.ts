@@ -167,6 +167,7 @@ function stackProblem(
   const explanation =
     own.find(({ severity }) => severity !== 'progress') ?? (state === 'Degraded' ? own[0] : undefined);
   const subject = stackSubject(name);
+  const isRolledBackBySkep = state === 'RolledBack' && stack.rollback?.by === null;
   const problem = clusterProblem(reason, {
     source: 'stack',
     subject,
@@ -174,7 +175,7 @@ function stackProblem(
     explainedBy: explanation?.id,
     isSummary: explanation !== undefined,
     ...((state === 'Failed' || state === 'RolledBack') && { isNews: true }),
-    ...(failedInWatch(status, stack) && { isNews: true, isOverdue: true }),
+    ...((failedInWatch(status, stack) || isRolledBackBySkep) && { isNews: true, isOverdue: true }),
     notification: { reason: STACKS_NOT_READY, text: `stack ${name}: ${withFirstCause(status, stack)}` },
   });
   return [explanation?.severity === 'progress' ? { ...problem, severity: 'progress' } : problem];

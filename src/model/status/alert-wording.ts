@@ -4,6 +4,7 @@ import { catalogRowOf, type ProblemReason } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
 import { failedInWatch } from '../problems/service-problems.ts';
 import type { Subject } from '../problems/subject.ts';
+import { PROXY_SERVICE } from '../sites/route.ts';
 import type { AlertWording } from './fleet-status.ts';
 import type { ClusterStatus } from './status.ts';
 import type { Deployment } from './trends.ts';
@@ -54,7 +55,7 @@ export function alertWordingOf(
     ...(name && predicate && { label: `${name} ${predicate}` }),
     ...(!isRestatement(problem) && { detail: detailOf(status, problem, predicate !== undefined) }),
     ...(deployment && { commit: describeCommit(deployment) }),
-    ...(source === 'site' && { command: SKEP.explain(cluster) }),
+    ...((source === 'site' || source === 'stack') && { command: SKEP.explain(cluster) }),
     ...(hasTasks && subject && { command: SKEP.explain(cluster, subject.name) }),
   };
 }
@@ -77,7 +78,11 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
     const node = status.nodes.find(({ name }) => name === subject?.name);
     const services = Object.keys(node?.services ?? {}).sort();
     const tasks = services.length > 0 ? `it ran tasks of ${services.join(', ')}` : 'it ran no tasks';
-    return node?.message ? `${node.message}; ${tasks}` : tasks;
+    // Its proxy may outlive a Docker engine that hangs, and then passes the load balancer's check.
+    const proxy = services.includes(PROXY_SERVICE)
+      ? '; clients that reach this node may fail: take it out of DNS or your load balancer'
+      : '';
+    return `${node?.message ? `${node.message}; ` : ''}${tasks}${proxy}`;
   }
   if (source === 'service') {
     const service = status.services?.find(({ name }) => name === subject?.name);
@@ -86,7 +91,10 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
     const count = service.cause && shortfall ? `${shortfall.running} of ${shortfall.declared} tasks are running: ` : '';
     return withRemedy(count + cause);
   }
-  return hasPredicate ? withRemedy(cause) : notificationOf(problem).text;
+  if (!hasPredicate) return notificationOf(problem).text;
+  const checks = source === 'stack' ? (status.httpChecks ?? []).filter(({ stack }) => stack === subject?.name) : [];
+  const isServing = checks.length > 0 && checks.every(({ state }) => state === 'Passing');
+  return `${isServing ? 'its site still answers; ' : ''}${withRemedy(cause)}`;
 }
 
 /** The latest deployment of the problem's stack, if it has not succeeded and it changed the problem's subject. */
