@@ -15,7 +15,10 @@ export async function findClusterSpec(name: string, { specs }: Paths): Promise<L
   const [located] = matches;
   if (located === undefined) {
     const declaredNames = allLocatedSpecs(files).flatMap(({ document }) => document.name ?? []);
-    throw badInput(`no cluster spec declares ${name} in ${specs} (declared: ${declaredNames.join(', ') || 'none'})`);
+    const hint = declaredNames.length === 0 ? '. If your specs are elsewhere, name their directory with --specs' : '';
+    throw badInput(
+      `no cluster spec declares ${name} in ${specs} (declared: ${declaredNames.join(', ') || 'none'})${hint}`,
+    );
   }
   if (matches.length > 1) {
     throw badInput(

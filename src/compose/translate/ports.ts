@@ -43,7 +43,9 @@ export function portsOf(context: ServiceContext): readonly object[] {
     if (!/^\d+$/.test(published) || Number(published) > 65_535)
       return skip(refuse, `port ${target} needs a single published port number`);
     const needsHostMode = mode === undefined && service.deploy?.endpoint_mode === 'dnsrr';
-    if (needsHostMode) warn('ports', "with endpoint_mode dnsrr, a port is published only on the task's node", word);
+    const isRouted = translation.routes.some((route) => route.service === context.key && route.port === target);
+    if (needsHostMode && !isRouted)
+      warn('ports', "with endpoint_mode dnsrr, a port is published only on the task's node", word);
     return [{ mode: mode ?? (needsHostMode ? 'host' : 'ingress'), target, published: Number(published), protocol }];
   });
   // A port may be listed once for IPv4 and once for IPv6.

@@ -1,5 +1,5 @@
 import { isFields } from '../project/field-types.ts';
-import type { Project } from '../project/load-project.ts';
+import type { Project, ProjectDeclaration } from '../project/load-project.ts';
 import type { Reader } from '../project/reader.ts';
 import type { Service } from '../project/schema.ts';
 import type { KeyRule } from './keys.ts';
@@ -12,6 +12,7 @@ export interface Translation {
   readonly reader: Reader;
   /** The absolute paths under which relative binds are data. */
   readonly dataPaths: readonly string[];
+  readonly routes: NonNullable<ProjectDeclaration['routes']>;
   /** The top-level sections of the result. They have only what a service uses. */
   readonly sections: Readonly<Record<'networks' | 'volumes' | 'configs' | 'secrets', Map<string, object>>>;
   /** The content of configs and secrets that have no file, by the made-up path in their `file`. */
