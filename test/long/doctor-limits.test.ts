@@ -141,7 +141,9 @@ describe('in a swarm with --data-path-addr', () => {
     await expect.poll(entries, { interval: 2_000 }).not.toEqual([]);
     expect(before).toEqual(expect.arrayContaining(await entries()));
     const notices = (await workspace.statusOf('prod'))?.status.notices;
-    expect(notices).toContainEqual(expect.objectContaining({ kind: 'CheckSkipped', cure: 'install journalctl there' }));
+    expect(notices).toContainEqual(
+      expect.objectContaining({ kind: 'CheckSkipped', cure: expect.stringContaining('install journalctl') }),
+    );
   });
 
   it('clears an MTU mismatch when the networks are recreated as advised', async () => {

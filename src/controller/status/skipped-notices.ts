@@ -11,7 +11,7 @@ const REASONS: Readonly<Record<SkippedCheck['reason'], (detail?: string) => read
     'the ssh user is not root',
     'log in as root, or let this user run sudo without a password (NOPASSWD) and restart the controller',
   ],
-  'missing-tool': (tools) => [`no working ${tools} was found`, `install ${tools} there`],
+  'missing-tool': (tools) => [`no working ${tools} was found`, `install ${tools} on each server that lacks it`],
   unsupported: () => ['skep supports only apt and dnf', "check for updates with the distribution's own tools"],
   busy: () => ['the server is too busy to tell', 'reduce its CPU, memory or disk load'],
   'no-result': (error) => [

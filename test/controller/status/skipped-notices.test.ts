@@ -15,6 +15,9 @@ it('skipped host and network checks are reported in one notice per reason', () =
   const observed = anObserved({ infrastructure: { ok: true, value: anInfrastructure(machines, { network }) } });
   expect(noticesOf(observed, null, null).filter(({ kind }) => kind === 'CheckSkipped')).toMatchObject([
     { what: "not checked on w1 and w2 (the ssh user is not root): service DNS, the node's certificate" },
-    { what: 'not checked on w3 (no working ping was found): the overlay MTU', cure: 'install ping there' },
+    {
+      what: 'not checked on w3 (no working ping was found): the overlay MTU',
+      cure: expect.stringContaining('install ping'),
+    },
   ]);
 });
