@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 import { INSTANCE_VARIABLE } from '../../model/aws-controller.ts';
+import { TRAITS } from '../../model/provider-traits.ts';
+import { TABLE_ITEM } from '../../model/record-size.ts';
 import type { CliContext } from '../context.ts';
 import { pathsOf } from '../files/paths.ts';
 
@@ -31,7 +33,7 @@ export function guardAccount(unguarded: CliContext): AccountGuard {
   const context: CliContext = {
     ...unguarded,
     async provider(kind, owner, paths) {
-      if (kind === 'aws') await check(owner);
+      if (TRAITS[kind].recordStore === TABLE_ITEM) await check(owner);
       return unguarded.provider(kind, owner, paths);
     },
     async sharedState(...args) {
