@@ -30,10 +30,11 @@ const MIN_LISTED_SUBJECTS = 3;
 export const truncate = (text: string): string =>
   text.length <= MAX_DETAIL_LENGTH ? text : `${text.slice(0, MAX_DETAIL_LENGTH)}…`;
 
-/** The cause of an incident comes first, then errors. */
+/** The cause of an incident comes first, then a site that is down, then other errors. */
 function causeFirst(firing: readonly TrackedAlert[]): readonly TrackedAlert[] {
   const causes = new Set(firing.map(({ policy }) => policy?.group));
-  const rank = (alert: TrackedAlert): number => (causes.has(idOf(alert)) ? 0 : alert.errorSince === undefined ? 2 : 1);
+  const rank = (alert: TrackedAlert): number =>
+    [causes.has(idOf(alert)), alert.reason === 'SiteDown', alert.errorSince !== undefined, true].indexOf(true);
   return [...firing].sort((a, b) => rank(a) - rank(b));
 }
 

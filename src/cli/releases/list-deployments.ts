@@ -52,7 +52,8 @@ export async function listDeployments(
   for (const each of selected.filter(({ lastHealthy }) => lastHealthy)) {
     const target = describeLastHealthy(each);
     if (each.rollback) printStderr(context, printable(`${each.name} is rolled back to ${target}.`));
-    else if (each.lastHealthy?.isRunning) printStderr(context, printable(`${each.name} still runs ${target}.`));
+    else if (each.lastHealthy?.isRunning)
+      printStderr(context, printable(`${each.name} still runs ${target}${jobClauseOf(each)}.`));
     else if (isFailing(each) || stack !== undefined)
       printStderr(
         context,
@@ -72,4 +73,14 @@ function targetsTable(targets: readonly RollbackTarget[], { clock, stdout, env }
     refusalOf(target) ? 'refused: another major version of a database' : risksOf(target).join('; ') || '-',
   ]);
   return drawTable(['TARGET (--to)', 'HEALTHY', 'COMMIT', 'RISKS OF A ROLLBACK'], rows, tableWidthOf(stdout, env));
+}
+
+/** The old version may not work with what a migration has done since. */
+function jobClauseOf({
+  rollbackTargets: [target] = [],
+}: {
+  readonly rollbackTargets?: readonly RollbackTarget[] | undefined;
+}): string {
+  const jobs = (target?.jobs ?? []).map(({ name }) => name).join(', ');
+  return jobs && `, but job ${jobs} has run since`;
 }

@@ -74,10 +74,18 @@ export function withBackupResults({ situation }: StackSituation, record: StackRe
   if (!record.jobBackups) return record;
   const { results = [], services = {} } = situation.record.backups ?? {};
   const backups = Object.entries(record.jobBackups).map(([service, backup]): [string, JobBackup] => {
+    const entry = services[service];
+    const good = entry && lastGoodOf(entry);
+    // An operator has corrected the cause, and taken the backup.
+    if (backup.problem !== undefined && good && good.at > (backup.endedAt ?? 0)) {
+      const { problem: _, ...rest } = backup;
+      return [service, { ...rest, endedAt: situation.now, snapshot: { id: good.id, at: good.at } }];
+    }
     const result = backup.endedAt === undefined ? results.find(({ id }) => id === backup.id) : undefined;
     if (!result) return [service, backup];
-    const good = result.hasSucceeded && services[service] && lastGoodOf(services[service]);
-    const outcome = good ? { snapshot: { id: good.id, at: good.at } } : { problem: result.message };
+    // A much smaller backup is complete too, and has its own alert. An earlier migration may have dropped tables.
+    const taken = result.hasSucceeded ? good : entry?.shrunk && entry.shrunk.at >= backup.at && entry.shrunk;
+    const outcome = taken ? { snapshot: { id: taken.id, at: taken.at } } : { problem: result.message };
     return [service, { ...backup, endedAt: result.endedAt, ...outcome }];
   });
   return { ...record, jobBackups: Object.fromEntries(backups) };

@@ -35,9 +35,9 @@ export function withWayBack(stack: StackSituation, previous: StackRecord, plan: 
     return isAutomatic && deployment?.phase === 'watch' ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
   const withClauses = (...clauses: readonly string[]) => [described.because, ...clauses].join('; ');
   if (target.steps.length === 0) {
-    const subject = target.jobs.length > 0 ? 'apart from its jobs, the stack' : 'the stack';
-    const unchanged =
-      release.commit || target.jobs.length > 0 ? [`${subject} still has ${describeRelease(release)}`] : [];
+    const jobs = target.jobs.map(({ name }) => name).join(', ');
+    const since = jobs && `, but job ${jobs} has run since, and may have changed the data`;
+    const unchanged = release.commit || jobs ? [`the stack still has ${describeRelease(release)}${since}`] : [];
     const because = withClauses(...unchanged, ...backupsOf(target));
     return { ...described, lastHealthy: { ...lastHealthy, isRunning: true }, because };
   }

@@ -99,6 +99,29 @@ describe('a job that needs a backup first', () => {
     ]);
   });
 
+  it('runs after a backup that an earlier migration has made much smaller', async () => {
+    const cluster = await aBackedUpCluster();
+    await cluster.deploy(shop('2'), 120_000);
+    await cluster.sim.worlds.change(cluster.sim.cluster, null, AbortSignal.any([]), ({ world }) => {
+      if (world) world.dumpBytes = 1_000;
+    });
+    await cluster.deploy(shop('3'), 120_000);
+    expect([cluster.backups()?.shrunk?.bytes, await cluster.images()]).toEqual([
+      1_000,
+      ['migrate:3', 'postgres:17', 'web:3'],
+    ]);
+  });
+
+  it('runs once an operator has taken the backup that failed', async () => {
+    const cluster = await aBackedUpCluster();
+    cluster.repository.problem = 'the password is missing';
+    await cluster.deploy(shop('2'));
+    cluster.repository.problem = null;
+    await cluster.operate('backup', 'demo', 'shop_db');
+    await cluster.reconcileFor(90_000);
+    expect(await cluster.images()).toEqual(['migrate:2', 'postgres:17', 'web:2']);
+  });
+
   it('is an error without spec.backups', async () => {
     const cluster = await aReleaseCluster();
     await cluster.deploy(shop('1'));
