@@ -2,6 +2,7 @@ import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
 import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
 import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
+import { nameInMessages } from '../model/status/alert-wording.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
 import { isReleased } from '../model/status/summary.ts';
 import { printable } from '../report/printable.ts';
@@ -107,8 +108,15 @@ function buildMessage(
   const others = namesOf(alerts.filter(({ stands, toldAt }) => stands && toldAt !== null)).filter(
     (name) => !names.includes(name) && !resolved.includes(name),
   );
-  const unresolvedLines =
-    others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
+  const sites = alerts.flatMap(({ stands, toldAt, reason, subject, cluster }) =>
+    stands && toldAt !== null && reason === 'SiteDown' && subject && others.includes(cluster)
+      ? nameInMessages(subject)
+      : [],
+  );
+  const unresolvedLines = [
+    ...(sites.length === 0 ? [] : [printable(`Still down: ${nameList(sites, MAX_NAMED_CLUSTERS)}.`)]),
+    ...(others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`]),
+  ];
   const recovered = [
     ...new Map(changes.recovered.filter(isAnnounced).map((alert) => [alertKeyOf(alert), alert])).values(),
   ];

@@ -161,6 +161,23 @@ describe('an outage', () => {
     expect(alert?.lines.join()).toContain('its site still answers');
   });
 
+  it('of a site is named in every later message about its stack, and in the resolution of another problem', () => {
+    const since = '2027-01-01T00:00:00.000Z';
+    const httpChecks = [
+      { stack: 'shop', url: 'https://shop.test/', state: 'Failing', because: 'status 500', since } as const,
+    ];
+    const rolledBack = { httpChecks, stacks: [stack('shop', 'RolledBack')] };
+    const messages = messagesFor(
+      [200, { httpChecks, ...withServices(service('web')) }],
+      [200, { httpChecks }],
+      [200, rolledBack],
+    );
+    expect(messages.map(({ lines }) => lines.join('\n')).slice(1)).toEqual([
+      expect.stringContaining('Still down: shop.test.'),
+      expect.stringContaining('its site is down (status 500)'),
+    ]);
+  });
+
   it('that skep has rolled back is notified at once, with a command', () => {
     const rollback = { at: '2027-01-01T00:00:00.000Z', by: null, isComplete: true };
     const [alert] = messagesFor([60, { stacks: [{ ...stack('shop', 'RolledBack'), rollback }] }]);

@@ -2,6 +2,7 @@ import { badInput, CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { limitedTo, refusalOf } from '../../model/rollback-risks.ts';
 import type { RollbackTarget } from '../../model/status/rollback-status.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
 import { isFailing, type StackStatus } from '../../report/releases.ts';
 import { describeRisks, shortIdOf } from '../../report/rollback-preview.ts';
@@ -38,11 +39,16 @@ export function chooseStack(
 export function chooseTarget(
   { name, rollback, rollbackTargets }: StackStatus,
   to?: string,
+  history: ClusterStatus['deployments'] = [],
 ): RollbackTarget | undefined {
   const targets = rollbackTargets ?? [];
   if (to === undefined) return targets.find(({ id }) => id === (rollback?.to ?? id));
+  // Files that were deployed before their commit have that commit only in the history.
+  const commitsOf = (id: string) =>
+    history.flatMap(({ stack, hash, commit }) => (stack === name && hash === id ? [commit] : []));
   const [target, ...others] = targets.filter(
-    ({ id, commit }) => to.length >= MIN_PREFIX_LENGTH && (id.startsWith(to) || commit?.startsWith(to)),
+    ({ id, commit }) =>
+      to.length >= MIN_PREFIX_LENGTH && [id, commit, ...commitsOf(id)].some((text) => text?.startsWith(to)),
   );
   if (target && others.length === 0) return target;
   const known = targets.map((each) => `${shortIdOf(each)}${each.commit ? ` (commit ${each.commit.slice(0, 8)})` : ''}`);

@@ -70,10 +70,13 @@ export async function runRollback(request: RollbackRequest, paths: Paths, contex
   const advice = limit
     ? [`To make this permanent, undo the change to ${limit.join(', ')} in the files.`]
     : revertAdvice(file.status, result, await commitsToRevert(paths.specs, file, result, context));
-  const undo = `To undo the rollback: ${SKEP.rollback(cluster, stack.name, { cancel: true })}`;
+  const undo = undoAdvice(cluster, stack.name);
   print(context, [summary, ...(acceptsScopedRequests(status) ? [undo] : []), ...advice].map(printable));
   return EXIT.success;
 }
+
+const undoAdvice = (cluster: string, stack: string): string =>
+  `To undo the rollback: ${SKEP.rollback(cluster, stack, { cancel: true })}`;
 
 /** Shows the rollback, and asks about its risks. Returns null if the stack has this rollback already. */
 async function review(
@@ -83,7 +86,7 @@ async function review(
   context: CliContext,
 ): Promise<Scope | null> {
   const { rollback } = stack;
-  const whole = chooseTarget(stack, request.to);
+  const whole = chooseTarget(stack, request.to, status.deployments);
   if (!whole) {
     if (rollback) return null;
     const jobs = (stack.lastHealthy?.changedJobs ?? []).map((name) => ({ name }));
@@ -157,7 +160,12 @@ async function follow(
     if (id !== null && handled?.refusal) throw new CliError(printable(`${name} was not changed: ${handled.refusal}`));
     const isComplete = isCancel ? !rollback && state === 'Healthy' : rollback?.isComplete;
     const check = isComplete ? unpassedCheckOf(file.status.httpChecks, [stack]) : undefined;
-    if (check?.hasFailed) throw new CliError(printable(`The services of ${name} are running, but ${check.message}`));
+    if (check?.hasFailed) {
+      const undo = isCancel ? [] : [undoAdvice(cluster, name)];
+      throw new CliError(
+        [`The services of ${name} are running, but ${check.message}`, ...undo].map(printable).join('\n'),
+      );
+    }
     if (isComplete && !file.status.staleSince && !check) return { file, stack };
     // While the stack waits for the swarm or for a backup, its status says nothing about the rollback.
     const hasStarted = lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy?.at;

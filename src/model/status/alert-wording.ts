@@ -94,7 +94,9 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
   if (!hasPredicate) return notificationOf(problem).text;
   const checks = source === 'stack' ? (status.httpChecks ?? []).filter(({ stack }) => stack === subject?.name) : [];
   const isServing = checks.length > 0 && checks.every(({ state }) => state === 'Passing');
-  return `${isServing ? 'its site still answers; ' : ''}${withRemedy(cause)}`;
+  const failing = checks.find(({ state }) => state === 'Failing');
+  const site = failing ? `its site is down (${failing.because}); ` : isServing ? 'its site still answers; ' : '';
+  return site + withRemedy(cause);
 }
 
 /** The latest deployment of the problem's stack, if it has not succeeded and it changed the problem's subject. */

@@ -134,7 +134,8 @@ function predecessorsOf(
   const empty = added.filter((source) => isEmpty(source, change) || isReplaced(source));
   const { location, product } = next.database ?? {};
   const isEmptyServer =
-    product !== undefined && (location ? empty.includes(location.source) : next.writes.length === 0);
+    product !== undefined &&
+    (location ? empty.includes(location.source) : next.writes.every((source) => empty.includes(source)));
   if (empty.length === 0 && !isEmptyServer) return [];
   // Another stack that is rolled back runs its old services only until its files change.
   const rolledBack = change.situation.stacks.flatMap(({ name, rollback }) =>
@@ -158,7 +159,7 @@ function predecessorsOf(
         composeKeyOf(writer, stack) === composeKeyOf(next.name, next.stack) &&
         empty.some((volume) => volumeKeyOf(volume, next) === composeKeyOf(source, stack))
       );
-    // Without a volume, it is a client unless it replaces the server in this commit.
+    // Without a volume at its data directory, it is a client unless it replaces the server in this commit.
     if (database)
       return isEmptyServer && database.product === product && (location !== null || releasedAt === undefined);
     // Many services of a stack share an image, so that alone links a new one only to data that is guarded or still in use.

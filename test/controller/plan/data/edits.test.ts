@@ -472,6 +472,14 @@ describe('a database whose data may now be discarded', () => {
   });
 });
 
+describe('a database whose service, volume and mount target all change', () => {
+  it('is held', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    const main = postgres('', { volumes: [mount('other', '/var/lib/postgresql')] });
+    expect(await cluster.commit(shop({ main }), 5)).toMatchObject(held('instead of shop_data'));
+  });
+});
+
 describe('a sidecar with a database image', () => {
   it('gets no dump once it is labelled as a client', async () => {
     const dump = { image: 'postgres:17', volumes: [mount('dumps')], ...labelled({ 'skep.database': 'client' }) };
