@@ -158,7 +158,7 @@ describe('an outage', () => {
     const failed = { ...withServices(service('shop_db', { cause: CRASHED })), stacks: [stack('shop', 'Failed')] };
     const [alert] = messagesFor([200, { ...failed, httpChecks }]);
     expect(alert?.title).toBe('shop_db in prod is crashing');
-    expect(alert?.lines.join()).toContain('its site still answers');
+    expect(alert?.lines.join()).toContain('its site answers');
   });
 
   it('of a site is named in every later message about its stack, and in the resolution of another problem', () => {

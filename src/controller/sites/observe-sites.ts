@@ -41,13 +41,14 @@ export function observeSites(
 }
 
 /** The application may well refuse a request for `/` without a login. */
-const routeCheck = ({ stack, host }: RouteStatus, probe: Probe): CheckTarget => ({
+const routeCheck = ({ stack, host, service }: RouteStatus, probe: Probe): CheckTarget => ({
   stack,
   url: routeUrlOf(host),
   route: true,
   key: `route ${stack} ${host}`,
   probe,
-  rejects: (status) => (status < 500 ? null : ''),
+  rejects: (status) =>
+    status < 500 ? null : status === 502 ? `, as when ${service} does not listen on the port of the route` : '',
 });
 
 /** Without a view of the swarm, the proxy runs where it ran before. */
@@ -95,5 +96,9 @@ export function syncSites(
   if (!plan.mayChangeRoutes || !desired || !provider || !swarm.ok || !swarm.value || !record.ok) return;
   if (isSimulated(desired.spec.spec.provider)) return;
   const ref = { cluster, spec: desired.spec, path: desired.source.path };
-  routes?.sync({ ref, provider, swarm: swarm.value, intents: record.value?.intents ?? [], mayWrite: mayStart }, signal);
+  const invalidStacks = (observed.stacks ?? []).flatMap(({ name, desired: files }) =>
+    files?.ok === false ? name : [],
+  );
+  const intents = record.value?.intents ?? [];
+  routes?.sync({ ref, provider, swarm: swarm.value, intents, invalidStacks, mayWrite: mayStart }, signal);
 }

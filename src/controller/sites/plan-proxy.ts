@@ -96,11 +96,12 @@ export function planProxy(state: ProxyState, routes: readonly (Route & { readonl
   const upstreams = upstreamsIn(currentConfigOf(state)?.data);
   const served: ServedRoute[] = [];
   const networks = new Set<string>();
-  for (const { host, service, port, wanted } of [...routes].sort((a, b) => (a.host < b.host ? -1 : 1))) {
+  for (const { host, service, port, wanted, isFrozen } of [...routes].sort((a, b) => (a.host < b.host ? -1 : 1))) {
     const certificate = certificateOf(state, host, wanted);
     if (!certificate) continue;
     // A renamed service may never be deployed, so the site stays with the one that serves it now.
-    const upstream = (networksOf(state, service) ? undefined : upstreams.get(host)) ?? `${service}:${port}`;
+    const upstream =
+      (networksOf(state, service) && !isFrozen ? undefined : upstreams.get(host)) ?? `${service}:${port}`;
     served.push({ host, upstream, secret: certificate, fingerprint: certificate.fingerprint });
     const own = [...(networksOf(state, upstream.replace(/:\d+$/, '')) ?? [])].sort();
     const network = own.find((id) => attached.includes(id)) ?? own[0];

@@ -41,6 +41,8 @@ interface SyncRequest {
   readonly provider: Pick<Provider, 'dial'>;
   readonly swarm: SwarmView;
   readonly intents: readonly RetryIntent[];
+  /** The stacks whose files are invalid. */
+  readonly invalidStacks?: readonly string[];
   /** Whether this controller still holds the lease. */
   readonly mayWrite: () => boolean;
 }
@@ -87,7 +89,8 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
     return outdated ? fail(outdated) : ok(bytes.value.toString());
   }
 
-  async function pass({ ref, provider, intents, mayWrite }: SyncRequest, runsEverywhere: boolean, signal: AbortSignal) {
+  async function pass(request: SyncRequest, runsEverywhere: boolean, signal: AbortSignal) {
+    const { ref, provider, intents, mayWrite } = request;
     // Loaded lazily, because most clusters have no routes.
     const [{ managerEngineOf }, { createProxyStore }, { syncRoutes }, { selfCheck }] = await Promise.all([
       import('../stacks/manager-client.ts'),
@@ -99,7 +102,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
     const engine = managerEngineOf(ref.cluster, provider, ENGINE_TIMEOUT_MS);
     return syncRoutes(
       {
-        ...{ cluster: ref.cluster, routes: routesOf(ref.spec), image, acme, runsEverywhere, intents, clock },
+        ...{ cluster: ref.cluster, routes: routesToSync(request), image, acme, runsEverywhere, intents, clock },
         stacks: (ref.spec.spec.stacks ?? []).map(({ name }) => name),
         store: createProxyStore(engine, mayWrite, signal),
         readFile: (name) => readFile(ref, name, signal),
@@ -150,7 +153,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
       routesOf(spec).map((route) => statusIn([...(clusters.get(cluster)?.statuses ?? []), ...previous], route)),
     sync(request, outer) {
       const { ref, swarm, intents } = request;
-      const routes = routesOf(ref.spec);
+      const routes = routesToSync(request);
       const proxy = swarm.services.find(({ labels }) => labels[LABEL.kind] === PROXY_KIND.service);
       const known = clusters.get(ref.cluster);
       if (routes.length === 0 && !proxy) return void (known?.isRunning || clusters.delete(ref.cluster));
@@ -192,3 +195,6 @@ function statusIn(statuses: readonly RouteStatus[], { stack, host, service }: Ro
   const known = statuses.find((status) => status.host === host && status.service === service);
   return known ?? { stack, host, service, state: 'Pending', because: 'waiting for the cluster' };
 }
+
+const routesToSync = ({ ref, invalidStacks = [] }: SyncRequest): readonly Route[] =>
+  routesOf(ref.spec).map((route) => (invalidStacks.includes(route.stack) ? { ...route, isFrozen: true } : route));

@@ -17,6 +17,8 @@ export interface Route {
   readonly port: number;
   /** The user's own PEM file, as the spec names it. */
   readonly certificate?: string | undefined;
+  /** The files of its stack are invalid, so the proxy keeps the host's current target. */
+  readonly isFrozen?: true;
 }
 
 export const routesOf = ({ spec }: ClusterSpec): readonly Route[] =>

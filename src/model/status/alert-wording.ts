@@ -95,7 +95,7 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
   const checks = source === 'stack' ? (status.httpChecks ?? []).filter(({ stack }) => stack === subject?.name) : [];
   const isServing = checks.length > 0 && checks.every(({ state }) => state === 'Passing');
   const failing = checks.find(({ state }) => state === 'Failing');
-  const site = failing ? `its site is down (${failing.because}); ` : isServing ? 'its site still answers; ' : '';
+  const site = failing ? `its site is down (${failing.because}); ` : isServing ? 'its site answers now; ' : '';
   return site + withRemedy(cause);
 }
 
