@@ -180,6 +180,18 @@ describe('a route', () => {
     expect(proxy()).not.toBe(before);
   });
 
+  it('keeps its port while the files of its stack are invalid', async () => {
+    const { run, lists, deps } = aSwarm('shop.test');
+    await run(5 * MINUTE, MINUTE);
+    const proxy = () => JSON.stringify(lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge'));
+    const before = proxy();
+    const routes = deps.routes.map((route) => ({ ...route, port: 81 }));
+    await run(2 * MINUTE, MINUTE, { routes: routes.map((route) => ({ ...route, isFrozen: true })) });
+    expect(proxy()).toBe(before);
+    await run(2 * MINUTE, MINUTE, { routes });
+    expect(proxy()).not.toBe(before);
+  });
+
   it('fails while an update of the proxy is paused, which continues once the proxy runs everywhere', async () => {
     const { run, pass, lists, world } = aSwarm('shop.test');
     await run(5 * MINUTE, MINUTE);
