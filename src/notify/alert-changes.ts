@@ -56,7 +56,10 @@ const isPaused = ({ stands, toldAt, isIntermittent }: TrackedAlert): boolean =>
 
 /** Whether the message may not wait for the minimum interval: it names a service or a site that is down or failing. */
 export const namesNewOutage = ({ firing }: AlertChanges): boolean =>
-  firing.some(({ reason, toldAt }) => toldAt === null && OUTAGE_REASONS.includes(reason));
+  firing.some(
+    ({ reason, toldAt, relapsedAt }) =>
+      (toldAt === null || relapsedAt !== undefined) && OUTAGE_REASONS.includes(reason),
+  );
 
 const OUTAGE_REASONS: readonly string[] = ['ServiceDown', 'ServiceDegraded', 'SiteDown'];
 
@@ -74,9 +77,11 @@ const groupOf = (alert: TrackedAlert): string => `${alert.cluster} ${alert.polic
  * and services that are halfway to their own alert, so that one incident is one message.
  */
 function firingAlertsOf(alerts: readonly TrackedAlert[], { now, monotonic }: Moment): readonly TrackedAlert[] {
-  const isDue = ({ policy, startedAt, errorSince, isWarning, toldAt, toldRevision }: TrackedAlert): boolean => {
+  const isDue = (alert: TrackedAlert): boolean => {
+    const { policy, startedAt, errorSince, isWarning, toldAt, toldRevision, relapsedAt } = alert;
     if (!policy || policy.summary || monotonic - startedAt < policy.delayMs) return false;
     const hasEscalated = isWarning && errorSince !== undefined && monotonic - errorSince >= policy.delayMs;
+    if (relapsedAt !== undefined && monotonic - relapsedAt >= policy.delayMs) return true;
     const hasFailedAgain = toldRevision !== undefined && (policy.revision ?? toldRevision) !== toldRevision;
     return toldAt === null || hasEscalated || hasFailedAgain || now - toldAt >= REPEAT_INTERVAL_MS;
   };
@@ -124,7 +129,10 @@ export function afterDelivery(
     });
 }
 
-function asSent({ isWarning: _, isSummary: __, ...alert }: TrackedAlert, toldAt: number): TrackedAlert {
+function asSent(
+  { isWarning: _, isSummary: __, relapsedAt: ___, ...alert }: TrackedAlert,
+  toldAt: number,
+): TrackedAlert {
   const { subject, policy, errorSince } = alert;
   const group = policy?.group ?? alert.id;
   return {

@@ -26,6 +26,8 @@ export interface TrackedAlert extends Omit<SentAlert, 'toldAt'> {
   readonly isIntermittent?: boolean;
   /** True if the problem was an error at any time, so that its short outages add up. */
   readonly wasError?: boolean;
+  /** When a reported site went down again, in ms, after a recovery that the receiver has not heard of. */
+  readonly relapsedAt?: number | undefined;
   /** When the receiver was notified, in ms since the epoch. Null if not yet. */
   readonly toldAt: number | null;
   /** The failed deployment that the receiver knows of, or an empty string. Omitted if another process notified it. */
@@ -135,8 +137,11 @@ function newAlert({ name, deletesAt, alertDelayMs }: Row, problem: IndexProblem,
 function continued(alert: TrackedAlert, current: TrackedAlert): TrackedAlert {
   const { policy, clearMs, errorSince } = current;
   const gapMs = alert.stands || alert.isIntermittent || alert.toldAt !== null ? 0 : current.since - alert.since;
+  // A site's resolution may wait long for other alerts, and each of its outages must be named.
+  const isRelapse = alert.reason === 'SiteDown' && alert.toldAt !== null && current.since - alert.since >= clearMs;
   return {
     ...alert,
+    ...(!alert.stands && { relapsedAt: isRelapse ? current.since : undefined }),
     ...(policy && { reason: current.reason, ...(alert.id === undefined && current.id && { id: current.id }) }),
     stands: true,
     since: alert.stands ? alert.since : current.since,
@@ -170,6 +175,7 @@ export function toSentAlert(alert: TrackedAlert): SentAlert | null {
     clearMs,
     isIntermittent,
     wasError,
+    relapsedAt,
     toldAt,
     toldRevision,
     ...sent

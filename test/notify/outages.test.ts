@@ -250,6 +250,24 @@ describe('an outage', () => {
     expect(told([30, down], [30, {}], [300, down])).toEqual(['20: ServiceDown a']);
   });
 
+  it('of a site is notified again if the site has worked for the delay, although its resolution still waits', () => {
+    const alerts = { delayMs: 30_000, mute: [] };
+    const since = '2027-01-01T00:00:00.000Z';
+    const check = { stack: 'shop', url: 'https://shop.test/', state: 'Failing', because: '', since } as const;
+    const [down, other] = [
+      { alerts, httpChecks: [check] },
+      { alerts, ...withServices(service('b')) },
+    ];
+    const periods = (upSeconds: number): Period[] => [
+      [100, { ...down, ...other }],
+      [upSeconds - 10, other],
+      [10, { alerts }],
+      [100, { ...down, ...other }],
+    ];
+    expect(told(...periods(20))).toHaveLength(1);
+    expect(told(...periods(30)).slice(1)).toEqual(['160: SiteDown https://shop.test/']);
+  });
+
   it('is not notified again if it returns while its resolution waits for another one', () => {
     const [a, b] = [service('a'), service('b')];
     const both = withServices(a, b);

@@ -51,9 +51,12 @@ export async function listDeployments(
   );
   for (const each of selected.filter(({ lastHealthy }) => lastHealthy)) {
     const target = describeLastHealthy(each);
+    const refusal = refusalOf(each.rollbackTargets?.[0] ?? { steps: [] });
     if (each.rollback) printStderr(context, printable(`${each.name} is rolled back to ${target}.`));
     else if (each.lastHealthy?.isRunning)
       printStderr(context, printable(`${each.name} still runs ${target}${jobClauseOf(each)}.`));
+    else if (refusal && (isFailing(each) || stack !== undefined))
+      printStderr(context, printable(`${each.name} cannot return to ${target}: ${refusal.why}`));
     else if (isFailing(each) || stack !== undefined)
       printStderr(
         context,
