@@ -310,6 +310,17 @@ describe('a failed deployment', () => {
   });
   const crashing = withServices(service('shop_web', { cause: CRASHED }));
 
+  it('is named in the alert for a site that went down during it, before its verdict', () => {
+    const check = { stack: 'shop', url: 'https://shop.test/', state: 'Failing', because: '' } as const;
+    const linesOf = (since: string) =>
+      messagesFor([
+        200,
+        { ...deployed({ state: 'Healthy' }, 'Succeeded'), httpChecks: [{ ...check, since }] },
+      ])[0]?.lines.join();
+    expect(linesOf(AT)).toContain('Deployed from commit');
+    expect(linesOf('2999-01-01T00:00:00.000Z')).not.toContain('Deployed from commit');
+  });
+
   it('is resolved when the stack is healthy, not when the next deployment starts', () => {
     const deploying = { stacks: [stack('shop', 'Deploying')] };
     expect(told([200, { stacks: [stack('shop', 'Failed')] }], [600, deploying], [200, {}])).toEqual([

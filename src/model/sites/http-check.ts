@@ -24,7 +24,12 @@ export interface UnpassedCheck {
 /** The worst check of these stacks that has not passed since its stack reached its current state. */
 export function unpassedCheckOf(
   checks: readonly HttpCheck[] = [],
-  stacks: readonly { readonly name: string; readonly state: string; readonly since: string }[] = [],
+  stacks: readonly {
+    readonly name: string;
+    readonly state: string;
+    readonly since: string;
+    readonly lateFailure?: string | undefined;
+  }[] = [],
 ): UnpassedCheck | undefined {
   const unpassed = checks.flatMap((check): readonly UnpassedCheck[] => {
     const { url, state, because, since, checkedAt = since } = check;
@@ -38,7 +43,7 @@ export function unpassedCheckOf(
     return [
       {
         message: `the check of ${url} fails: ${because}`,
-        hasFailed: state === 'Failing' && failingMs >= MAX_WARM_UP_MS,
+        hasFailed: state === 'Failing' && (failingMs >= MAX_WARM_UP_MS || stack.lateFailure !== undefined),
       },
     ];
   });

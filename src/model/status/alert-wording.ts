@@ -102,12 +102,16 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
 /** The latest deployment of the problem's stack, if it has not succeeded and it changed the problem's subject. */
 function causingDeployment(status: ClusterStatus, { subject, source }: ClusterProblem): Deployment | undefined {
   if (source === 'backup' || !subject || subject.kind === 'Node') return undefined;
-  const stackName = status.httpChecks?.find(({ url }) => url === subject.name)?.stack ?? subject.name;
+  const check = status.httpChecks?.find(({ url }) => url === subject.name);
+  const stackName = check?.stack ?? subject.name;
   const stack = status.stacks?.find(({ name, services = [] }) =>
     subject.kind !== 'Service' ? name === stackName : services.some((service) => service.name === subject.name),
   );
   const deployment = status.deployments?.find((candidate) => candidate.stack === stack?.name);
   if (!stack || !deployment?.commit || deployment.hash !== stack.hash) return undefined;
+  // The alert for a site may precede the verdict on its deployment.
+  const { startedAt, endedAt = startedAt } = deployment;
+  if (check?.state === 'Failing' && startedAt <= check.since && check.since <= endedAt) return deployment;
   if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return undefined;
   if (stack.state === 'Healthy' || (stack.state === 'Degraded' && !failedInWatch(status, stack))) return undefined;
   const change = stack.services?.find(({ name }) => name === subject.name)?.change;

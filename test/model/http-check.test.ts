@@ -1,0 +1,10 @@
+import { expect, it } from 'vitest';
+import { unpassedCheckOf } from '../../src/model/sites/http-check.ts';
+
+it('a check that has failed its release gets no time to warm up', () => {
+  const since = '2027-01-01T00:00:00.000Z';
+  const check = { stack: 'shop', url: 'https://shop.test/', state: 'Failing', because: '', since } as const;
+  const stack = { name: 'shop', state: 'Degraded', since };
+  expect(unpassedCheckOf([check], [stack])?.hasFailed).toBe(false);
+  expect(unpassedCheckOf([check], [{ ...stack, lateFailure: 'its check fails' }])?.hasFailed).toBe(true);
+});
