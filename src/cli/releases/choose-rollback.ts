@@ -46,10 +46,9 @@ export function chooseTarget(
   // Files that were deployed before their commit have that commit only in the history.
   const commitsOf = (id: string) =>
     history.flatMap(({ stack, hash, commit }) => (stack === name && hash === id ? [commit] : []));
-  const [target, ...others] = targets.filter(
-    ({ id, commit }) =>
-      to.length >= MIN_PREFIX_LENGTH && [id, commit, ...commitsOf(id)].some((text) => text?.startsWith(to)),
-  );
+  const matches = (text: string | null | undefined) => to.length >= MIN_PREFIX_LENGTH && text?.startsWith(to);
+  const named = targets.filter(({ id, commit }) => matches(id) || matches(commit));
+  const [target, ...others] = named.length > 0 ? named : targets.filter(({ id }) => commitsOf(id).some(matches));
   if (target && others.length === 0) return target;
   const known = targets.map((each) => `${shortIdOf(each)}${each.commit ? ` (commit ${each.commit.slice(0, 8)})` : ''}`);
   const problem = target ? 'matches several healthy deployments' : 'is not a retained healthy deployment';

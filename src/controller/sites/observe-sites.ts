@@ -48,7 +48,11 @@ const routeCheck = ({ stack, host, service }: RouteStatus, probe: Probe): CheckT
   key: `route ${stack} ${host}`,
   probe,
   rejects: (status) =>
-    status < 500 ? null : status === 502 ? `, as when ${service} does not listen on the port of the route` : '',
+    status < 500
+      ? null
+      : status === 502
+        ? `, which the proxy sends if it cannot reach ${service} on the route's port`
+        : '',
 });
 
 /** Without a view of the swarm, the proxy runs where it ran before. */

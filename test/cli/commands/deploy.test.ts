@@ -58,6 +58,14 @@ async function aProject(files: Readonly<Record<string, string>> = {}, spec = spe
 describe('skep deploy --route', () => {
   const ACCOUNT = ['--acme-email', 'ops@shop.test', '--yes'];
 
+  it('does not warn about the mode of a port that the route replaces', async () => {
+    const { deploy, output } = await aProject({
+      'compose.override.yaml': 'services: {web: {deploy: {endpoint_mode: dnsrr}}}',
+    });
+    expect(await deploy('--route', 'shop.test=web:80', ...ACCOUNT)).toBe(WRITTEN);
+    expect(output()).not.toContain('dnsrr');
+  });
+
   it('adds the route and the account, no longer publishes the routed port, and keeps both on the next run', async () => {
     const { deploy, spec, output } = await aProject();
     expect(await deploy('--route', 'shop.test=web:80', ...ACCOUNT), output()).toBe(WRITTEN);
