@@ -67,6 +67,7 @@ export async function deploy(
       return EXIT.failure;
     }
   }
+  await awaitRecheck(cluster, name, paths, context);
   const flags = { for: 'Deployed', timeout: options.timeoutMs, specs: paths.specs } as const;
   const { target } = await nameTarget(cluster, flags, paths, context);
   const code = await waitFor({ name: cluster, target, statusDir: paths.status, timeoutMs: options.timeoutMs }, context);
@@ -88,6 +89,24 @@ export async function deploy(
     ),
   );
   return EXIT.success;
+}
+
+/** The controller checks the cause of a hold every 5 s, and a check takes a moment. */
+const RECHECK = { waitMs: 8_000, pollMs: 250 } as const;
+
+/** An operator may have removed the cause of a hold just now, as with `docker compose down`, so the status may be outdated. */
+async function awaitRecheck(
+  cluster: string,
+  stack: string,
+  paths: Paths,
+  { clock, signal }: CliContext,
+): Promise<void> {
+  const deadline = clock.monotonic() + RECHECK.waitMs;
+  while (clock.monotonic() < deadline && !signal.aborted) {
+    const { stacks = [] } = (await readStatus(paths.status, cluster))?.status ?? {};
+    if (!stacks.some(({ name, state }) => name === stack && state === 'Held')) return;
+    await clock.sleep(RECHECK.pollMs, signal).catch(() => {}); // interrupted: the wait that follows reports it
+  }
 }
 
 function describePlan(plan: DeployPlan, show: (path: string) => string): readonly string[] {
